@@ -1,11 +1,13 @@
+/* The port through which HTTP requests are sent, so that tests can replace the network. node/http.ts implements it. */
+
 export interface HttpRequest {
   readonly method: 'GET' | 'PUT';
   readonly url: URL;
-  /** Sent as a form. */
+  /** Sent as an `application/x-www-form-urlencoded` body. */
   readonly form?: Readonly<Record<string, string>>;
   /** Time limit for the whole response, in milliseconds. */
   readonly timeoutMs: number;
-  /** Resolves as soon as the first response has begun: redirects aren't followed, and `text` is empty. */
+  /** Whether to resolve as soon as the first response's headers arrive: redirects aren't followed, and `text` is empty. */
   readonly headersOnly?: boolean;
 }
 
@@ -17,7 +19,7 @@ export interface HttpResponse {
 }
 
 /**
- * Sends a request and follows redirects. Resolves with undefined if the time is up, and rejects if the request fails or
+ * Sends a request and follows redirects. Resolves with undefined if the request times out, and rejects if the request fails or
  * the signal aborts.
  */
 export type SendHttp = (request: HttpRequest, signal: AbortSignal) => Promise<HttpResponse | undefined>;

@@ -1,17 +1,25 @@
 import { once } from 'node:events';
-import { type ClientRequest, request as httpRequest, type IncomingMessage } from 'node:http';
-import { request as httpsRequest, type RequestOptions } from 'node:https';
+import http, { type ClientRequest, type IncomingMessage } from 'node:http';
+import https, { type RequestOptions } from 'node:https';
 import type { Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import type { HttpRequest, HttpResponse, SendHttp } from '../io/http.js';
 import { serverName } from './server-name.js';
 
-const MAX_BODY_BYTES = 1 << 20;
+/*
+ * The HTTP/1.1 client, in two layers as in Go's net/http: a transport makes one round trip, and `httpClient` adds
+ * redirects and an overall timeout. `fetch` isn't used, because it supports neither client certificates nor proxies.
+ */
+
+const DEFAULT_MAX_RESPONSE_BYTES = 1 << 20;
 const MAX_REDIRECTS = 10;
 
-/** Contents of PEM files for https:// URLs. */
+/** The TLS settings of an outgoing connection. Certificates and keys are in PEM format. */
 export interface ConnectingTls
-  extends Pick<ConnectionOptions, 'minVersion' | 'maxVersion' | 'ciphers' | 'checkServerIdentity'> {
+  extends Pick<
+    ConnectionOptions,
+    'minVersion' | 'maxVersion' | 'ciphers' | 'servername' | 'checkServerIdentity'
+  > {
   /** CA certificates to verify servers with; by default the system's. */
   readonly ca?: Buffer;
   /** Presented to servers that request a client certificate. */
@@ -21,13 +29,136 @@ export interface ConnectingTls
   readonly rejectUnauthorized?: boolean;
 }
 
-/** An HTTP client with its own connection for each request, for rare requests. `proxy` is an HTTP proxy. */
+export interface HttpTransportOptions {
+  /** Called before each https:// request. Renewed certificates lead to a new connection. */
+  readonly tls?: (() => Promise<ConnectingTls>) | undefined;
+  /** The URL of an HTTP proxy, which may contain credentials. Connections through it aren't reused. */
+  readonly proxy?: URL | undefined;
+  /** If set, connections are reused, and closed after this much idle time; 0 keeps them open. */
+  readonly idleTimeoutMs?: number;
+  /** 1 MiB by default. */
+  readonly maxResponseBytes?: number;
+}
+
+export interface TransportRequest extends Pick<HttpRequest, 'url' | 'headersOnly'> {
+  readonly method: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: string | undefined;
+  /** Limits the time until the TCP connection is established. */
+  readonly connectTimeoutMs?: number | undefined;
+  /** Limits the time until the headers of the response have arrived. */
+  readonly headersTimeoutMs?: number | undefined;
+}
+
+/** One of the timeouts of a {@link TransportRequest} has expired. */
+export class HttpTimeoutError extends Error {
+  readonly code = 'ETIMEDOUT';
+  readonly phase: 'connect' | 'headers';
+
+  constructor(phase: 'connect' | 'headers') {
+    super(phase === 'connect' ? 'the connection attempt timed out' : 'the request timed out');
+    this.phase = phase;
+  }
+}
+
+/** Sends single requests. It never follows a redirect, so credentials in headers reach only the host that was named. */
+export class HttpTransport {
+  readonly #options: HttpTransportOptions;
+  /** Undefined if connections aren't reused. */
+  readonly #agents: { readonly http: http.Agent; readonly https: https.Agent } | undefined;
+  readonly #observed = new WeakSet<Socket>();
+  #idleDisconnects = 0;
+
+  constructor(options: HttpTransportOptions = {}) {
+    const { idleTimeoutMs: timeout } = options;
+    this.#options = options;
+    if (timeout === undefined) return;
+    const pooling = { keepAlive: true, timeout };
+    this.#agents = { http: new http.Agent(pooling), https: new https.Agent(pooling) };
+  }
+
+  /** Increases whenever a server closes an idle connection, as it does when it restarts. */
+  get idleDisconnects(): number {
+    return this.#idleDisconnects;
+  }
+
+  /**
+   * Sends a request and reads the response, whatever its status.
+   * @throws {@link HttpTimeoutError}, a system or TLS error, or an Error if the response is too long or the signal aborts.
+   */
+  async roundTrip(request: TransportRequest, signal?: AbortSignal): Promise<HttpResponse> {
+    const { maxResponseBytes = DEFAULT_MAX_RESPONSE_BYTES } = this.#options;
+    const outgoing = await this.#open(request, signal);
+    const expire = (phase: HttpTimeoutError['phase'], ms: number | undefined) =>
+      ms === undefined ? undefined : setTimeout(() => outgoing.destroy(new HttpTimeoutError(phase)), ms);
+    const connectTimer = expire('connect', request.connectTimeoutMs);
+    const headersTimer = expire('headers', request.headersTimeoutMs);
+    outgoing.once('socket', (socket) => {
+      if (socket.connecting) socket.once('connect', () => clearTimeout(connectTimer));
+      else clearTimeout(connectTimer);
+    });
+    outgoing.once('response', () => clearTimeout(headersTimer));
+    try {
+      return await exchange(outgoing, request, maxResponseBytes);
+    } finally {
+      clearTimeout(connectTimer);
+      clearTimeout(headersTimer);
+    }
+  }
+
+  /** Closes the connections that are kept for reuse, including those with a request in flight. */
+  close(): void {
+    this.#agents?.http.destroy();
+    this.#agents?.https.destroy();
+  }
+
+  async #open(request: TransportRequest, signal: AbortSignal | undefined): Promise<ClientRequest> {
+    const { method, url, headers } = request;
+    const { proxy } = this.#options;
+    const isSecure = url.protocol === 'https:';
+    const tls = isSecure ? await this.#options.tls?.() : undefined;
+    const options = { method, headers, signal };
+    if (proxy === undefined) {
+      const agent = isSecure ? this.#agents?.https : this.#agents?.http;
+      const outgoing = createRequest(url, { ...tls, ...options, agent: agent ?? false });
+      if (agent !== undefined) outgoing.once('socket', (socket) => this.#observe(socket, agent));
+      return outgoing;
+    }
+    if (!isSecure) {
+      const forwarded = { ...headers, ...proxyAuthorization(proxy), Host: url.host };
+      return createRequest(proxy, { ...options, headers: forwarded, path: url.href, agent: false });
+    }
+    const socket = await openTunnel(proxy, url, signal);
+    const host = url.hostname.replace(/^\[|\]$/g, '');
+    const createConnection = () => connectTls({ servername: serverName(host), ...tls, socket, host });
+    // Any agent, even `false`, would ignore createConnection and connect directly.
+    return createRequest(url, { ...options, createConnection, defaultPort: 443 });
+  }
+
+  /** Counts it in {@link idleDisconnects} if the server closes this connection between two requests. */
+  #observe(socket: Socket, agent: http.Agent): void {
+    if (this.#observed.has(socket)) return;
+    this.#observed.add(socket);
+    const isIdle = (): boolean => Object.values(agent.freeSockets).some((idle) => idle?.includes(socket));
+    const onClose = (): void => {
+      if (isIdle()) this.#idleDisconnects++;
+    };
+    // From version 22 on, Node.js emits only `close` for an idle connection that the server has ended.
+    for (const event of ['end', 'error', 'close']) socket.prependListener(event, onClose);
+    // An idle connection that times out is closed by the agent, which says nothing about the server.
+    socket.prependListener('timeout', () => {
+      if (isIdle()) socket.off('close', onClose);
+    });
+  }
+}
+
+/** Returns a client for infrequent requests: each has its own connection, and its response may have up to 1 MiB. */
 export function httpClient(proxy?: URL, tls?: () => Promise<ConnectingTls>): SendHttp {
+  const transport = new HttpTransport({ proxy, tls });
   return async (request, signal) => {
     const timeout = AbortSignal.timeout(request.timeoutMs);
     try {
-      const route = { proxy, tls: (await tls?.()) ?? {} };
-      return await follow(request, route, AbortSignal.any([signal, timeout]));
+      return await followRedirects(transport, withEncodedForm(request), AbortSignal.any([signal, timeout]));
     } catch (error) {
       if (timeout.aborted && !signal.aborted) return undefined;
       throw error;
@@ -35,15 +166,20 @@ export function httpClient(proxy?: URL, tls?: () => Promise<ConnectingTls>): Sen
   };
 }
 
-interface Route {
-  readonly proxy: URL | undefined;
-  readonly tls: ConnectingTls;
+function withEncodedForm({ form, ...request }: HttpRequest): TransportRequest {
+  if (form === undefined) return request;
+  const headers = { 'Content-Type': 'application/x-www-form-urlencoded' };
+  return { ...request, headers, body: new URLSearchParams(form).toString() };
 }
 
-async function follow(request: HttpRequest, route: Route, signal: AbortSignal): Promise<HttpResponse> {
+async function followRedirects(
+  transport: HttpTransport,
+  request: TransportRequest,
+  signal: AbortSignal,
+): Promise<HttpResponse> {
   let { url } = request;
   for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
-    const response = await send({ ...request, url }, route, signal);
+    const response = await transport.roundTrip({ ...request, url }, signal);
     const { location } = response.headers;
     const isRedirect = [301, 302, 307, 308].includes(response.status) && typeof location === 'string';
     if (!isRedirect || request.headersOnly === true) return response;
@@ -52,49 +188,23 @@ async function follow(request: HttpRequest, route: Route, signal: AbortSignal): 
   throw new Error(`more than ${MAX_REDIRECTS} redirects`);
 }
 
-async function send(request: HttpRequest, { proxy, tls }: Route, signal: AbortSignal): Promise<HttpResponse> {
-  const { method, url, form } = request;
-  const body = form === undefined ? undefined : new URLSearchParams(form).toString();
-  const headers =
-    body === undefined
-      ? {}
-      : {
-          'Content-Type': 'application/x-www-form-urlencoded',
-          'Content-Length': Buffer.byteLength(body),
-        };
-  const options: RequestOptions = { method, headers, signal, agent: false };
-  const answerOf = (outgoing: ClientRequest): Promise<HttpResponse> =>
-    exchange(outgoing, body, MAX_BODY_BYTES, request.headersOnly);
-  if (proxy === undefined) return await answerOf(open(url, { ...options, ...tls }));
-  if (url.protocol === 'https:') {
-    const socket = await tunnel(proxy, url, signal);
-    const host = url.hostname.replace(/^\[|\]$/g, '');
-    const createConnection = () => connectTls({ ...tls, socket, host, servername: serverName(host) });
-    // Any agent, even `false`, would ignore createConnection and connect directly.
-    return await answerOf(open(url, { method, headers, signal, createConnection, defaultPort: 443 }));
-  }
-  const forwarded = { ...headers, ...authorization(proxy), Host: url.host };
-  return await answerOf(open(proxy, { ...options, headers: forwarded, path: url.href }));
-}
-
-function open(url: URL, options: RequestOptions): ClientRequest {
-  return (url.protocol === 'https:' ? httpsRequest : httpRequest)(url, options);
+function createRequest(url: URL, options: RequestOptions): ClientRequest {
+  return (url.protocol === 'https:' ? https : http).request(url, options);
 }
 
 /** Sends the body and reads the response, which may have up to `maxBytes`. */
-export function exchange(
-  request: ClientRequest,
-  body: string | undefined,
+function exchange(
+  outgoing: ClientRequest,
+  { body, headersOnly = false }: TransportRequest,
   maxBytes: number,
-  headersOnly = false,
 ): Promise<HttpResponse> {
   return new Promise((resolve, reject) => {
-    request.on('error', reject);
-    request.on('response', (response) => {
+    outgoing.on('error', reject);
+    outgoing.on('response', (response) => {
       const { statusCode: status = 0, headers } = response;
       if (headersOnly) {
         resolve({ status, headers, text: '' });
-        request.destroy();
+        outgoing.destroy();
         return;
       }
       const chunks: Buffer[] = [];
@@ -107,15 +217,15 @@ export function exchange(
       response.on('error', reject);
       response.on('end', () => resolve({ status, headers, text: Buffer.concat(chunks).toString() }));
     });
-    request.end(body);
+    outgoing.end(body);
   });
 }
 
-/** Asks the proxy for a connection to the URL's host, for TLS. */
-async function tunnel(proxy: URL, url: URL, signal: AbortSignal): Promise<Socket> {
+/** Opens a tunnel through the proxy to the URL's host (RFC 9110, section 9.3.6). */
+async function openTunnel(proxy: URL, url: URL, signal: AbortSignal | undefined): Promise<Socket> {
   const target = `${url.hostname}:${url.port || 443}`;
-  const headers = { ...authorization(proxy), Host: target };
-  const request = open(proxy, { method: 'CONNECT', path: target, headers, signal, agent: false });
+  const headers = { ...proxyAuthorization(proxy), Host: target };
+  const request = createRequest(proxy, { method: 'CONNECT', path: target, headers, signal, agent: false });
   // Node.js reports each response to CONNECT with this event, whatever its status.
   const [{ statusCode }, socket] = (await once(request.end(), 'connect')) as [IncomingMessage, Socket];
   if (statusCode === 200) return socket;
@@ -123,8 +233,8 @@ async function tunnel(proxy: URL, url: URL, signal: AbortSignal): Promise<Socket
   throw new Error(`the proxy refused a connection to ${target} with status ${statusCode}`);
 }
 
-function authorization({ username, password }: URL): Readonly<Record<string, string>> {
+function proxyAuthorization({ username, password }: URL): Readonly<Record<string, string>> {
   if (username === '') return {};
-  const login = Buffer.from(`${decodeURIComponent(username)}:${decodeURIComponent(password)}`);
-  return { 'Proxy-Authorization': `Basic ${login.toString('base64')}` };
+  const credentials = Buffer.from(`${decodeURIComponent(username)}:${decodeURIComponent(password)}`);
+  return { 'Proxy-Authorization': `Basic ${credentials.toString('base64')}` };
 }

@@ -7,8 +7,8 @@ const MAX_DEPTH = 200;
 
 /**
  * Flattens nested maps and lists into keys, as confd's file backend does: `/a/b`, with list items under their index.
- * Null values and empty maps produce no key. Maps may be Map instances or plain objects. Throws an Error with a
- * readable message.
+ * Null values and empty maps produce no key. Maps may be Map instances or plain objects.
+ * @throws Error with a message for users if the root isn't a map, is nested too deeply, or has a map or list as a key.
  */
 export function flatten(root: unknown, into: Map<string, string>): void {
   if (root === null || root === undefined) return;
@@ -20,35 +20,35 @@ export function flatten(root: unknown, into: Map<string, string>): void {
 
 function walk(value: unknown, key: string, depth: number, into: Map<string, string>): void {
   if (depth > MAX_DEPTH) throw new Error(`nested deeper than ${MAX_DEPTH} levels`);
-  const children = childrenOf(value);
+  const children = childEntries(value);
   if (children !== undefined) {
-    for (const [name, child] of children) walk(child, posix.join(key, nameOf(name)), depth + 1, into);
+    for (const [name, child] of children) walk(child, posix.join(key, segmentName(name)), depth + 1, into);
     return;
   }
-  const text = textOf(value);
+  const text = formatScalar(value);
   if (text !== undefined) into.set(cleanKey(key), text);
 }
 
-function childrenOf(value: unknown): Iterable<[unknown, unknown]> | undefined {
+function childEntries(value: unknown): Iterable<[unknown, unknown]> | undefined {
   if (value instanceof Map || Array.isArray(value)) return value.entries();
   return typeof value === 'object' && value !== null ? Object.entries(value) : undefined;
 }
 
-function nameOf(name: unknown): string {
+function segmentName(name: unknown): string {
   if (typeof name === 'string') return name;
-  const text = textOf(name);
+  const text = formatScalar(name);
   if (text === undefined) throw new Error('expected keys that are text or numbers');
   return text;
 }
 
 /** Formats a scalar as Go prints it; returns undefined for other values. */
-function textOf(value: unknown): string | undefined {
+function formatScalar(value: unknown): string | undefined {
   if (typeof value === 'string') return value;
   if (typeof value === 'boolean' || typeof value === 'bigint') return String(value);
-  return typeof value === 'number' ? numberText(value) : undefined;
+  return typeof value === 'number' ? formatNumber(value) : undefined;
 }
 
 /** Formats a number with the fewest digits that read back as the same number, without an exponent. */
-export function numberText(value: number): string {
+export function formatNumber(value: number): string {
   return formatFloat(value, 'f', -1);
 }

@@ -1,145 +1,126 @@
-import { Agent as HttpAgent, request as httpRequest } from 'node:http';
-import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
-import type { Socket } from 'node:net';
+import * as v from 'valibot';
 import { diagnoseTlsFailure, type Login } from '../../client/index.js';
 import { messageOf, systemCode } from '../../lib/index.js';
 import type { Clock, HttpResponse } from '../../lib/io/index.js';
-import { exchange } from '../../lib/node/index.js';
+import { HttpTransport } from '../../lib/node/index.js';
+import { parseJson } from '../../lib/text/index.js';
 import { nodeTlsOptions, type TlsProvider } from './tls.js';
 
-export interface HttpRequest {
-  readonly method?: 'GET' | 'POST' | 'PUT' | 'LIST';
-  /** Path on the node, such as `/v1/kv/a`. */
+export interface NodeRequest {
+  /** GET by default. */
+  readonly method?: 'GET' | 'POST';
+  /** The path and query on the node, such as `/v1/kv/a`. */
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
   /** Sent as JSON. */
   readonly body?: unknown;
-  /** Says what is wrong with a response after which the next node is tried; undefined for any other. */
-  readonly reject?: (answer: HttpAnswer) => string | undefined;
+  /** Returns a reason if a response means that the next node should be tried. */
+  readonly failoverReason?: (response: NodeResponse) => string | undefined;
 }
 
-export interface HttpAnswer extends HttpResponse {
-  /** The node that responded. */
+export interface NodeResponse extends HttpResponse {
+  /** The `host:port` of the node that responded. */
   readonly node: string;
 }
 
-export interface HttpOptions {
-  /** For nodes that aren't URLs. */
+export interface HttpNodesOptions {
+  /** The URL scheme for nodes that have none. */
   readonly scheme: string;
   readonly clock: Clock;
   readonly tls: TlsProvider | undefined;
   /** Limits each connection attempt; 5 s by default. */
   readonly dialTimeoutMs?: number | undefined;
   /**
-   * For servers that never close idle connections by themselves: keeping them shows a restart between two requests. By
-   * default, an idle connection is closed after `dialTimeoutMs`.
+   * For servers that never close idle connections by themselves: an open connection reveals a restart between two
+   * requests. By default, an idle connection is closed after `dialTimeoutMs`.
    */
-  readonly keepsIdle?: boolean;
+  readonly keepIdleConnections?: boolean;
 }
 
-const MAX_ANSWER_BYTES = 256 << 20;
+const MAX_RESPONSE_BYTES = 256 << 20;
 const DIAL_TIMEOUT_MS = 5_000;
 
-/**
- * Sends requests to the nodes of one store over persistent connections: to the node that responded last, and to the
- * next one if it can't be reached. Doesn't use `fetch`, which doesn't support client certificates.
- */
+const SYSTEM_ERROR_MESSAGES: Readonly<Record<string, string>> = {
+  ECONNREFUSED: 'nothing listens there',
+  ENOTFOUND: 'no such host',
+  ECONNRESET: 'the connection was reset',
+};
+
+/** Failover between the nodes of one store: requests go to the node that responded last, and to the next if it fails. */
 export class HttpNodes {
   readonly #nodes: readonly URL[];
-  readonly #http: HttpAgent;
-  readonly #https: HttpsAgent;
-  readonly #options: HttpOptions;
-  readonly #sockets = new WeakSet<Socket>();
+  readonly #transport: HttpTransport;
+  readonly #options: HttpNodesOptions;
   #current = 0;
-  #disconnects = 0;
+  #failovers = 0;
 
-  /** `nodes` are `host:port` or URLs. Fails with a TypeError if a URL is invalid. */
-  constructor(nodes: readonly string[], options: HttpOptions) {
-    const { scheme, dialTimeoutMs = DIAL_TIMEOUT_MS, keepsIdle = false } = options;
+  /**
+   * Each node is `host:port` or a URL.
+   * @throws TypeError if a URL is invalid.
+   */
+  constructor(nodes: readonly string[], options: HttpNodesOptions) {
+    const { scheme, tls, dialTimeoutMs = DIAL_TIMEOUT_MS, keepIdleConnections = false } = options;
     this.#nodes = nodes.map((node) => new URL(/^[a-z]+:\/\//i.test(node) ? node : `${scheme}://${node}`));
-    const kept = { keepAlive: true, timeout: keepsIdle ? 0 : dialTimeoutMs };
-    this.#http = new HttpAgent(kept);
-    this.#https = new HttpsAgent(kept);
+    this.#transport = new HttpTransport({
+      tls: tls && (async () => nodeTlsOptions(await tls())),
+      idleTimeoutMs: keepIdleConnections ? 0 : dialTimeoutMs,
+      maxResponseBytes: MAX_RESPONSE_BYTES,
+    });
     this.#options = options;
   }
 
   /** Increases whenever a node fails, or closes an idle connection, as it does when it restarts. */
   get disconnects(): number {
-    return this.#disconnects;
+    return this.#failovers + this.#transport.idleDisconnects;
   }
 
-  /** Rejects with the error of each node if none responds, or with the signal's reason. */
-  async send(request: HttpRequest, signal: AbortSignal): Promise<HttpAnswer> {
+  /** Rejects with the errors of all nodes if none responds, or with the signal's reason. */
+  async send(request: NodeRequest, signal: AbortSignal): Promise<NodeResponse> {
     const failures: string[] = [];
-    let last: unknown;
+    let networkError: unknown;
     // Concurrent requests move `#current`, and each of them has to try every node.
     const first = this.#current;
     for (const node of [...this.#nodes.slice(first), ...this.#nodes.slice(0, first)]) {
       try {
-        const answer = await this.#ask(node, request, signal);
-        const rejection = request.reject?.(answer);
-        if (rejection === undefined) return answer;
-        failures.push(`${node.host}: ${rejection}`);
+        const response = await this.#sendTo(node, request, signal);
+        const reason = request.failoverReason?.(response);
+        if (reason === undefined) return response;
+        failures.push(`${node.host}: ${reason}`);
       } catch (error) {
         if (signal.aborted) throw signal.reason instanceof Error ? signal.reason : error;
-        const fault = await this.#tlsFault(node, error);
-        if (fault === undefined) last = error;
-        failures.push(`${node.host}: ${fault ?? inWords(error)}`);
+        const tlsProblem = await this.#diagnoseTls(node, error);
+        if (tlsProblem === undefined) networkError = error;
+        failures.push(`${node.host}: ${tlsProblem ?? describeNetworkError(error)}`);
       }
-      this.#disconnects++;
+      this.#failovers++;
       this.#current = (this.#nodes.indexOf(node) + 1) % this.#nodes.length;
     }
-    const advice = last === undefined ? '' : ': start it, or name another with --node';
-    throw new Error(failures.join('; ') + advice, { cause: last });
+    const hint = networkError === undefined ? '' : ': start it, or name another with --node';
+    throw new Error(failures.join('; ') + hint, { cause: networkError });
   }
 
   close(): void {
-    this.#http.destroy();
-    this.#https.destroy();
+    this.#transport.close();
   }
 
-  async #ask(node: URL, { method = 'GET', path, headers = {}, body }: HttpRequest, signal: AbortSignal) {
-    const secure = node.protocol === 'https:';
-    const payload = body === undefined ? undefined : JSON.stringify(body);
-    // The agent doesn't share connections between certificates, so a renewed certificate leads to a new connection.
-    const tls = secure ? nodeTlsOptions((await this.#options.tls?.()) ?? {}) : {};
-    const json = payload === undefined ? {} : { 'content-type': 'application/json' };
-    const url = new URL(`${node.pathname.replace(/\/$/, '')}${path}`, node);
-    const request = (secure ? httpsRequest : httpRequest)(url, {
-      ...tls,
-      method,
-      headers: { ...headers, ...json },
-      agent: secure ? this.#https : this.#http,
-      timeout: this.#options.dialTimeoutMs ?? DIAL_TIMEOUT_MS,
+  async #sendTo(node: URL, request: NodeRequest, signal: AbortSignal): Promise<NodeResponse> {
+    const { method = 'GET', path, headers = {}, body } = request;
+    const response = await this.#transport.roundTrip(
+      {
+        method,
+        url: new URL(`${node.pathname.replace(/\/$/, '')}${path}`, node),
+        headers: body === undefined ? headers : { ...headers, 'content-type': 'application/json' },
+        body: body === undefined ? undefined : JSON.stringify(body),
+        // Only connecting has a timeout, because a long poll gets no response until something changes.
+        connectTimeoutMs: this.#options.dialTimeoutMs ?? DIAL_TIMEOUT_MS,
+      },
       signal,
-    });
-    // The timeout only applies to connecting: an established connection may be idle for long, because Consul responds
-    // only when something has changed.
-    request.on('timeout', () => {
-      if (request.socket?.connecting === true)
-        request.destroy(Object.assign(new Error('no connection in time'), { code: 'ETIMEDOUT' }));
-    });
-    request.on('socket', (socket) => this.#observe(socket, secure ? this.#https : this.#http));
-    return { ...(await exchange(request, payload, MAX_ANSWER_BYTES)), node: node.host };
+    );
+    return { ...response, node: node.host };
   }
 
-  #observe(socket: Socket, agent: HttpAgent): void {
-    if (this.#sockets.has(socket)) return;
-    this.#sockets.add(socket);
-    const isIdle = (): boolean => Object.values(agent.freeSockets).some((idle) => idle?.includes(socket));
-    const onClose = (): void => {
-      if (isIdle()) this.#disconnects++;
-    };
-    // From version 22 on, Node.js emits only `close` for an idle connection that the server has ended.
-    for (const event of ['end', 'error', 'close']) socket.prependListener(event, onClose);
-    // An idle connection that times out is closed by the agent, which says nothing about the server.
-    socket.prependListener('timeout', () => {
-      if (isIdle()) socket.off('close', onClose);
-    });
-  }
-
-  /** What is wrong with a certificate, if that is why a request has failed. */
-  async #tlsFault({ protocol, hostname, port }: URL, error: unknown): Promise<string | undefined> {
+  /** Describes the problem with a certificate, if that is why a request has failed. */
+  async #diagnoseTls({ protocol, hostname, port }: URL, error: unknown): Promise<string | undefined> {
     if (protocol !== 'https:' || systemCode(error) === 'ETIMEDOUT') return undefined;
     const address = { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || 443) };
     const tls = (await this.#options.tls?.()) ?? { names: { cert: '--client-cert', ca: '--client-ca-keys' } };
@@ -147,24 +128,35 @@ export class HttpNodes {
   }
 }
 
-/** The header for HTTP's basic authentication; none without a login. */
+function describeNetworkError(error: unknown): string {
+  const code = systemCode(error) ?? '';
+  return SYSTEM_ERROR_MESSAGES[code] ?? (messageOf(error) || code);
+}
+
+/** Returns the header for HTTP basic authentication, or no header without a login. */
 export function basicAuthorization(login: Login | undefined): Readonly<Record<string, string>> {
   if (login === undefined) return {};
   return { authorization: `Basic ${Buffer.from(`${login.username}:${login.password}`).toString('base64')}` };
 }
 
-/** Encodes each path segment but keeps the slashes. */
-export function encoded(path: string): string {
+/** Percent-encodes each segment of a path, but keeps the slashes. */
+export function encodePath(path: string): string {
   return path.split('/').map(encodeURIComponent).join('/');
 }
 
-function inWords(error: unknown): string {
-  const code = systemCode(error) ?? '';
-  return WORDS[code] ?? (messageOf(error) || code);
+/**
+ * A schema that reads a missing or malformed value as undefined. A response may come from any version of a store or from
+ * a proxy in front of it, and one unexpected field must not hide the others.
+ */
+export function lenient<Schema extends v.GenericSchema>(schema: Schema) {
+  return v.fallback(v.optional(schema), undefined);
 }
 
-const WORDS: Readonly<Record<string, string>> = {
-  ECONNREFUSED: 'nothing listens there',
-  ENOTFOUND: 'no such host',
-  ECONNRESET: 'the connection was reset',
-};
+/** Parses a JSON response. Returns undefined if it isn't JSON or doesn't match the schema. */
+export function parseBody<Schema extends v.GenericSchema>(
+  schema: Schema,
+  { text }: HttpResponse,
+): v.InferOutput<Schema> | undefined {
+  const result = v.safeParse(schema, parseJson(text));
+  return result.success ? result.output : undefined;
+}

@@ -1,4 +1,17 @@
-/** TODO: what it is, what it guarantees, where to start reading. */
+/**
+ * Where templates and hooks get their keys from. Each directory here is one backend, under the name that users give to
+ * --backend; the files beside them are shared. An open backend is a `Source` (source.ts: start reading there), and the
+ * renderer copies its keys into a `Mirror`.
+ *
+ * A source delivers a snapshot and then whole revisions in order, and reconnects by itself. It reports a key as deleted
+ * only if it knows that; if the key may have been lost with the store's data, it delivers a new snapshot instead.
+ *
+ * To add a backend:
+ * 1. Create its directory, with the type of its settings and a class that implements `Source`. If the store can only be
+ *    listed as a whole, implement the smaller `KeyStore` (relisting.ts) instead, as consul/ does.
+ * 2. In registry.ts, add its settings to `SourceSpec` and a case to `openBackend`.
+ * 3. Turn its flags into those settings in main/: see "Add a backend" in docs/CONTRIBUTING.md.
+ */
 
 export type { EmbeddedFeed, FeedMessage, FeedRequest } from './embedded/feed.js';
 export { FeedServer } from './embedded/feed-server.js';

@@ -2,10 +2,10 @@ import type { Change, Pair, Snapshot, Subtree } from './source.js';
 import { inSubtrees } from './subtree.js';
 
 /**
- * The keys of a store without revisions. Revisions are assigned here: they count the changes that this process has
- * seen, from 1.
+ * Assigns revisions to the keys of a store that has none. They count the changes that this process has seen, from 1, and
+ * mean nothing to another process.
  */
-export class CountedKeys {
+export class LocalRevisions {
   readonly #origin: string;
   #pairs: ReadonlyMap<string, Pair> = new Map();
   #revision = 0;
@@ -14,13 +14,13 @@ export class CountedKeys {
     this.#origin = origin;
   }
 
-  /** The current revision; 0 before the first `adopt`. */
+  /** The current revision; 0 before the first `update`. */
   get revision(): number {
     return this.#revision;
   }
 
   /** Replaces the current keys, which creates a new revision if they differ, and returns the differences. */
-  adopt(keys: ReadonlyMap<string, string>): readonly Change[] {
+  update(keys: ReadonlyMap<string, string>): readonly Change[] {
     const revision = this.#revision + 1;
     const pairs = new Map<string, Pair>();
     const changes: Change[] = [];

@@ -18,12 +18,12 @@ export interface Children {
  * order is visible. confetd's own keys are left out, and so are keys with a segment `..`.
  */
 export class Mirror {
-  #pairs = inserted([]);
+  #pairs = buildTree([]);
   /**
-   * For the names of keys that aren't clean, such as `/a//b` and `/a/`: the pairs of all keys with that name. The lists
+   * For each name that an unclean key such as `/a//b` or `/a/` maps to, the pairs of all keys with that name. The lists
    * never change, because clones share them.
    */
-  #namesakes = new Map<string, readonly Pair[]>();
+  #aliases = new Map<string, readonly Pair[]>();
   #origin = '';
   #revision = 0;
   /** The revision of the last snapshot: which keys were deleted before isn't known. */
@@ -89,13 +89,13 @@ export class Mirror {
 
   /** Whether any name begins with `prefix`. */
   hasPrefix(prefix: string): boolean {
-    return this.#from(prefix)?.key.startsWith(prefix) === true;
+    return this.#seek(prefix)?.key.startsWith(prefix) === true;
   }
 
   /** Visits the pairs whose names begin with `prefix`, in order, until `visit` returns false. */
   scan(prefix: string, visit: (pair: Pair) => boolean | undefined): void {
     for (
-      let pair = this.#from(prefix);
+      let pair = this.#seek(prefix);
       pair?.key.startsWith(prefix);
       pair = this.#pairs.nextHigherPair(pair.key)?.[1]
     ) {
@@ -108,14 +108,14 @@ export class Mirror {
    * prefix.
    */
   withPrefix(prefix: string): Pair[] {
-    const found: Pair[] = [];
-    const take = (_name: string, pair: Pair): void => {
-      found.push(pair);
+    const pairs: Pair[] = [];
+    const collect = (_name: string, pair: Pair): void => {
+      pairs.push(pair);
     };
     const end = successor(prefix);
-    if (end === undefined) this.#pairs.forEachPair(take);
-    else this.#pairs.forRange(prefix, end, false, take);
-    return found;
+    if (end === undefined) this.#pairs.forEachPair(collect);
+    else this.#pairs.forRange(prefix, end, false, collect);
+    return pairs;
   }
 
   /**
@@ -126,7 +126,7 @@ export class Mirror {
     const base = directory.endsWith('/') ? directory : `${directory}/`;
     const leaves: string[] = [];
     const directories: string[] = [];
-    let pair = this.#from(base);
+    let pair = this.#seek(base);
     while (pair?.key.startsWith(base)) {
       const slash = pair.key.indexOf('/', base.length);
       if (slash < 0) {
@@ -134,7 +134,7 @@ export class Mirror {
         pair = this.#pairs.nextHigherPair(pair.key)?.[1];
       } else {
         directories.push(pair.key.slice(base.length, slash));
-        pair = this.#from(`${pair.key.slice(0, slash)}${AFTER_SLASH}`);
+        pair = this.#seek(`${pair.key.slice(0, slash)}${AFTER_SLASH}`);
       }
     }
     // Sorted again, because `a-b/x` sorts before `a/x` although `a` sorts before `a-b`.
@@ -145,7 +145,7 @@ export class Mirror {
   clone(): Mirror {
     const copy = new Mirror();
     copy.#pairs = this.#pairs.clone();
-    copy.#namesakes = new Map(this.#namesakes);
+    copy.#aliases = new Map(this.#aliases);
     copy.#origin = this.#origin;
     copy.#revision = this.#revision;
     copy.#since = this.#since;
@@ -155,7 +155,7 @@ export class Mirror {
   }
 
   /** Returns the first pair whose name is `name` or later. */
-  #from(name: string): Pair | undefined {
+  #seek(name: string): Pair | undefined {
     return this.#pairs.get(name) ?? this.#pairs.nextHigherPair(name)?.[1];
   }
 
@@ -170,38 +170,38 @@ export class Mirror {
         unclean.push(pair);
         continue;
       }
-      if (isLeftOut(pair.key)) continue;
+      if (isHidden(pair.key)) continue;
       sorted &&= last < pair.key;
       last = pair.key;
       names.push(pair.key);
       clean.push(pair);
     }
-    this.#pairs = sorted ? bulkLoad(names, clean, NODE_SIZE, compare) : inserted(clean);
-    this.#namesakes = new Map();
+    this.#pairs = sorted ? bulkLoad(names, clean, NODE_SIZE, compare) : buildTree(clean);
+    this.#aliases = new Map();
     for (const pair of unclean) this.#set(pair.key, pair);
   }
 
-  /** Puts a key, or deletes it if there is no pair. Returns its name, unless that is certain to look as before. */
+  /** Puts a key, or deletes it if there is no pair. Returns its name, unless the pair under that name is certainly unchanged. */
   #set(key: string, pair: Pair | undefined): string | undefined {
     const name = cleanKey(key);
-    if (isLeftOut(name)) return undefined;
-    if (name !== key || this.#namesakes.has(name)) return this.#setNamesake(name, key, pair);
+    if (isHidden(name)) return undefined;
+    if (name !== key || this.#aliases.has(name)) return this.#setAlias(name, key, pair);
     if (pair === undefined) return this.#pairs.delete(name) ? name : undefined;
     this.#pairs.set(name, pair);
     return name;
   }
 
-  /** The same for a name that several keys may have. */
-  #setNamesake(name: string, key: string, pair: Pair | undefined): string | undefined {
-    const alone = this.#pairs.get(name);
-    const before = this.#namesakes.get(name) ?? (alone === undefined ? [] : [alone]);
+  /** Like `#set`, for a name that several keys may map to. */
+  #setAlias(name: string, key: string, pair: Pair | undefined): string | undefined {
+    const current = this.#pairs.get(name);
+    const before = this.#aliases.get(name) ?? (current === undefined ? [] : [current]);
     const pairs = before.filter((other) => other.key !== key);
     if (pair !== undefined) pairs.push(pair);
     else if (pairs.length === before.length) return undefined;
-    if (pairs.some((one) => one.key !== name)) this.#namesakes.set(name, pairs);
-    else this.#namesakes.delete(name);
+    if (pairs.some((alias) => alias.key !== name)) this.#aliases.set(name, pairs);
+    else this.#aliases.delete(name);
 
-    const exact = pairs.find((one) => one.key === name);
+    const exact = pairs.find((alias) => alias.key === name);
     if (exact !== undefined && key !== name) return undefined;
     const visible = exact ?? pairs.sort((a, b) => compare(a.key, b.key))[0];
     if (visible === undefined) this.#pairs.delete(name);
@@ -218,8 +218,8 @@ const NODE_SIZE = 64;
 /** The character after the slash: `/a0` is the first name after everything under `/a/`. */
 const AFTER_SLASH = '0';
 
-/** A template that joins the name `..` to a path would leave the directory in which the key was written. */
-function isLeftOut(name: string): boolean {
+/** Hides confetd's own keys, and keys with `..`: a template that joins such a name to a path would leave its directory. */
+function isHidden(name: string): boolean {
   return name.startsWith(RESERVED_DIRECTORY) || name.includes('/../') || name.endsWith('/..');
 }
 
@@ -228,7 +228,7 @@ function compare(a: string, b: string): number {
   return a < b ? -1 : 1;
 }
 
-function inserted(pairs: readonly Pair[]): Tree {
+function buildTree(pairs: readonly Pair[]): Tree {
   const tree = bulkLoad<string, Pair>([], [], NODE_SIZE, compare);
   for (const pair of pairs) tree.set(pair.key, pair);
   return tree;
@@ -236,9 +236,9 @@ function inserted(pairs: readonly Pair[]): Tree {
 
 /** Returns the first string after all strings that begin with `prefix`, or undefined if there is none. */
 function successor(prefix: string): string | undefined {
-  for (let at = prefix.length - 1; at >= 0; at--) {
-    const unit = prefix.charCodeAt(at);
-    if (unit < 0xffff) return prefix.slice(0, at) + String.fromCharCode(unit + 1);
+  for (let index = prefix.length - 1; index >= 0; index--) {
+    const unit = prefix.charCodeAt(index);
+    if (unit < 0xffff) return prefix.slice(0, index) + String.fromCharCode(unit + 1);
   }
   return undefined;
 }

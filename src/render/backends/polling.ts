@@ -1,6 +1,7 @@
-import { backoffMs, messageOf } from '../../lib/index.js';
+import { type Backoff, backoffMs, messageOf } from '../../lib/index.js';
 import { type Clock, type Random, sleep, withDeadline } from '../../lib/io/index.js';
 import {
+  configuredBackoff,
   type Snapshot,
   type Source,
   type SourceListener,
@@ -9,12 +10,15 @@ import {
   type Subtree,
 } from './source.js';
 
+export const READ_TIMEOUT_MS = 15_000;
+const POLL_BACKOFF: Backoff = { initialMs: 100, maxMs: 10_000 };
+
 export interface PollPorts {
   readonly clock: Clock;
   readonly random: Random;
 }
 
-/** A source that is read periodically instead of being followed, as confd does without `-watch`. */
+/** Wraps a source so that it is read periodically instead of being watched, as confd does without `-watch`. */
 export function withPolling(
   source: Source,
   intervalMs: number,
@@ -23,7 +27,7 @@ export function withPolling(
 ): Source {
   const { clock, random } = ports;
   const { readTimeoutMs = READ_TIMEOUT_MS } = timing;
-  const followings = new Subscriptions();
+  const subscriptions = new Subscriptions();
 
   async function poll(
     subtrees: readonly Subtree[],
@@ -31,26 +35,26 @@ export function withPolling(
     signal: AbortSignal,
   ): Promise<void> {
     let last: Snapshot | undefined;
-    let lost = true;
+    let isDisconnected = true;
     for (let failures = 0; !signal.aborted; ) {
       let delayMs = intervalMs;
       try {
-        const snapshot = await withDeadline(clock, readTimeoutMs, signal, (bounded) =>
-          source.load(subtrees, bounded),
+        const snapshot = await withDeadline(clock, readTimeoutMs, signal, (deadline) =>
+          source.load(subtrees, deadline),
         );
         if (signal.aborted) return;
-        if (lost) listener.connected(`${source.name}, read every ${intervalMs / 1000} s`);
-        lost = false;
+        if (isDisconnected) listener.connected(`${source.name}, read every ${intervalMs / 1000} s`);
+        isDisconnected = false;
         failures = 0;
-        const same =
+        const isUnchanged =
           last !== undefined && last.origin === snapshot.origin && last.revision === snapshot.revision;
-        if (!same) listener.snapshot(snapshot);
+        if (!isUnchanged) listener.snapshot(snapshot);
         last = snapshot;
       } catch (error) {
         if (signal.aborted) return;
-        if (!lost || failures === 0) listener.disconnected(messageOf(error));
-        lost = true;
-        delayMs = Math.min(delayMs, retryMs(random, failures++, timing));
+        if (!isDisconnected || failures === 0) listener.disconnected(messageOf(error));
+        isDisconnected = true;
+        delayMs = Math.min(delayMs, retryDelayMs(random, failures++, timing));
       }
       await sleep(clock, delayMs, signal);
     }
@@ -60,20 +64,12 @@ export function withPolling(
     name: source.name,
     history: source.history,
     load: (subtrees, signal) => source.load(subtrees, signal),
-    subscribe: (subtrees, listener) => followings.start((signal) => poll(subtrees, listener, signal)),
-    close: () => followings.close().then(() => source.close()),
+    subscribe: (subtrees, listener) => subscriptions.start((signal) => poll(subtrees, listener, signal)),
+    close: () => subscriptions.close().then(() => source.close()),
   };
 }
 
-/** Delay before a store is read again after a failure. */
-export function retryMs(random: Random, failures: number, timing: SourceTiming = {}): number {
-  return backoffMs(
-    failures,
-    { initialMs: timing.initialRetryMs ?? FIRST_RETRY_MS, maxMs: timing.maxRetryMs ?? MAX_RETRY_MS },
-    random,
-  );
+/** Returns the delay before a store is read again; `failures` is the number of earlier consecutive failures. */
+export function retryDelayMs(random: Random, failures: number, timing: SourceTiming = {}): number {
+  return backoffMs(failures, configuredBackoff(timing, POLL_BACKOFF), random);
 }
-
-export const READ_TIMEOUT_MS = 15_000;
-const FIRST_RETRY_MS = 100;
-const MAX_RETRY_MS = 10_000;

@@ -1,8 +1,8 @@
 import { setMaxListeners } from 'node:events';
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import { type Clock, sleep, withDeadline } from '../../lib/io/index.js';
-import { CountedKeys } from './local-revisions.js';
-import { type PollPorts, READ_TIMEOUT_MS, retryMs } from './polling.js';
+import { LocalRevisions } from './local-revisions.js';
+import { type PollPorts, READ_TIMEOUT_MS, retryDelayMs } from './polling.js';
 import {
   type Snapshot,
   type Source,
@@ -14,6 +14,8 @@ import {
 } from './source.js';
 import { inSubtree, outermost } from './subtree.js';
 
+const DEBOUNCE_MS = 20;
+
 /** When a store without revisions is listed again. */
 export interface RelistOptions {
   /** The store is listed at least this often. */
@@ -23,21 +25,21 @@ export interface RelistOptions {
 }
 
 /** All keys of some subtrees, and a way to learn that they may have changed. */
-export interface Reading {
-  /** The values by clean key name. */
+export interface Listing {
+  /** The values, by clean key name. */
   readonly keys: ReadonlyMap<string, string>;
   /** The node that responded, and how changes are detected. */
   readonly where: string;
   /**
-   * Resolves when a key may have changed since this read began; rejects if that can no longer be known. Undefined if
+   * Resolves when a key may have changed since this listing began; rejects if that can no longer be known. Undefined if
    * the store doesn't report changes. The caller aborts the signal when it no longer waits.
    */
   readonly changed: ((signal: AbortSignal) => Promise<void>) | undefined;
-  /** The version of each subtree that was read, as far as the store tells it. */
+  /** The version of each subtree that was listed, if the store reports versions. */
   readonly versions?: ReadonlyMap<Subtree, Version>;
 }
 
-/** Tells a store in which keys were deleted from one that was replaced or restored. */
+/** Distinguishes a store in which keys were deleted from one that was replaced or restored from a backup. */
 export interface Version {
   /** Identifies the data, such as the ID of a cluster or of a mount. */
   readonly id?: string | undefined;
@@ -45,19 +47,19 @@ export interface Version {
   readonly index?: number;
 }
 
-/** A store without revisions, which is reread as a whole. */
+/** A store without revisions, which can only be listed as a whole. */
 export interface KeyStore {
   readonly name: string;
   /** The nodes, for messages. */
   readonly nodes: string;
-  /** Increases whenever a connection is lost, also if no read fails because of it. */
+  /** Increases whenever a connection is lost, even if no request fails because of it. */
   readonly disconnects: number;
   /**
-   * Reads all keys of the subtrees. Ends with the signal, and rejects with a readable message. `watch` requests
-   * `changed` in the result.
+   * Lists all keys of the subtrees; `watch` requests `changed` in the result. Rejects with a message for users, at the
+   * latest when the signal aborts.
    */
-  read(subtrees: readonly Subtree[], watch: boolean, signal: AbortSignal): Promise<Reading>;
-  /** Keeps the login valid until the signal aborts. Runs while the store is followed, and never rejects. */
+  list(subtrees: readonly Subtree[], watch: boolean, signal: AbortSignal): Promise<Listing>;
+  /** Keeps the login valid until the signal aborts. Runs from the first subscription on, and never rejects. */
   keepAlive?(signal: AbortSignal): Promise<void>;
   close(): Promise<void>;
 }
@@ -67,15 +69,15 @@ export interface RelistingSourceOptions extends RelistOptions, PollPorts {
 }
 
 /**
- * Makes a store without revisions a source: it is reread whenever something may have changed, and the differences
- * become the next revision. Revisions count the changes that this process has seen, from 1. One read may mix values
- * from different times.
+ * Adapts a {@link KeyStore} to a source. The store is listed again whenever something may have changed, and the
+ * differences become the next revision (see {@link LocalRevisions}). A listing isn't atomic: it may mix values from
+ * different times.
  */
 export class RelistingSource implements Source {
   readonly name: string;
   readonly #store: KeyStore;
   readonly #options: RelistingSourceOptions;
-  readonly #followings = new Subscriptions();
+  readonly #subscriptions = new Subscriptions();
   #isKeptAlive = false;
 
   constructor(store: KeyStore, options: RelistingSourceOptions) {
@@ -85,76 +87,77 @@ export class RelistingSource implements Source {
   }
 
   async load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {
-    const state = new CountedKeys(originOf(this.#store));
-    const { keys } = await this.#read(subtrees, false, signal);
-    state.adopt(keys);
-    return state.snapshot();
+    const revisions = new LocalRevisions(localOrigin(this.#store));
+    const { keys } = await this.#list(subtrees, false, signal);
+    revisions.update(keys);
+    return revisions.snapshot();
   }
 
   subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {
-    // One for all followings, until the source is closed.
-    if (!this.#isKeptAlive) this.#followings.start(async (signal) => await this.#store.keepAlive?.(signal));
+    // One keep-alive task serves all subscriptions, until the source is closed.
+    if (!this.#isKeptAlive)
+      this.#subscriptions.start(async (signal) => await this.#store.keepAlive?.(signal));
     this.#isKeptAlive = true;
-    return this.#followings.start((signal) => this.#follow(subtrees, listener, signal));
+    return this.#subscriptions.start((signal) => this.#run(subtrees, listener, signal));
   }
 
   async close(): Promise<void> {
-    await this.#followings.close();
+    await this.#subscriptions.close();
     await this.#store.close();
   }
 
-  async #follow(subtrees: readonly Subtree[], listener: SourceListener, signal: AbortSignal): Promise<void> {
+  async #run(subtrees: readonly Subtree[], listener: SourceListener, signal: AbortSignal): Promise<void> {
     const { clock, random, intervalMs, watch, timing } = this.#options;
-    const state = new CountedKeys(originOf(this.#store));
-    let told: 'nothing' | 'found' | 'lost' = 'nothing';
-    /** The last read, and the store's disconnects when it began; undefined after a failure. */
-    let last: { readonly versions: Reading['versions']; readonly disconnects: number } | undefined;
+    const revisions = new LocalRevisions(localOrigin(this.#store));
+    let reported: 'connected' | 'disconnected' | undefined;
+    /** The versions of the last listing, and the store's disconnects when it began; undefined after a failure. */
+    let last: { readonly versions: Listing['versions']; readonly disconnects: number } | undefined;
     for (let failures = 0; !signal.aborted; ) {
       try {
         const { disconnects } = this.#store;
-        const reading = await this.#read(subtrees, watch, signal);
+        const listing = await this.#list(subtrees, watch, signal);
         if (signal.aborted) return;
-        if (told !== 'found') listener.connected(reading.where);
-        told = 'found';
-        const first = state.revision === 0;
-        const changes = state.adopt(reading.keys);
+        if (reported !== 'connected') listener.connected(listing.where);
+        reported = 'connected';
+        const isFirst = revisions.revision === 0;
+        const changes = revisions.update(listing.keys);
         const deleted = changes.flatMap((change) => (change.type === 'delete' ? [change.key] : []));
         const isContinuous =
           last?.disconnects === this.#store.disconnects &&
-          hasAdvanced(last.versions, reading.versions, deleted);
-        last = { versions: reading.versions, disconnects };
-        if (first || (deleted.length > 0 && !isContinuous)) listener.snapshot(state.snapshot());
+          hasAdvanced(last.versions, listing.versions, deleted);
+        last = { versions: listing.versions, disconnects };
+        if (isFirst || (deleted.length > 0 && !isContinuous)) listener.snapshot(revisions.snapshot());
         else if (changes.length > 0) {
-          listener.changes({ revision: state.revision, changes, committedAtMs: undefined });
+          listener.changes({ revision: revisions.revision, changes, committedAtMs: undefined });
         }
         failures = 0;
-        await untilChanged(reading, clock, intervalMs, signal).catch((error: unknown) => {
-          throw this.#named(error);
+        await untilChanged(listing, clock, intervalMs, signal).catch((error: unknown) => {
+          throw this.#sourceError(error);
         });
-        // Changes often come in bursts, and each read fetches all keys from the store.
-        await sleep(clock, SETTLE_MS, signal);
+        // Changes often come in bursts, and each listing fetches all keys from the store.
+        await sleep(clock, DEBOUNCE_MS, signal);
       } catch (error) {
         if (signal.aborted) return;
-        if (told !== 'lost') listener.disconnected(messageOf(error));
-        told = 'lost';
+        if (reported !== 'disconnected') listener.disconnected(messageOf(error));
+        reported = 'disconnected';
         last = undefined;
-        await sleep(clock, retryMs(random, failures++, timing), signal);
+        await sleep(clock, retryDelayMs(random, failures++, timing), signal);
       }
     }
   }
 
-  async #read(subtrees: readonly Subtree[], watch: boolean, signal: AbortSignal): Promise<Reading> {
+  async #list(subtrees: readonly Subtree[], watch: boolean, signal: AbortSignal): Promise<Listing> {
     const { clock, timing } = this.#options;
     try {
-      return await withDeadline(clock, timing?.readTimeoutMs ?? READ_TIMEOUT_MS, signal, (bounded) =>
-        this.#store.read(outermost(subtrees), watch, bounded),
+      return await withDeadline(clock, timing?.readTimeoutMs ?? READ_TIMEOUT_MS, signal, (deadline) =>
+        this.#store.list(outermost(subtrees), watch, deadline),
       );
     } catch (error) {
-      throw this.#named(error);
+      throw this.#sourceError(error);
     }
   }
 
-  #named(error: unknown): ConfetdError {
+  #sourceError(error: unknown): ConfetdError {
     const { name, nodes } = this.#store;
     return new ConfetdError('source', `${name} (${nodes}): ${messageOf(error)}`, { cause: error });
   }
@@ -162,11 +165,11 @@ export class RelistingSource implements Source {
 
 /** Whether each subtree with a deleted key has a later version of the same data. */
 function hasAdvanced(
-  before: Reading['versions'],
-  now: Reading['versions'],
+  before: Listing['versions'],
+  current: Listing['versions'],
   deleted: readonly string[],
 ): boolean {
-  return [...(now ?? [])].every(([subtree, { id, index = Number.POSITIVE_INFINITY }]) => {
+  return [...(current ?? [])].every(([subtree, { id, index = Number.POSITIVE_INFINITY }]) => {
     const previous = before?.get(subtree);
     const isLater = id === previous?.id && index > (previous?.index ?? -1);
     return isLater || !deleted.some((key) => inSubtree(subtree, key));
@@ -175,7 +178,7 @@ function hasAdvanced(
 
 /** Resolves when something may have changed, or when the polling interval has passed. */
 async function untilChanged(
-  { changed }: Reading,
+  { changed }: Listing,
   clock: Clock,
   intervalMs: number,
   signal: AbortSignal,
@@ -184,22 +187,20 @@ async function untilChanged(
   const abort = new AbortController();
   // A store may wait with one request per subtree.
   setMaxListeners(0, abort.signal);
-  const end = (): void => abort.abort();
-  signal.addEventListener('abort', end, { once: true });
+  const onAbort = (): void => abort.abort();
+  signal.addEventListener('abort', onAbort, { once: true });
   try {
     await Promise.race([changed(abort.signal), sleep(clock, intervalMs, abort.signal)]);
   } finally {
-    signal.removeEventListener('abort', end);
+    signal.removeEventListener('abort', onAbort);
     abort.abort();
   }
 }
 
 /**
- * Must not look like a cluster ID: another process counts revisions from 1 again, which doesn't mean that the history
+ * The origin must not look like a cluster ID: another process counts revisions from 1 again, which doesn't mean that the history
  * went back.
  */
-function originOf({ name, nodes }: KeyStore): string {
+function localOrigin({ name, nodes }: KeyStore): string {
   return `${name}:${nodes}`;
 }
-
-const SETTLE_MS = 20;

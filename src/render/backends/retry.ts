@@ -1,27 +1,26 @@
-import { backoffMs, ConfetdError, systemCode } from '../../lib/index.js';
+import { type Backoff, backoffMs, ConfetdError, systemCode } from '../../lib/index.js';
 import { sleep } from '../../lib/io/index.js';
 import type { PollPorts } from './polling.js';
-import type { Snapshot, Source, SourceTiming, Subtree } from './source.js';
+import { configuredBackoff, type Snapshot, type Source, type SourceTiming, type Subtree } from './source.js';
 
-/** A source that retries `load` if the store can't be reached. Following always retries by itself. */
+const LOAD_BACKOFF: Backoff = { initialMs: 50, maxMs: 5_000 };
+
+/** Wraps a source so that `load` is retried if the store can't be reached. Subscriptions always retry by themselves. */
 export function withRetries(source: Source, timing: SourceTiming, { clock, random }: PollPorts): Source {
-  const { loadAttempts = 1, initialRetryMs = 50, maxRetryMs = 5_000 } = timing;
+  const { loadAttempts = 1 } = timing;
+  const backoff = configuredBackoff(timing, LOAD_BACKOFF);
 
   async function load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {
-    let before: unknown;
+    let previousError: unknown;
     for (let attempt = 1; ; attempt++) {
       try {
         return await source.load(subtrees, signal);
       } catch (error) {
         // An attempt that was aborted halfway has a less useful error than the one before it.
-        if (signal.aborted) throw before ?? error;
+        if (signal.aborted) throw previousError ?? error;
         if (attempt >= loadAttempts || !isUnreachable(error)) throw error;
-        before = error;
-        await sleep(
-          clock,
-          backoffMs(attempt - 1, { initialMs: initialRetryMs, maxMs: maxRetryMs }, random),
-          signal,
-        );
+        previousError = error;
+        await sleep(clock, backoffMs(attempt - 1, backoff, random), signal);
         if (signal.aborted) throw error;
       }
     }
@@ -37,19 +36,19 @@ export function withRetries(source: Source, timing: SourceTiming, { clock, rando
 }
 
 /**
- * Whether an error means that the store can't be reached. A refused login isn't retried, because some stores lock the
+ * Whether an error means that the store can't be reached. A rejected login isn't retried, because some stores lock the
  * account after a few attempts.
  */
 export function isUnreachable(error: unknown): boolean {
-  for (let at = error; at instanceof Error; at = at.cause) {
-    if (at instanceof ConfetdError && (at.code === 'unavailable' || at.code === 'deadline_exceeded'))
+  for (let cause = error; cause instanceof Error; cause = cause.cause) {
+    if (cause instanceof ConfetdError && (cause.code === 'unavailable' || cause.code === 'deadline_exceeded'))
       return true;
-    if (UNREACHABLE.has(systemCode(at) ?? '')) return true;
+    if (UNREACHABLE_CODES.has(systemCode(cause) ?? '')) return true;
   }
   return false;
 }
 
-const UNREACHABLE: ReadonlySet<string> = new Set([
+const UNREACHABLE_CODES: ReadonlySet<string> = new Set([
   'ECONNREFUSED',
   'ECONNRESET',
   'EHOSTUNREACH',

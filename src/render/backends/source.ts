@@ -1,4 +1,6 @@
-/** A key and its value as text, for templates and hooks. Bytes that aren't UTF-8 are represented as in byte-text.ts. */
+import type { Backoff } from '../../lib/index.js';
+
+/** A key and its value as text, for templates and hooks. lib/text/byte-text.ts describes how bytes that aren't UTF-8 are represented. */
 export interface Pair {
   readonly key: string;
   readonly value: string;
@@ -7,14 +9,14 @@ export interface Pair {
 }
 
 /**
- * A path that selects itself and everything under `path/`; '' selects every key. It has no trailing slash. With two
- * slashes at its end, `path//` selects every key that begins with `path`, as `keys` does in some backends of confd.
+ * A path that selects itself and everything under `path/`; '' selects every key. It has no trailing slash. The special
+ * form `path//` selects every key that begins with the text `path`, as `keys` does in some backends of confd.
  */
 export type Subtree = string;
 
 /** All pairs of the subtrees at one revision. */
 export interface Snapshot {
-  /** Identifies the store that the revisions belong to: a cluster ID in hex, `env` or `file:PATH`. */
+  /** Identifies the store that the revisions belong to: a cluster ID in hex, `env`, `file:PATH` or `BACKEND:NODES`. */
   readonly origin: string;
   readonly revision: number;
   readonly pairs: readonly Pair[];
@@ -24,7 +26,7 @@ export type Change =
   | { readonly type: 'put'; readonly pair: Pair }
   | { readonly type: 'delete'; readonly key: string; readonly modRevision: number };
 
-/** Who made a revision, and when. */
+/** Who created a revision, and when. */
 export interface ChangeOrigin {
   /** For display, such as `alice through m1`; empty if unknown. */
   readonly author: string;
@@ -39,14 +41,14 @@ export interface ChangeOrigin {
 export interface ChangeBatch {
   readonly revision: number;
   readonly changes: readonly Change[];
-  /** By revision; only for sources that know it. */
+  /** The origin of each revision, if the source knows it. */
   readonly origins?: ReadonlyMap<number, ChangeOrigin>;
   /** Clock.monotonicMs() at the newest commit in this batch, for measuring latencies; undefined if unknown. */
   readonly committedAtMs: number | undefined;
 }
 
 /**
- * Receives the events of a followed source in order: first a snapshot, and another one whenever the source had to start
+ * Receives the events of a subscription in order: first a snapshot, and another one whenever the source had to start
  * over. A deletion is delivered as a change only if the source knows that the key was deleted. If it may have been lost
  * instead, for example because the store has restarted, the source delivers a snapshot without it.
  */
@@ -59,8 +61,8 @@ export interface SourceListener {
    */
   newest?(revision: number): void;
   /**
-   * The source is connected to `where`: called first, and again after each `lost`. This says nothing about changes that
-   * were missed.
+   * Called when the source has connected, and again after each outage; `where` describes the node, for messages. This
+   * says nothing about changes that were missed.
    */
   connected(where: string): void;
   /**
@@ -72,8 +74,9 @@ export interface SourceListener {
 
 export interface SourceSubscription {
   /**
-   * Has `revision` delivered even if it changes none of the subtrees. Resolves when it is, or when the signal aborts;
-   * never rejects. Only sources that don't see every revision of their store have this method.
+   * Requests a batch for `revision`, even if that revision changes none of the subtrees. Resolves when it has been
+   * delivered or the signal aborts; never rejects. Only sources that don't see every revision of their store have
+   * this method.
    */
   catchUp?(revision: number, signal: AbortSignal): Promise<void>;
   /** The listener isn't called after the promise has resolved. */
@@ -83,8 +86,8 @@ export interface SourceSubscription {
 /** Access to earlier revisions, for sources that keep them. */
 export interface History {
   /**
-   * Loads all pairs of the subtrees at a revision. Fails with a `source` error if the revision is compacted or in the
-   * future.
+   * Loads all pairs of the subtrees at a revision.
+   * @throws `source` if the revision is compacted or in the future.
    */
   loadAt(subtrees: readonly Subtree[], revision: number, signal: AbortSignal): Promise<Snapshot>;
   /**
@@ -94,15 +97,18 @@ export interface History {
   deletedAt(key: string, from: number, to: number, signal: AbortSignal): Promise<number | undefined>;
 }
 
-/** A source of keys. If the store can't be reached, the source retries; it never ends the process. */
+/** An open backend. */
 export interface Source {
   /** Name for logs and the status, such as `embedded`, `etcdv3`, `env` or `file`. */
   readonly name: string;
   /** Undefined if the source keeps no history. */
   readonly history?: History | undefined;
-  /** Loads one snapshot. Fails with a `source` error that says what was tried, at the latest when the signal aborts. */
+  /**
+   * Loads one snapshot.
+   * @throws `source`, with a message that says what was tried; at the latest when the signal aborts.
+   */
   load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot>;
-  /** Delivers a snapshot and then every change. */
+  /** Delivers a snapshot and then every change. While the store can't be reached, it retries with backoff. */
   subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription;
   close(): Promise<void>;
 }
@@ -120,27 +126,35 @@ export interface SourceTiming {
   readonly loadAttempts?: number;
 }
 
-/** The active followings of a source. Each is a task that runs until it is closed. */
-export class Subscriptions {
-  readonly #all = new Set<SourceSubscription>();
+/** Returns the backoff that `timing` sets, with a backend's defaults for the limits that it doesn't set. */
+export function configuredBackoff(timing: SourceTiming, defaults: Backoff): Backoff {
+  return {
+    initialMs: timing.initialRetryMs ?? defaults.initialMs,
+    maxMs: timing.maxRetryMs ?? defaults.maxMs,
+  };
+}
 
-  /** Starts a following; `run` must end when its signal aborts, and must never reject. */
+/** The active subscriptions of a source. Each is a task that runs until it is closed. */
+export class Subscriptions {
+  readonly #active = new Set<SourceSubscription>();
+
+  /** Starts a subscription; `run` must return when its signal aborts, and must never reject. */
   start(run: (signal: AbortSignal) => Promise<void>): SourceSubscription {
     const abort = new AbortController();
     const done = run(abort.signal);
-    const following = {
+    const subscription = {
       close: () => {
-        this.#all.delete(following);
+        this.#active.delete(subscription);
         abort.abort();
         return done;
       },
     };
-    this.#all.add(following);
-    return following;
+    this.#active.add(subscription);
+    return subscription;
   }
 
-  /** Closes all followings and waits for them to end. */
+  /** Closes all subscriptions and waits for their tasks. */
   async close(): Promise<void> {
-    await Promise.all([...this.#all].map((following) => following.close()));
+    await Promise.all([...this.#active].map((subscription) => subscription.close()));
   }
 }

@@ -25,6 +25,8 @@ function isClean(key: string): boolean {
 }
 
 const SLASH = 47;
+/** The byte after the slash: `/a0` is the first key after everything under `/a/`. */
+const AFTER_SLASH = '0';
 
 export function keyOfChange(change: Change): string {
   return change.type === 'put' ? change.pair.key : change.key;
@@ -34,24 +36,24 @@ export function keyOfChange(change: Change): string {
 export function inSubtree(subtree: Subtree, key: string): boolean {
   if (subtree === '') return true;
   const name = cleanKey(key);
-  const beginning = textPrefix(subtree);
-  if (beginning !== undefined) return name.startsWith(beginning);
+  const prefix = textPrefix(subtree);
+  if (prefix !== undefined) return name.startsWith(prefix);
   return (
     name.startsWith(subtree) && (name.length === subtree.length || name.charCodeAt(subtree.length) === SLASH)
   );
 }
 
-/** The text that keys begin with in a subtree like `path//`; undefined for others. */
+/** Returns `path` for a subtree of the form `path//`, which selects keys by their text; otherwise undefined. */
 export function textPrefix(subtree: Subtree): string | undefined {
   return subtree.charCodeAt(subtree.length - 1) === SLASH ? subtree.slice(0, -2) : undefined;
 }
 
-/** Whether `outer` has every key that `inner`, which isn't '', can have. */
+/** Whether `outer` selects every key that `inner` selects. `inner` must not be ''. */
 export function containsSubtree(outer: Subtree, inner: Subtree): boolean {
-  const beginning = textPrefix(inner);
-  if (beginning === undefined) return inSubtree(outer, inner);
-  // `/a` lacks the key `/ab`, which `/a//` has.
-  return outer !== beginning && inSubtree(outer, beginning);
+  const prefix = textPrefix(inner);
+  if (prefix === undefined) return inSubtree(outer, inner);
+  // `/a` doesn't contain `/a//`, which also selects `/ab`.
+  return outer !== prefix && inSubtree(outer, prefix);
 }
 
 /** Whether any of the subtrees contains a key. */
@@ -67,20 +69,20 @@ export function outermost(subtrees: readonly Subtree[]): readonly Subtree[] {
     if (!kept.some((outer) => containsSubtree(outer, subtree))) kept.push(subtree);
   }
   // `/a//` sorts after `/a-b`, which it contains.
-  const byText = kept.filter((outer) => textPrefix(outer) !== undefined);
-  return kept.filter((inner) => !byText.some((outer) => outer !== inner && containsSubtree(outer, inner)));
+  const textSubtrees = kept.filter((outer) => textPrefix(outer) !== undefined);
+  return kept.filter(
+    (inner) => !textSubtrees.some((outer) => outer !== inner && containsSubtree(outer, inner)),
+  );
 }
 
-/** The outermost subtrees of several resources or hooks. */
+/** Returns the outermost subtrees of several resources or hooks. */
 export function combinedSubtrees(
-  readers: readonly { readonly subtrees: readonly Subtree[] }[],
+  consumers: readonly { readonly subtrees: readonly Subtree[] }[],
 ): readonly Subtree[] {
-  return outermost(readers.flatMap(({ subtrees }) => subtrees));
+  return outermost(consumers.flatMap(({ subtrees }) => subtrees));
 }
 
-/**
- * Returns the non-overlapping ranges for some subtrees: for each subtree the key itself, and everything under `key/`.
- */
+/** Returns non-overlapping etcd ranges that cover the subtrees: for each, the key itself and everything under `key/`. */
 export function keyRanges(subtrees: readonly Subtree[]): readonly KeyRange[] {
   return outermost(subtrees).flatMap((subtree) => {
     if (subtree === '') return [ALL_KEYS];
@@ -102,7 +104,7 @@ export function spanningRange(subtrees: readonly Subtree[]): KeyRange {
   return { key: first, end };
 }
 
-/** Whether a key, without being cleaned, is in one of the subtrees, that is, in the ranges of {@link rangesOf}. */
+/** Whether a key, without being cleaned, is in one of the subtrees, that is, in the ranges of {@link keyRanges}. */
 export function inKeyRanges(subtrees: readonly Subtree[], key: string): boolean {
   return subtrees.some(
     (subtree) =>
@@ -110,6 +112,3 @@ export function inKeyRanges(subtrees: readonly Subtree[], key: string): boolean 
       (key.startsWith(subtree) && (key.length === subtree.length || key[subtree.length] === '/')),
   );
 }
-
-/** The byte after the slash: `/a0` is the first key after everything under `/a/`. */
-const AFTER_SLASH = '0';

@@ -14,11 +14,11 @@ export interface TlsFiles {
   readonly certFile?: string;
   readonly keyFile?: string;
   readonly caFile?: string;
-  /** Without `caFile`: CA certificates as PEM text. */
+  /** CA certificates as PEM text; used if there is no `caFile`. */
   readonly caText?: string;
-  /** Without either: a directory of files with CA certificates. */
+  /** A directory of files with CA certificates; used if there is neither `caFile` nor `caText`. */
   readonly caDirectory?: string;
-  /** The name that the server's certificate must have, if it isn't that of the node. */
+  /** The name that the server's certificate must have, if it isn't the node's host name. */
   readonly serverName?: string;
   /** The environment variables that were used instead of flags, for messages. */
   readonly variables?: Partial<TlsFlagNames>;
@@ -26,7 +26,7 @@ export interface TlsFiles {
   readonly skipVerify?: boolean;
 }
 
-/** Called before each connection, because certificates may be renewed while this process runs. */
+/** Returns the current TLS settings. Called before each connection, because certificates may be renewed while this process runs. */
 export type TlsProvider = () => Promise<TlsOptions>;
 
 /** The flags that the files were given by, for messages. */
@@ -38,7 +38,10 @@ export interface TlsFlagNames {
 
 const SOURCE_FLAGS: TlsFlagNames = { cert: 'client-cert', key: 'client-key', ca: 'client-ca-keys' };
 
-/** Reads the files, and reads them again when they have changed. Fails with `usage` if they can't be used. */
+/**
+ * Reads the files. The provider reads them again when they have changed.
+ * @throws `usage` if they can't be used.
+ */
 export async function openTls(
   files: TlsFiles,
   ports: { readonly clock: Clock; readonly log: Log },
@@ -63,24 +66,24 @@ export function nodeTlsOptions({ skipVerify = false, serverName: name, ...pem }:
 async function readTls(files: TlsFiles, flags: TlsFlagNames): Promise<TlsOptions> {
   const { certFile, keyFile, caFile, caText, caDirectory, skipVerify, variables } = files;
   const setting = (file: keyof TlsFlagNames): string => variables?.[file] ?? `--${flags[file]}`;
-  const cert = await read(setting('cert'), certFile);
-  const key = await read(setting('key'), keyFile);
+  const cert = await readPem(setting('cert'), certFile);
+  const key = await readPem(setting('key'), keyFile);
   const ca =
-    (await read(setting('ca'), caFile)) ??
+    (await readPem(setting('ca'), caFile)) ??
     (caText === undefined ? undefined : { name: setting('ca'), pem: Buffer.from(caText) }) ??
-    (await read(setting('ca'), caDirectory, readDirectory));
+    (await readPem(setting('ca'), caDirectory, readDirectory));
   const options = tlsOptions({ cert, key, ca, skipVerify }, flags);
   return files.serverName === undefined ? options : { ...options, serverName: files.serverName };
 }
 
-async function read(
+async function readPem(
   setting: string,
   path: string | undefined,
-  contents: (path: string) => Promise<Buffer> = readFile,
+  read: (path: string) => Promise<Buffer> = readFile,
 ): Promise<PemFile | undefined> {
   if (path === undefined) return undefined;
   try {
-    return { name: `${setting} ${path}`, pem: await contents(path) };
+    return { name: `${setting} ${path}`, pem: await read(path) };
   } catch (error) {
     throw new ConfetdError('usage', `${setting} ${path} can't be read: ${messageOf(error)}`, {
       cause: error,

@@ -76,7 +76,7 @@ export function readHook(fields: Fields, number: number, around: Surroundings): 
   if (command === undefined) return undefined;
   return {
     name: `${around.name}#${number}`,
-    position: { file: around.file, ...fields.place },
+    position: fields.position,
     prefix,
     subtrees,
     command,
@@ -108,7 +108,7 @@ export function readRegister(fields: Fields, number: number, around: Surrounding
   if (key === undefined || value === undefined) return undefined;
   return {
     name: `${around.name}#${number}`,
-    position: { file: around.file, ...fields.place },
+    position: fields.position,
     key: joinKey(prefix, key),
     value,
     // Leases count whole seconds.

@@ -83,7 +83,7 @@ export function readResource(
   }
   const rest = {
     name,
-    position: { file: around.file, ...fields.place },
+    position: fields.position,
     prefix,
     subtrees: forEach === undefined ? subtrees : followedSubtrees(forEach),
     mode: fields.mode('mode'),

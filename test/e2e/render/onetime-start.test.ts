@@ -33,7 +33,7 @@ async function loadedBy(...source: readonly string[]): Promise<readonly string[]
 
 /** What takes its time to load, and this template has no need of. */
 const NEEDLESS =
-  /^(proto\/generated|render\/template\/engines\/handlebars|store|server|fleet|cli\/confetctl)\/|\/node_modules\/(@grpc|chokidar|diff|execa|handlebars|lmdb|pino|prom-client|re2js|saxes|yaml)\//;
+  /^(proto\/generated|render\/template\/engines\/handlebars|store|server|fleet|cli\/confetctl)\/|\/node_modules\/(@grpc|chokidar|diff|execa|handlebars|lmdb|pino|prom-client|re2js|saxes|toml-eslint-parser|yaml)\//;
 
 test.each([
   ['the environment', ['--backend', 'env']],

@@ -1,4 +1,11 @@
-import { byteStringToUtf8, ConfetdError, messageOf, utf8ToByteString } from '../../../lib/index.js';
+import {
+  type Backoff,
+  backoffMs,
+  byteStringToUtf8,
+  ConfetdError,
+  messageOf,
+  utf8ToByteString,
+} from '../../../lib/index.js';
 import type { Clock, Timer } from '../../../lib/io/index.js';
 import { authorText, byteText } from '../../../lib/text/index.js';
 import type { Change, ChangeOrigin, Pair } from '../source.js';
@@ -12,40 +19,40 @@ import type {
   FeedSink,
   FeedWatcher,
 } from './feed.js';
-import { LeaderWatch } from './leader-monitor.js';
+import { LeaderMonitor } from './leader-monitor.js';
 
 export interface FeedServerOptions {
   readonly post: (message: FeedMessage) => void;
   readonly clock: Clock;
 }
 
-/** Limit for unacknowledged bytes per following; a paused watch resumes below half of it. */
+/** Limit for unacknowledged bytes per subscription; a paused watch resumes below half of it. */
 const MAX_UNACKNOWLEDGED_BYTES = 8 * 1024 * 1024;
 /** Limit for unacknowledged batches; later changes are merged. */
 const MAX_UNACKNOWLEDGED_BATCHES = 64;
-/** Approximate number of pairs, and of bytes, that are converted in one turn of the event loop. */
+/** Approximate number of pairs, and of bytes, that are converted in one iteration of the event loop. */
 const PAGE_PAIRS = 1_000;
 const PAGE_BYTES = 1024 * 1024;
 /** Estimated overhead per pair in addition to its key and value. */
 const PAIR_OVERHEAD_BYTES = 64;
-const CUT_OFF = 'cut off from the leader';
-const FIRST_RETRY_MS = 100;
-const MAX_RETRY_MS = 5_000;
+const PARTITIONED_REASON = 'cut off from the leader';
+const SNAPSHOT_BACKOFF: Backoff = { initialMs: 100, maxMs: 5_000 };
+const NEWEST_RETRY_MS = 5_000;
 
 /**
- * The main thread's side of embedded sources. It sends snapshots and changes with flow control, and keeps its turns of
- * the event loop short.
+ * The main thread's side of embedded sources. It sends snapshots and changes with flow control, and yields often, so that
+ * it doesn't block the event loop.
  */
 export class FeedServer {
   readonly #feed: EmbeddedFeed;
   readonly #options: FeedServerOptions;
   readonly #subscriptions = new Map<number, Subscription>();
-  readonly #leader: LeaderWatch;
+  readonly #leader: LeaderMonitor;
 
   constructor(feed: EmbeddedFeed, options: FeedServerOptions) {
     this.#feed = feed;
     this.#options = options;
-    this.#leader = new LeaderWatch({
+    this.#leader = new LeaderMonitor({
       clock: options.clock,
       leaderKnown: () => feed.leaderKnown,
       onChange: () => {
@@ -57,7 +64,7 @@ export class FeedServer {
   receive(request: FeedRequest): void {
     const { id } = request;
     switch (request.type) {
-      case 'follow': {
+      case 'subscribe': {
         const subscription = new Subscription(request, this.#feed, this.#leader, this.#options);
         this.#subscriptions.set(id, subscription);
         this.#leader.start();
@@ -82,7 +89,7 @@ export class FeedServer {
 }
 
 /** Changes collected for one message. */
-interface Gathered {
+interface PendingBatch {
   revision: number;
   changes: Change[];
   origins: Map<number, ChangeOrigin>;
@@ -90,38 +97,39 @@ interface Gathered {
   bytes: number;
 }
 
+/** The main thread's side of one subscription. */
 class Subscription implements FeedSink {
   readonly #id: number;
-  /** That of the snapshot; 0 for the newest one and all later changes. */
+  /** The revision of the requested snapshot; 0 for the newest one and all later changes. */
   readonly #revision: number;
   readonly #subtrees: readonly string[];
   /** The subtrees as bytes, so that keys can be compared before they are decoded. */
   readonly #byteSubtrees: readonly string[];
   readonly #feed: EmbeddedFeed;
-  readonly #leader: LeaderWatch;
+  readonly #leader: LeaderMonitor;
   readonly #options: FeedServerOptions;
   #watcher: FeedWatcher | undefined;
   /** Sizes of the unacknowledged messages, oldest first. */
   readonly #inFlight: number[] = [];
   #bytes = 0;
-  #gathered: Gathered | undefined;
-  #flushDue = false;
-  #stopped = false;
+  #pending: PendingBatch | undefined;
+  #isFlushScheduled = false;
+  #isPaused = false;
   /** Continues a snapshot that waits for acknowledgements. */
-  #onRoom = (): void => {};
+  #onDrain = (): void => {};
   #failures = 0;
   #retry: Timer | undefined;
   #newestRetry: Timer | undefined;
-  /** Why the snapshot failed; empty if nothing is wrong. */
+  /** Why the snapshot failed; empty if it hasn't. */
   #failure = '';
   #loaded = false;
-  #told: 'nothing' | 'found' | 'lost' = 'nothing';
+  #reported: 'connected' | 'disconnected' | undefined;
   #closed = false;
 
   constructor(
-    { id, subtrees, revision }: Extract<FeedRequest, { type: 'follow' }>,
+    { id, subtrees, revision }: Extract<FeedRequest, { type: 'subscribe' }>,
     feed: EmbeddedFeed,
-    leader: LeaderWatch,
+    leader: LeaderMonitor,
     options: FeedServerOptions,
   ) {
     this.#id = id;
@@ -139,19 +147,19 @@ class Subscription implements FeedSink {
     const id = this.#id;
     if (this.#closed) return;
     const { state, sinceMs = clock.wallMs() } = this.#leader;
-    const reason = state === 'cut off' ? CUT_OFF : this.#failure;
+    const reason = state === 'partitioned' ? PARTITIONED_REASON : this.#failure;
     if (reason !== '') {
-      if (this.#told === 'lost') return;
-      this.#told = 'lost';
-      post({ type: 'lost', id, reason, sinceMs });
-    } else if (this.#loaded && state === 'known' && this.#told !== 'found') {
-      this.#told = 'found';
-      post({ type: 'found', id });
+      if (this.#reported === 'disconnected') return;
+      this.#reported = 'disconnected';
+      post({ type: 'disconnected', id, reason, sinceMs });
+    } else if (this.#loaded && state === 'known' && this.#reported !== 'connected') {
+      this.#reported = 'connected';
+      post({ type: 'connected', id });
     }
   }
 
   start(): void {
-    void this.#snapshot().catch((error: unknown) => this.#again(error));
+    void this.#snapshot().catch((error: unknown) => this.#retrySnapshot(error));
   }
 
   close(): void {
@@ -159,52 +167,52 @@ class Subscription implements FeedSink {
     this.#retry?.cancel();
     this.#newestRetry?.cancel();
     this.#watcher?.cancel();
-    this.#onRoom();
+    this.#onDrain();
   }
 
   acknowledge(): void {
     this.#bytes -= this.#inFlight.shift() ?? 0;
     this.#flush();
-    if (this.#bytes + (this.#gathered?.bytes ?? 0) > MAX_UNACKNOWLEDGED_BYTES / 2) return;
-    this.#onRoom();
-    if (!this.#stopped) return;
-    this.#stopped = false;
+    if (this.#bytes + (this.#pending?.bytes ?? 0) > MAX_UNACKNOWLEDGED_BYTES / 2) return;
+    this.#onDrain();
+    if (!this.#isPaused) return;
+    this.#isPaused = false;
     this.#watcher?.resume();
   }
 
   deliver({ revision, events, committedAtMs }: FeedBatch): boolean {
-    this.#gathered ??= { revision, changes: [], origins: new Map(), committedAtMs, bytes: 0 };
-    const gathered = this.#gathered;
-    const before = gathered.changes.length;
-    gathered.revision = revision;
-    gathered.committedAtMs = committedAtMs ?? gathered.committedAtMs;
+    this.#pending ??= { revision, changes: [], origins: new Map(), committedAtMs, bytes: 0 };
+    const pending = this.#pending;
+    const before = pending.changes.length;
+    pending.revision = revision;
+    pending.committedAtMs = committedAtMs ?? pending.committedAtMs;
     for (const { type, kv } of events) {
       if (kv.key === '' || !inKeyRanges(this.#byteSubtrees, kv.key)) continue;
-      gathered.changes.push(
+      pending.changes.push(
         type === 'put'
-          ? { type, pair: pairOf(kv) }
+          ? { type, pair: decodePair(kv) }
           : { type, key: byteStringToUtf8(kv.key), modRevision: kv.modRevision },
       );
-      gathered.bytes += sizeOf(kv);
+      pending.bytes += estimateBytes(kv);
     }
     const origin = events[0]?.origin;
-    if (origin !== undefined && gathered.changes.length > before) {
+    if (origin !== undefined && pending.changes.length > before) {
       const author = authorText({ ...origin, member: this.#feed.nameOf(origin.member) });
-      // A member deletes keys only when their lease ends.
-      const isLeaseEnd = origin.byMember && events[0]?.type === 'delete';
-      gathered.origins.set(revision, {
-        author: isLeaseEnd ? `${author} (lease ended)` : author,
+      // A member deletes keys only when their lease expires.
+      const isLeaseExpiry = origin.byMember && events[0]?.type === 'delete';
+      pending.origins.set(revision, {
+        author: isLeaseExpiry ? `${author} (lease ended)` : author,
         changedAt: origin.timeMs,
       });
     }
     this.#flushSoon();
-    this.#stopped = this.#bytes + gathered.bytes >= MAX_UNACKNOWLEDGED_BYTES;
-    return !this.#stopped;
+    this.#isPaused = this.#bytes + pending.bytes >= MAX_UNACKNOWLEDGED_BYTES;
+    return !this.#isPaused;
   }
 
   compacted(): void {
     this.#watcher = undefined;
-    this.#gathered = undefined;
+    this.#pending = undefined;
     this.start();
   }
 
@@ -220,16 +228,16 @@ class Subscription implements FeedSink {
         const page = await this.#feed.page({ key, end: range.end }, revision, limit);
         // All later pages are read at the revision of the first one.
         revision = page.revision;
-        const bytes = page.pairs.reduce((sum, pair) => sum + sizeOf(pair), 0);
+        const bytes = page.pairs.reduce((sum, pair) => sum + estimateBytes(pair), 0);
         if (this.#closed) return;
         if (page.pairs.length > 0)
-          this.#send({ type: 'pairs', id: this.#id, pairs: page.pairs.map(pairOf) }, bytes);
+          this.#send({ type: 'pairs', id: this.#id, pairs: page.pairs.map(decodePair) }, bytes);
         limit = Math.max(1, Math.min(PAGE_PAIRS, Math.floor((limit * PAGE_BYTES) / Math.max(1, bytes))));
         const last = page.pairs.at(-1);
         if (!page.more || last === undefined) break;
         key = `${last.key}\0`;
         await clock.yield();
-        if (this.#bytes >= MAX_UNACKNOWLEDGED_BYTES) await this.#room();
+        if (this.#bytes >= MAX_UNACKNOWLEDGED_BYTES) await this.#waitForDrain();
       }
     }
     if (this.#closed) return;
@@ -240,13 +248,14 @@ class Subscription implements FeedSink {
     this.#failure = '';
     this.report();
     this.#watcher = this.#feed.watch(revision + 1, this);
-    this.#tellNewest();
+    this.#reportNewest();
   }
 
   /**
-   * Retries until a leader responds. Until then, the snapshot may be older than what this host has already rendered.
+   * Reports the cluster's newest revision, and retries until a leader responds. Until then, the snapshot may be older
+   * than what this host has already rendered.
    */
-  #tellNewest(): void {
+  #reportNewest(): void {
     const { clock, post } = this.#options;
     this.#newestRetry?.cancel();
     this.#feed.newest().then(
@@ -254,7 +263,7 @@ class Subscription implements FeedSink {
         if (!this.#closed) post({ type: 'newest', id: this.#id, revision });
       },
       () => {
-        if (!this.#closed) this.#newestRetry = clock.schedule(MAX_RETRY_MS, () => this.#tellNewest());
+        if (!this.#closed) this.#newestRetry = clock.schedule(NEWEST_RETRY_MS, () => this.#reportNewest());
       },
     );
   }
@@ -263,46 +272,45 @@ class Subscription implements FeedSink {
     try {
       await this.#feed.ready();
     } catch (error) {
-      const why = `nothing is rendered until this member has caught up with its cluster: ${messageOf(error)}`;
-      throw new ConfetdError('unavailable', why, { cause: error });
+      const message = `nothing is rendered until this member has caught up with its cluster: ${messageOf(error)}`;
+      throw new ConfetdError('unavailable', message, { cause: error });
     }
   }
 
-  #again(error: unknown): void {
+  #retrySnapshot(error: unknown): void {
     if (this.#closed) return;
     const { clock, post } = this.#options;
     const compacted = error instanceof ConfetdError && error.code === 'out_of_range';
     if (compacted && this.#revision > 0) {
-      post({ type: 'refused', id: this.#id, reason: error.message });
+      post({ type: 'rejected', id: this.#id, reason: error.message });
       return;
     }
     post({ type: 'restart', id: this.#id });
     // The newest revision may be compacted while it is being read, which isn't an error.
     if (!compacted) this.#failure = messageOf(error);
     this.report();
-    const delayMs = Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 2 ** this.#failures);
-    this.#failures = Math.min(this.#failures + 1, 10);
+    const delayMs = backoffMs(this.#failures++, SNAPSHOT_BACKOFF);
     this.#retry = clock.schedule(compacted ? 0 : delayMs, () => this.start());
   }
 
-  /** Sends everything that is committed in this turn of the event loop as one message. */
+  /** Sends everything that is committed in this iteration of the event loop as one message. */
   #flushSoon(): void {
-    if (this.#flushDue) return;
-    this.#flushDue = true;
+    if (this.#isFlushScheduled) return;
+    this.#isFlushScheduled = true;
     queueMicrotask(() => {
-      this.#flushDue = false;
+      this.#isFlushScheduled = false;
       this.#flush();
     });
   }
 
   #flush(): void {
-    const gathered = this.#gathered;
-    if (gathered === undefined || this.#closed) return;
+    const pending = this.#pending;
+    if (pending === undefined || this.#closed) return;
     // A revision without changes isn't worth a message while others are in flight.
-    const room = gathered.changes.length === 0 ? 1 : MAX_UNACKNOWLEDGED_BATCHES;
-    if (this.#inFlight.length >= room) return;
-    this.#gathered = undefined;
-    const { bytes, ...batch } = gathered;
+    const maxInFlight = pending.changes.length === 0 ? 1 : MAX_UNACKNOWLEDGED_BATCHES;
+    if (this.#inFlight.length >= maxInFlight) return;
+    this.#pending = undefined;
+    const { bytes, ...batch } = pending;
     this.#send({ type: 'changes', id: this.#id, batch }, bytes);
   }
 
@@ -312,17 +320,17 @@ class Subscription implements FeedSink {
     this.#options.post(message);
   }
 
-  #room(): Promise<void> {
+  #waitForDrain(): Promise<void> {
     return new Promise((resolve) => {
-      this.#onRoom = resolve;
+      this.#onDrain = resolve;
     });
   }
 }
 
-function pairOf({ key, value, modRevision }: FeedPair): Pair {
+function decodePair({ key, value, modRevision }: FeedPair): Pair {
   return { key: byteStringToUtf8(key), value: byteText(value), modRevision };
 }
 
-function sizeOf({ key, value }: FeedPair): number {
+function estimateBytes({ key, value }: FeedPair): number {
   return key.length + value.length + PAIR_OVERHEAD_BYTES;
 }

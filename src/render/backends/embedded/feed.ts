@@ -3,8 +3,8 @@ import type { NamedAuthor } from '../../../lib/text/index.js';
 import type { ChangeBatch, Pair } from '../source.js';
 
 /**
- * A pair in the form of the store; the same shape as KeyValue in store/, so that it can be passed on without
- * conversion.
+ * A pair as the store has it. The types below repeat those of store/, which the renderer doesn't import; this one has the
+ * shape of KeyValue, so it is passed on without conversion.
  */
 export interface FeedPair {
   readonly key: ByteString;
@@ -54,7 +54,7 @@ export interface EmbeddedFeed {
   /** The cluster ID in hex. */
   readonly origin: string;
   /**
-   * False during an election or while the member is cut off: there are no new changes, but the existing state can still
+   * False during an election or while the member is partitioned from its cluster: there are no new changes, but the existing state can still
    * be read.
    */
   readonly leaderKnown: boolean;
@@ -69,7 +69,8 @@ export interface EmbeddedFeed {
   newest(): Promise<number>;
   /**
    * Reads the first `limit` pairs of a range in key order at a revision (0 means the newest applied one), without
-   * asking a quorum. Fails with `out_of_range` if the revision is compacted.
+   * contacting a quorum.
+   * @throws `out_of_range` if the revision is compacted.
    */
   page(
     range: KeyRange,
@@ -80,13 +81,13 @@ export interface EmbeddedFeed {
   watch(startRevision: number, sink: FeedSink): FeedWatcher;
 }
 
-/** Messages from the worker; `id` identifies a following. */
+/** Messages from the worker; `id` identifies a subscription. */
 export type FeedRequest =
   | {
-      readonly type: 'follow';
+      readonly type: 'subscribe';
       readonly id: number;
       readonly subtrees: readonly string[];
-      /** Only a snapshot of this revision, without later changes; 0: the newest one, and every change. */
+      /** Requests only a snapshot of this revision. 0 requests the newest snapshot and all later changes. */
       readonly revision: number;
     }
   /** One `pairs` or `changes` message has been processed. */
@@ -101,12 +102,12 @@ export type FeedMessage =
   | { readonly type: 'snapshot'; readonly id: number; readonly origin: string; readonly revision: number }
   /** The cluster's newest revision, once after each snapshot. */
   | { readonly type: 'newest'; readonly id: number; readonly revision: number }
-  /** The revision that was asked for can't be read. */
-  | { readonly type: 'refused'; readonly id: number; readonly reason: string }
+  /** The requested revision can't be read. */
+  | { readonly type: 'rejected'; readonly id: number; readonly reason: string }
   /** The unfinished snapshot must be discarded, because it starts over. */
   | { readonly type: 'restart'; readonly id: number }
   | { readonly type: 'changes'; readonly id: number; readonly batch: ChangeBatch }
   /** The member is connected to its cluster, again or for the first time. */
-  | { readonly type: 'found'; readonly id: number }
-  /** The member is cut off. `sinceMs` is a Clock.wallMs(). */
-  | { readonly type: 'lost'; readonly id: number; readonly reason: string; readonly sinceMs: number };
+  | { readonly type: 'connected'; readonly id: number }
+  /** The member has no leader, or can't be read. `sinceMs` is a Clock.wallMs(). */
+  | { readonly type: 'disconnected'; readonly id: number; readonly reason: string; readonly sinceMs: number };

@@ -1,17 +1,16 @@
 import type { Clock, Timer } from '../../../lib/io/index.js';
 
 /**
- * Whether a member knows its leader: `unknown` during an election or just after the start, `cut off` when that lasts
+ * Whether a member knows its leader: `unknown` during an election or just after the start, `partitioned` when that lasts
  * longer.
  */
-export type LeaderState = 'known' | 'unknown' | 'cut off';
+type LeaderState = 'known' | 'unknown' | 'partitioned';
 
-/** Interval between two checks. */
-export const LEADER_SAMPLE_MS = 250;
-/** Time without a leader after which a member counts as cut off; an election among connected members takes less. */
-export const CUT_OFF_AFTER_MS = 3_000;
+export const LEADER_POLL_INTERVAL_MS = 250;
+/** Time without a leader after which a member counts as partitioned; an election among connected members takes less. */
+export const PARTITIONED_AFTER_MS = 3_000;
 
-export interface LeaderWatchOptions {
+interface LeaderMonitorOptions {
   readonly clock: Clock;
   readonly leaderKnown: () => boolean;
   /** Called when the state changes. */
@@ -19,13 +18,13 @@ export interface LeaderWatchOptions {
 }
 
 /** Checks periodically whether a member knows a leader, because without one it receives no changes. */
-export class LeaderWatch {
-  readonly #options: LeaderWatchOptions;
+export class LeaderMonitor {
+  readonly #options: LeaderMonitorOptions;
   #state: LeaderState = 'unknown';
   #unknownSince: { readonly monotonicMs: number; readonly wallMs: number } | undefined;
   #timer: Timer | undefined;
 
-  constructor(options: LeaderWatchOptions) {
+  constructor(options: LeaderMonitorOptions) {
     this.#options = options;
   }
 
@@ -33,14 +32,14 @@ export class LeaderWatch {
     return this.#state;
   }
 
-  /** Clock.wallMs() when the leader was first missed; undefined while one is known. */
+  /** Clock.wallMs() since when no leader has been known; undefined while one is known. */
   get sinceMs(): number | undefined {
     return this.#unknownSince?.wallMs;
   }
 
   /** Checks immediately, and then periodically. */
   start(): void {
-    if (this.#timer === undefined) this.#look();
+    if (this.#timer === undefined) this.#poll();
   }
 
   stop(): void {
@@ -48,9 +47,9 @@ export class LeaderWatch {
     this.#timer = undefined;
   }
 
-  #look(): void {
+  #poll(): void {
     const { clock, leaderKnown, onChange } = this.#options;
-    this.#timer = clock.schedule(LEADER_SAMPLE_MS, () => this.#look());
+    this.#timer = clock.schedule(LEADER_POLL_INTERVAL_MS, () => this.#poll());
     const before = this.#state;
     if (leaderKnown()) {
       this.#unknownSince = undefined;
@@ -58,7 +57,7 @@ export class LeaderWatch {
     } else {
       const now = clock.monotonicMs();
       this.#unknownSince ??= { monotonicMs: now, wallMs: clock.wallMs() };
-      this.#state = now - this.#unknownSince.monotonicMs >= CUT_OFF_AFTER_MS ? 'cut off' : 'unknown';
+      this.#state = now - this.#unknownSince.monotonicMs >= PARTITIONED_AFTER_MS ? 'partitioned' : 'unknown';
     }
     if (this.#state !== before) onChange();
   }

@@ -3,10 +3,10 @@ import { unlessAborted } from '../../../lib/io/index.js';
 import type { Pair, Snapshot, Source, SourceListener, SourceSubscription, Subtree } from '../source.js';
 import type { FeedMessage, FeedRequest } from './feed.js';
 
-interface Follower {
+interface Subscriber {
   readonly listener: SourceListener;
   /** Called if the revision can't be read. */
-  readonly refused: (reason: string) => void;
+  readonly onRejected: (reason: string) => void;
   /** Pairs of the snapshot that is being received. */
   pairs: Pair[];
 }
@@ -22,50 +22,50 @@ export interface EmbeddedSourceOptions {
 export class EmbeddedSource implements Source {
   readonly name = 'embedded';
   readonly #options: EmbeddedSourceOptions;
-  readonly #followers = new Map<number, Follower>();
+  readonly #subscribers = new Map<number, Subscriber>();
   #lastId = 0;
 
   constructor(options: EmbeddedSourceOptions) {
     this.#options = options;
   }
 
-  /** `revision`: that of the snapshot; 0 for the newest one. */
+  /** Loads the snapshot at `revision`; 0 means the newest one. */
   async load(subtrees: readonly Subtree[], signal: AbortSignal, revision = 0): Promise<Snapshot> {
-    let following: SourceSubscription | undefined;
+    let subscription: SourceSubscription | undefined;
     let reason = 'the member of this process has not responded';
-    const failure = (why: string) => new ConfetdError('source', `embedded: ${why}`);
+    const failure = (message: string) => new ConfetdError('source', `embedded: ${message}`);
     const loaded = new Promise<Snapshot>((resolve, reject) => {
-      const lost = (why: string): void => {
-        reason = why;
+      const disconnected = (message: string): void => {
+        reason = message;
       };
-      const listener = { snapshot: resolve, changes: () => {}, disconnected: lost, connected: () => {} };
-      following = this.#follow(subtrees, listener, revision, (why) => reject(failure(why)));
+      const listener = { snapshot: resolve, changes: () => {}, disconnected, connected: () => {} };
+      subscription = this.#subscribe(subtrees, listener, revision, (message) => reject(failure(message)));
     });
     try {
       const snapshot = await unlessAborted(loaded, signal);
       if (snapshot === undefined) throw failure(reason);
       return snapshot;
     } finally {
-      await following?.close();
+      await subscription?.close();
     }
   }
 
   subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {
-    return this.#follow(subtrees, listener, 0, () => {});
+    return this.#subscribe(subtrees, listener, 0, () => {});
   }
 
-  #follow(
+  #subscribe(
     subtrees: readonly Subtree[],
     listener: SourceListener,
     revision: number,
-    refused: Follower['refused'],
+    onRejected: Subscriber['onRejected'],
   ): SourceSubscription {
     const id = ++this.#lastId;
-    this.#followers.set(id, { listener, refused, pairs: [] });
-    this.#options.post({ type: 'follow', id, subtrees, revision });
+    this.#subscribers.set(id, { listener, onRejected, pairs: [] });
+    this.#options.post({ type: 'subscribe', id, subtrees, revision });
     return {
       close: () => {
-        if (this.#followers.delete(id)) this.#options.post({ type: 'close', id });
+        if (this.#subscribers.delete(id)) this.#options.post({ type: 'close', id });
         return Promise.resolve();
       },
     };
@@ -74,44 +74,44 @@ export class EmbeddedSource implements Source {
   /** Handles a message from the feed server. */
   receive(message: FeedMessage): void {
     const { id } = message;
-    const follower = this.#followers.get(id);
-    // The message was in flight when the following was closed, so no acknowledgement is expected.
-    if (follower === undefined) return;
+    const subscriber = this.#subscribers.get(id);
+    // The message was in flight when the subscription was closed, so no acknowledgement is expected.
+    if (subscriber === undefined) return;
     switch (message.type) {
       case 'restart':
-        follower.pairs = [];
+        subscriber.pairs = [];
         return;
       case 'pairs':
-        for (const pair of message.pairs) follower.pairs.push(pair);
+        for (const pair of message.pairs) subscriber.pairs.push(pair);
         this.#options.post({ type: 'ack', id });
         return;
       case 'snapshot': {
-        const { pairs } = follower;
-        follower.pairs = [];
-        follower.listener.snapshot({ origin: message.origin, revision: message.revision, pairs });
+        const { pairs } = subscriber;
+        subscriber.pairs = [];
+        subscriber.listener.snapshot({ origin: message.origin, revision: message.revision, pairs });
         return;
       }
-      case 'refused':
-        follower.refused(message.reason);
+      case 'rejected':
+        subscriber.onRejected(message.reason);
         return;
       case 'newest':
-        follower.listener.newest?.(message.revision);
+        subscriber.listener.newest?.(message.revision);
         return;
       case 'changes':
-        follower.listener.changes(message.batch);
+        subscriber.listener.changes(message.batch);
         this.#options.post({ type: 'ack', id });
         return;
-      case 'found':
-        follower.listener.connected('the member of this process');
+      case 'connected':
+        subscriber.listener.connected('the member of this process');
         return;
-      case 'lost':
-        follower.listener.disconnected(message.reason, message.sinceMs);
+      case 'disconnected':
+        subscriber.listener.disconnected(message.reason, message.sinceMs);
     }
   }
 
   close(): Promise<void> {
-    for (const id of this.#followers.keys()) this.#options.post({ type: 'close', id });
-    this.#followers.clear();
+    for (const id of this.#subscribers.keys()) this.#options.post({ type: 'close', id });
+    this.#subscribers.clear();
     return Promise.resolve();
   }
 }

@@ -16,11 +16,13 @@ import { cleanKey, inSubtrees } from '../subtree.js';
 export class EnvSource implements Source {
   readonly name = 'env';
   readonly #pairs: readonly Pair[];
-  readonly #followings = new Subscriptions();
+  readonly #subscriptions = new Subscriptions();
 
   constructor(env: Readonly<Record<string, string | undefined>> = process.env) {
     this.#pairs = Object.entries(env)
-      .flatMap(([name, value]) => (value === undefined ? [] : [{ key: keyOf(name), value, modRevision: 0 }]))
+      .flatMap(([name, value]) =>
+        value === undefined ? [] : [{ key: variableToKey(name), value, modRevision: 0 }],
+      )
       .sort((a, b) => (a.key < b.key ? -1 : 1));
   }
 
@@ -30,7 +32,7 @@ export class EnvSource implements Source {
   }
 
   subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {
-    return this.#followings.start(async (signal) => {
+    return this.#subscriptions.start(async (signal) => {
       const snapshot = await this.load(subtrees);
       if (signal.aborted) return;
       listener.connected('the environment');
@@ -39,10 +41,10 @@ export class EnvSource implements Source {
   }
 
   close(): Promise<void> {
-    return this.#followings.close();
+    return this.#subscriptions.close();
   }
 }
 
-function keyOf(name: string): string {
+function variableToKey(name: string): string {
   return cleanKey(`/${name.toLowerCase().replaceAll('_', '/')}`);
 }

@@ -1,11 +1,11 @@
+import * as v from 'valibot';
 import type { Login } from '../../../client/index.js';
 import { messageOf, SHARED_KEYS_HEADER } from '../../../lib/index.js';
 import { withDeadline } from '../../../lib/io/index.js';
-import { fieldsOf, parseJson } from '../../../lib/text/index.js';
-import { basicAuthorization, HttpNodes, type HttpOptions } from '../http-nodes.js';
-import { describe, isV2, lacksV2 } from './v2-store.js';
+import { basicAuthorization, HttpNodes, type HttpNodesOptions, parseBody } from '../http-nodes.js';
+import { describeResponse, isV2, lacksV2 } from './v2-store.js';
 
-/** Where a server may have keys. */
+/** Which of etcd's APIs may have keys on a server. */
 export type Keyspaces =
   /** confetd: both APIs show the same keys. */
   | 'shared'
@@ -18,13 +18,15 @@ export type Keyspaces =
   /** etcd 3.6 or later, which doesn't start with v2 keys. */
   | 'v3';
 
-/** How long the other nodes are waited for if one has its v2 API disabled. */
+const VERSION_RESPONSE = v.object({ etcdserver: v.string() });
+
+/** Limits the wait for the other nodes if one has its v2 API disabled. */
 const PROBE_TIMEOUT_MS = 5_000;
 
-/** Asks all nodes at once, because each has its own --enable-v2. Rejects with their errors if none of them tells. */
+/** Probes all nodes concurrently, because each has its own --enable-v2. Rejects with their errors if all probes fail. */
 export async function detectKeyspaces(
   nodes: readonly string[],
-  options: HttpOptions,
+  options: HttpNodesOptions,
   login: Login | undefined,
   signal: AbortSignal,
 ): Promise<Keyspaces> {
@@ -33,16 +35,16 @@ export async function detectKeyspaces(
   const clients = nodes.map((node) => ({ node, http: new HttpNodes([node], options) }));
   const done = new AbortController();
   const probes = clients.map(({ node, http }) =>
-    withDeadline(options.clock, PROBE_TIMEOUT_MS, AbortSignal.any([signal, done.signal]), (bounded) =>
-      probe(http, login, bounded).catch((error: unknown) => {
-        throw bounded.aborted ? new Error(`${node}: ${messageOf(error)}`, { cause: error }) : error;
+    withDeadline(options.clock, PROBE_TIMEOUT_MS, AbortSignal.any([signal, done.signal]), (deadline) =>
+      probe(http, login, deadline).catch((error: unknown) => {
+        throw deadline.aborted ? new Error(`${node}: ${messageOf(error)}`, { cause: error }) : error;
       }),
     ),
   );
   try {
     return await Promise.any(
-      probes.map(async (one) => {
-        const keyspaces = await one;
+      probes.map(async (pending) => {
+        const keyspaces = await pending;
         if (keyspaces === 'v2 disabled') throw new Error(keyspaces);
         return keyspaces;
       }),
@@ -64,12 +66,12 @@ async function probe(http: HttpNodes, login: Login | undefined, signal: AbortSig
   const headers = basicAuthorization(login);
   const version = await http.send({ path: '/version', headers }, signal);
   if (version.headers[SHARED_KEYS_HEADER] !== undefined) return 'shared';
-  const { etcdserver } = fieldsOf(parseJson(version.text));
-  const [major = 0, minor = 0] = typeof etcdserver === 'string' ? etcdserver.split('.').map(Number) : [];
+  const [major = 0, minor = 0] =
+    parseBody(VERSION_RESPONSE, version)?.etcdserver.split('.').map(Number) ?? [];
   const keys = await http.send({ path: '/v2/keys/', headers }, signal);
   if (isV2(keys)) return major >= 3 ? 'both' : 'v2';
   if (lacksV2(keys)) return major > 3 || minor >= 6 ? 'v3' : 'v2 disabled';
   throw new Error(
-    `${keys.node} doesn't say whether it has v2 keys (${describe(keys)}): if the keys are in the v3 API, use --backend etcdv3`,
+    `${keys.node} doesn't say whether it has v2 keys (${describeResponse(keys)}): if the keys are in the v3 API, use --backend etcdv3`,
   );
 }

@@ -1,8 +1,8 @@
 import type { Login } from '../../../client/index.js';
 import { ConfetdError, messageOf, RESERVED_DIRECTORY } from '../../../lib/index.js';
 import { type Log, sleep, unlessAborted, withDeadline } from '../../../lib/io/index.js';
-import { HttpNodes, type HttpOptions } from '../http-nodes.js';
-import { type PollPorts, retryMs } from '../polling.js';
+import { HttpNodes, type HttpNodesOptions } from '../http-nodes.js';
+import { type PollPorts, retryDelayMs } from '../polling.js';
 import { RelistingSource, type RelistOptions } from '../relisting.js';
 import {
   type History,
@@ -19,8 +19,8 @@ import type { TlsFiles, TlsProvider } from '../tls.js';
 import { detectKeyspaces, type Keyspaces } from './detect.js';
 import { EtcdV2Store } from './v2-store.js';
 
-/** Time limit for asking the v3 API whether it has the keys that v2 lacks. */
-const V3_CHECK_MS = 3_000;
+/** Timeout for checking whether the v3 API has the keys that v2 lacks. */
+const V3_CHECK_TIMEOUT_MS = 3_000;
 
 /** The settings of the `etcdv3` backend or, with `v2`, of the `etcd` backend. */
 export interface EtcdSpec {
@@ -37,16 +37,16 @@ type EtcdV2Spec = EtcdSpec & { readonly v2: RelistOptions };
 
 /**
  * confd's backend `etcd`: the v2 API of a server that has v2 keys of its own, and otherwise the v3 API. An API that
- * fails is never replaced by the other one, and the choice holds until the process ends.
+ * fails is never replaced by the other one, and the choice is kept until the process exits.
  */
 export class EtcdSource implements Source {
   readonly name = 'etcd';
   readonly history: History;
   readonly #spec: EtcdV2Spec;
   readonly #ports: PollPorts & { readonly log: Log };
-  readonly #http: HttpOptions;
+  readonly #http: HttpNodesOptions;
   readonly #v3: Source;
-  readonly #followings = new Subscriptions();
+  readonly #subscriptions = new Subscriptions();
   #keyspaces: Keyspaces | undefined;
 
   constructor(spec: EtcdV2Spec, v3: Source, ports: PollPorts & { readonly log: Log }, tls?: TlsProvider) {
@@ -58,7 +58,7 @@ export class EtcdSource implements Source {
       clock: ports.clock,
       tls,
       dialTimeoutMs: spec.timing?.dialTimeoutMs,
-      keepsIdle: true,
+      keepIdleConnections: true,
     };
     this.#v3 = v3;
     this.history = {
@@ -75,13 +75,13 @@ export class EtcdSource implements Source {
     if (!hasV2(keyspaces)) {
       const snapshot = await this.#v3.load(subtrees, signal);
       const missing = subtrees.filter((subtree) => !hasKeys(snapshot, subtree));
-      if (missing.length > 0 && keyspaces !== 'shared') throw this.#failure(withoutV2(missing));
+      if (missing.length > 0 && keyspaces !== 'shared') throw this.#failure(noV2Message(missing));
       return snapshot;
     }
     const v2 = this.#openV2(async (missing) => {
-      await this.#refuseV3Keys(missing, signal);
+      await this.#checkNoV3Keys(missing, signal);
       if (missing.includes('')) return;
-      throw new Error(`Key not found (${namesOf(missing)}): create it, or take it out of keys`);
+      throw new Error(`Key not inV3 (${formatSubtrees(missing)}): create it, or take it out of keys`);
     });
     try {
       return await v2.load(subtrees, signal);
@@ -91,22 +91,22 @@ export class EtcdSource implements Source {
   }
 
   subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {
-    let following: SourceSubscription | undefined;
-    const started = this.#followings.start(async (signal) => {
+    let subscription: SourceSubscription | undefined;
+    const started = this.#subscriptions.start(async (signal) => {
       const keyspaces = await this.#untilDetected(subtrees, listener, signal);
       if (keyspaces === undefined || signal.aborted) return;
       const v2 = hasV2(keyspaces)
-        ? this.#openV2((missing, until) => this.#refuseV3Keys(missing, until))
+        ? this.#openV2((missing, cancel) => this.#checkNoV3Keys(missing, cancel))
         : undefined;
-      following = (v2 ?? this.#v3).subscribe(subtrees, listener);
+      subscription = (v2 ?? this.#v3).subscribe(subtrees, listener);
       await unlessAborted(new Promise(() => undefined), signal);
-      await (v2 ?? following).close();
+      await (v2 ?? subscription).close();
     });
-    return { ...started, catchUp: async (revision, signal) => following?.catchUp?.(revision, signal) };
+    return { ...started, catchUp: async (revision, signal) => subscription?.catchUp?.(revision, signal) };
   }
 
   async close(): Promise<void> {
-    await this.#followings.close();
+    await this.#subscriptions.close();
     await this.#v3.close();
   }
 
@@ -123,7 +123,8 @@ export class EtcdSource implements Source {
         const keyspaces = await this.#detect(signal);
         if (keyspaces !== 'v2 disabled' || this.#keyspaces !== undefined) return keyspaces;
         const snapshot = await this.#v3.load(subtrees, signal);
-        if (!subtrees.some((subtree) => hasKeys(snapshot, subtree))) throw this.#failure(withoutV2(subtrees));
+        if (!subtrees.some((subtree) => hasKeys(snapshot, subtree)))
+          throw this.#failure(noV2Message(subtrees));
         log.warn(
           {},
           'etcd was started without --enable-v2, so its v3 keys are read: use --backend etcdv3 if they are meant',
@@ -134,7 +135,7 @@ export class EtcdSource implements Source {
         if (signal.aborted) break;
         if (messageOf(error) !== reported) listener.disconnected(messageOf(error));
         reported = messageOf(error);
-        await sleep(clock, retryMs(random, failures, this.#spec.timing), signal);
+        await sleep(clock, retryDelayMs(random, failures, this.#spec.timing), signal);
       }
     }
     return undefined;
@@ -145,7 +146,7 @@ export class EtcdSource implements Source {
     const { endpoints, login } = this.#spec;
     try {
       const keyspaces = await detectKeyspaces(endpoints, this.#http, login, signal);
-      // An operator who is told that v3 is empty may still restart etcd with --enable-v2.
+      // This result isn't cached: after the error that v3 has no keys, the operator may restart etcd with --enable-v2.
       if (keyspaces !== 'v2 disabled') this.#keyspaces ??= keyspaces;
       return this.#keyspaces ?? keyspaces;
     } catch (error) {
@@ -161,17 +162,17 @@ export class EtcdSource implements Source {
     return new RelistingSource(store, { ...v2, clock, random, timing });
   }
 
-  /** Fails if the v3 API has keys in subtrees that the v2 API lacks: then the wrong backend was chosen. */
-  async #refuseV3Keys(missing: readonly Subtree[], signal: AbortSignal): Promise<void> {
+  /** Throws if the v3 API has keys in subtrees that the v2 API lacks: then the wrong backend was chosen. */
+  async #checkNoV3Keys(missing: readonly Subtree[], signal: AbortSignal): Promise<void> {
     if (this.#keyspaces !== 'both') return;
-    // The v3 API has its own users, so it may refuse this one.
-    const snapshot = await withDeadline(this.#ports.clock, V3_CHECK_MS, signal, (bounded) =>
-      this.#v3.load(missing, bounded),
+    // The v3 API has its own users, so it may reject this login.
+    const snapshot = await withDeadline(this.#ports.clock, V3_CHECK_TIMEOUT_MS, signal, (deadline) =>
+      this.#v3.load(missing, deadline),
     ).catch(() => undefined);
-    const found = missing.filter((subtree) => snapshot !== undefined && hasKeys(snapshot, subtree));
-    if (found.length === 0) return;
+    const inV3 = missing.filter((subtree) => snapshot !== undefined && hasKeys(snapshot, subtree));
+    if (inV3.length === 0) return;
     throw new Error(
-      `the keys under ${namesOf(found)} are in the v3 API, but --backend etcd reads the v2 API, as confd 0.16 does: use --backend etcdv3`,
+      `the keys under ${formatSubtrees(inV3)} are in the v3 API, but --backend etcd reads the v2 API, as confd 0.16 does: use --backend etcdv3`,
     );
   }
 
@@ -181,13 +182,13 @@ export class EtcdSource implements Source {
     return history;
   }
 
-  /** The nodes for messages, without passwords. */
+  /** The nodes as shown in messages, without passwords. */
   get #nodes(): string {
     return this.#spec.endpoints.map((node) => node.replace(/\/\/[^@/]*@/, '//')).join(', ');
   }
 
-  #failure(why: string, cause?: unknown): ConfetdError {
-    return new ConfetdError('source', `etcd (${this.#nodes}): ${why}`, { cause });
+  #failure(reason: string, cause?: unknown): ConfetdError {
+    return new ConfetdError('source', `etcd (${this.#nodes}): ${reason}`, { cause });
   }
 }
 
@@ -199,10 +200,10 @@ function hasKeys({ pairs }: Snapshot, subtree: Subtree): boolean {
   return pairs.some(({ key }) => inSubtree(subtree, key) && !key.startsWith(RESERVED_DIRECTORY));
 }
 
-function withoutV2(subtrees: readonly Subtree[]): string {
-  return `it has no v2 API, and its v3 API has no key under ${namesOf(subtrees)}: start etcd with --enable-v2 (before 3.6) if the keys are v2 keys; otherwise use --backend etcdv3`;
+function noV2Message(subtrees: readonly Subtree[]): string {
+  return `it has no v2 API, and its v3 API has no key under ${formatSubtrees(subtrees)}: start etcd with --enable-v2 (before 3.6) if the keys are v2 keys; otherwise use --backend etcdv3`;
 }
 
-function namesOf(subtrees: readonly Subtree[]): string {
+function formatSubtrees(subtrees: readonly Subtree[]): string {
   return subtrees.map((subtree) => subtree || '/').join(', ');
 }

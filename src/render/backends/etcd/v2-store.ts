@@ -1,8 +1,15 @@
+import * as v from 'valibot';
 import type { Login } from '../../../client/index.js';
 import { type Clock, withDeadline } from '../../../lib/io/index.js';
-import { fieldsOf, parseJson } from '../../../lib/text/index.js';
-import { basicAuthorization, encoded, type HttpAnswer, type HttpNodes } from '../http-nodes.js';
-import type { KeyStore, Reading, Version } from '../relisting.js';
+import {
+  basicAuthorization,
+  encodePath,
+  type HttpNodes,
+  lenient,
+  type NodeResponse,
+  parseBody,
+} from '../http-nodes.js';
+import type { KeyStore, Listing, Version } from '../relisting.js';
 import type { Subtree } from '../source.js';
 import { cleanKey } from '../subtree.js';
 
@@ -11,8 +18,25 @@ const KEY_NOT_FOUND = 100;
 const NOT_A_DIRECTORY = 104;
 const EVENT_INDEX_CLEARED = 401;
 
-/** A watch has no heartbeat, so after this time without an event the keys are read again, which notices a dead node. */
-const SILENCE_MS = 60_000;
+/** A watch has no heartbeat. After this time without an event the keys are listed again, which detects a dead node. */
+const WATCH_TIMEOUT_MS = 60_000;
+
+/** A key or directory. Its children stay unparsed here, so that a deep tree needs no recursion. */
+const V2_NODE = v.object({
+  key: lenient(v.string()),
+  value: lenient(v.string()),
+  dir: lenient(v.boolean()),
+  nodes: lenient(v.array(v.unknown())),
+});
+type V2Node = v.InferOutput<typeof V2_NODE>;
+
+/** A result has `action` and `node`; an error has `errorCode` and `message`. */
+const V2_RESPONSE = v.object({
+  action: lenient(v.string()),
+  node: lenient(V2_NODE),
+  errorCode: lenient(v.number()),
+  message: lenient(v.string()),
+});
 
 export interface EtcdV2Options {
   readonly http: HttpNodes;
@@ -20,14 +44,14 @@ export interface EtcdV2Options {
   readonly nodes: string;
   readonly login: Login | undefined;
   readonly clock: Clock;
-  /** Called with the subtrees that don't exist and never have in this process. Rejects if that fails the read. */
+  /** Called with the subtrees that this process has never seen. If it rejects, the listing fails. */
   readonly checkMissing: (subtrees: readonly Subtree[], signal: AbortSignal) => Promise<void>;
 }
 
-interface Listing {
+interface SubtreeListing {
   readonly subtree: Subtree;
   /** The v2 node with everything below it; undefined if there is none. */
-  readonly root: unknown;
+  readonly root: V2Node | undefined;
   readonly version: Required<Version>;
   readonly node: string;
 }
@@ -48,19 +72,21 @@ export class EtcdV2Store implements KeyStore {
     return this.#options.http.disconnects;
   }
 
-  async read(subtrees: readonly Subtree[], watch: boolean, signal: AbortSignal): Promise<Reading> {
-    const listings = await Promise.all(subtrees.map((subtree) => this.#list(subtree, signal)));
+  async list(subtrees: readonly Subtree[], watch: boolean, signal: AbortSignal): Promise<Listing> {
+    const listings = await Promise.all(subtrees.map((subtree) => this.#listSubtree(subtree, signal)));
     for (const { subtree, root } of listings) {
       // The root directory always exists.
-      if ((subtree === '' ? fieldsOf(root).nodes : root) !== undefined) this.#existed.add(subtree);
+      if ((subtree === '' ? root?.nodes : root) !== undefined) this.#existed.add(subtree);
     }
     const missing = subtrees.filter((subtree) => !this.#existed.has(subtree));
     if (missing.length > 0) await this.#options.checkMissing(missing, signal);
     return {
-      keys: keysOf(listings.map(({ root }) => root)),
+      keys: collectKeys(listings.flatMap(({ root }) => root ?? [])),
       versions: new Map(listings.map(({ subtree, version }) => [subtree, version])),
       where: `${listings[0]?.node ?? this.nodes} (v2 API)`,
-      changed: watch ? (until) => Promise.race(listings.map((one) => this.#waitFor(one, until))) : undefined,
+      changed: watch
+        ? (cancel) => Promise.race(listings.map((listing) => this.#waitForChange(listing, cancel)))
+        : undefined,
     };
   }
 
@@ -69,80 +95,87 @@ export class EtcdV2Store implements KeyStore {
     return Promise.resolve();
   }
 
-  async #list(subtree: Subtree, signal: AbortSignal): Promise<Listing> {
-    const answer = await this.#get(subtree, 'quorum=true&recursive=true', signal);
-    const { node: root, errorCode } = fieldsOf(parseJson(answer.text));
+  async #listSubtree(subtree: Subtree, signal: AbortSignal): Promise<SubtreeListing> {
+    const response = await this.#get(subtree, 'quorum=true&recursive=true', signal);
+    const { node: root, errorCode } = parseV2Response(response);
     if (root === undefined && errorCode !== KEY_NOT_FOUND && errorCode !== NOT_A_DIRECTORY)
-      throw this.#failure(subtree, answer);
-    const { 'x-etcd-cluster-id': id, 'x-etcd-index': index } = answer.headers;
-    return { subtree, root, version: { id: String(id), index: Number(index) || 0 }, node: answer.node };
+      throw this.#failure(subtree, response);
+    const { 'x-etcd-cluster-id': id, 'x-etcd-index': index } = response.headers;
+    return { subtree, root, version: { id: String(id), index: Number(index) || 0 }, node: response.node };
   }
 
   /** Resolves when the subtree may have changed. */
-  #waitFor({ subtree, version }: Listing, signal: AbortSignal): Promise<void> {
-    return withDeadline(this.#options.clock, SILENCE_MS, signal, async (bounded) => {
+  #waitForChange({ subtree, version }: SubtreeListing, signal: AbortSignal): Promise<void> {
+    return withDeadline(this.#options.clock, WATCH_TIMEOUT_MS, signal, async (deadline) => {
       const query = `recursive=true&wait=true&waitIndex=${version.index + 1}`;
       try {
-        const answer = await this.#get(subtree, query, bounded);
-        // The headers are sent at once, so a server that shuts down ends with status 200 and no event.
-        if (answer.status === 200 && answer.text.trim() === '')
-          throw new Error(`${answer.node} ended the watch`);
-        const { action, errorCode } = fieldsOf(parseJson(answer.text));
-        if (action === undefined && errorCode !== EVENT_INDEX_CLEARED) throw this.#failure(subtree, answer);
+        const response = await this.#get(subtree, query, deadline);
+        // The headers are sent at once, so the response of a server that shuts down has status 200 and no event.
+        if (response.status === 200 && response.text.trim() === '')
+          throw new Error(`${response.node} ended the watch`);
+        const { action, errorCode } = parseV2Response(response);
+        if (action === undefined && errorCode !== EVENT_INDEX_CLEARED) throw this.#failure(subtree, response);
       } catch (error) {
-        if (!bounded.aborted) throw error;
+        if (!deadline.aborted) throw error;
       }
     });
   }
 
-  #get(subtree: Subtree, query: string, signal: AbortSignal): Promise<HttpAnswer> {
+  #get(subtree: Subtree, query: string, signal: AbortSignal): Promise<NodeResponse> {
     const { http, login } = this.#options;
-    const path = `/v2/keys${encoded(subtree) || '/'}?${query}`;
+    const path = `/v2/keys${encodePath(subtree) || '/'}?${query}`;
     // Each member has its own --enable-v2, and one without a quorum responds with 500.
-    const reject = (answer: HttpAnswer): string | undefined => {
-      if (lacksV2(answer)) return 'it has no v2 API: start etcd with --enable-v2';
-      return answer.status >= 500 ? describe(answer) : undefined;
+    const failoverReason = (response: NodeResponse): string | undefined => {
+      if (lacksV2(response)) return 'it has no v2 API: start etcd with --enable-v2';
+      return response.status >= 500 ? describeResponse(response) : undefined;
     };
-    return http.send({ path, headers: basicAuthorization(login), reject }, signal);
+    return http.send({ path, headers: basicAuthorization(login), failoverReason }, signal);
   }
 
-  #failure(subtree: Subtree, answer: HttpAnswer): Error {
+  #failure(subtree: Subtree, response: NodeResponse): Error {
     const { login } = this.#options;
-    const what = `${answer.node} can't read ${subtree || '/'} (${describe(answer)})`;
-    if (answer.status !== 401 && answer.status !== 403) return new Error(what);
+    const message = `${response.node} can't read ${subtree || '/'} (${describeResponse(response)})`;
+    if (response.status !== 401 && response.status !== 403) return new Error(message);
     return new Error(
       login === undefined
-        ? `${what}: set --username and --password`
-        : `${what}: check --username and --password, and that a v2 role of ${login.username} may read it`,
+        ? `${message}: set --username and --password`
+        : `${message}: check --username and --password, and that a v2 role of ${login.username} may read it`,
     );
   }
 }
 
-/** Whether a response is from the v2 API, be it an error. */
-export function isV2({ headers, text }: HttpAnswer): boolean {
-  const { action, errorCode } = fieldsOf(parseJson(text));
-  return headers['x-etcd-cluster-id'] !== undefined || action !== undefined || errorCode !== undefined;
+function parseV2Response(response: NodeResponse): v.InferOutput<typeof V2_RESPONSE> {
+  return parseBody(V2_RESPONSE, response) ?? {};
 }
 
-/** Whether a response to a request for v2 keys says that the server has no such path. */
-export function lacksV2(answer: HttpAnswer): boolean {
-  return answer.status === 404 && !isV2(answer);
+/** Whether a response, successful or not, comes from the v2 API. */
+export function isV2(response: NodeResponse): boolean {
+  const { action, errorCode } = parseV2Response(response);
+  return (
+    response.headers['x-etcd-cluster-id'] !== undefined || action !== undefined || errorCode !== undefined
+  );
 }
 
-export function describe({ status, text }: HttpAnswer): string {
-  const { message = text.trim().slice(0, 200) } = fieldsOf(parseJson(text));
-  return `status ${status}: ${String(message)}`;
+/** Whether the response to a request for v2 keys shows that the server doesn't serve that API. */
+export function lacksV2(response: NodeResponse): boolean {
+  return response.status === 404 && !isV2(response);
 }
 
-/** The values of all nodes that aren't directories. */
-function keysOf(roots: readonly unknown[]): ReadonlyMap<string, string> {
+export function describeResponse(response: NodeResponse): string {
+  const { message = response.text.trim().slice(0, 200) } = parseV2Response(response);
+  return `status ${response.status}: ${message}`;
+}
+
+/** Returns the values of all nodes that aren't directories. */
+function collectKeys(roots: readonly V2Node[]): ReadonlyMap<string, string> {
   const keys = new Map<string, string>();
-  const pending = [...roots];
+  const pending: unknown[] = [...roots];
   while (pending.length > 0) {
-    const { key, value, dir, nodes } = fieldsOf(pending.pop());
-    if (Array.isArray(nodes)) for (const child of nodes as readonly unknown[]) pending.push(child);
-    else if (typeof key === 'string' && dir !== true)
-      keys.set(cleanKey(key), typeof value === 'string' ? value : '');
+    const parsed = v.safeParse(V2_NODE, pending.pop());
+    if (!parsed.success) continue;
+    const { key, value = '', dir, nodes } = parsed.output;
+    if (nodes !== undefined) for (const child of nodes) pending.push(child);
+    else if (key !== undefined && dir !== true) keys.set(cleanKey(key), value);
   }
   return keys;
 }

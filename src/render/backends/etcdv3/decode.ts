@@ -31,15 +31,18 @@ export function decodePage(bytes: Buffer): PairsPage {
       reader.skip(tag);
     }
   }
-  const at = <Result>(start: number, decode: (reader: BinaryReader, length: number) => Result): Result => {
+  const decodeAt = <Result>(
+    start: number,
+    decode: (reader: BinaryReader, length: number) => Result,
+  ): Result => {
     reader.pos = start;
     return decode(reader, reader.uint32());
   };
   const last = starts.at(-1);
-  const lastKey = last === undefined ? NO_BYTES : at(last, (...bytes) => KeyValue.decode(...bytes)).key;
+  const lastKey = last === undefined ? NO_BYTES : decodeAt(last, (...bytes) => KeyValue.decode(...bytes)).key;
   return {
     header,
-    pairs: () => starts.map((start) => at(start, decodePair)),
+    pairs: () => starts.map((start) => decodeAt(start, decodePair)),
     nextKey: more ? Buffer.concat([lastKey, Buffer.of(0)]) : undefined,
   };
 }
@@ -51,15 +54,15 @@ function decodePair(reader: BinaryReader, length: number): Pair {
   let modRevision = 0;
   while (reader.pos < end) {
     const tag = reader.uint32();
-    if (tag === KEY) key = textOf(reader);
-    else if (tag === VALUE) value = textOf(reader);
+    if (tag === KEY) key = readText(reader);
+    else if (tag === VALUE) value = readText(reader);
     else if (tag === MOD_REVISION) modRevision = reader.int64Number();
     else reader.skip(tag);
   }
   return { key, value, modRevision };
 }
 
-function textOf(reader: BinaryReader): string {
+function readText(reader: BinaryReader): string {
   const start = reader.pos;
   const text = reader.string();
   // Without a replacement character the text was valid UTF-8, which is nearly always the case.

@@ -5,9 +5,9 @@ import { type Event, Event_EventType } from '../../../proto/generated/etcd_kv.js
 import type { Change, ChangeBatch, Snapshot, SourceListener, Subtree } from '../source.js';
 import { inKeyRanges, keyRanges } from '../subtree.js';
 
-const RANGES_AT_ONCE = 8;
+export const MAX_CONCURRENT_RANGES = 8;
 
-/** How far one watch has come since its snapshot. Delivers each newer revision to the listener once. */
+/** Tracks the revision that one watch has reached since its snapshot, and delivers each newer revision to the listener once. */
 export class WatchPosition {
   readonly #subtrees: readonly Subtree[];
   readonly #listener: Pick<SourceListener, 'changes'>;
@@ -24,12 +24,12 @@ export class WatchPosition {
     this.#watched = { revision: snapshot.revision, count: snapshot.pairs.length };
   }
 
-  /** The newest revision that the listener knows. */
+  /** The newest revision that has been delivered to the listener. */
   get revision(): number {
     return this.#delivered;
   }
 
-  /** Revisions that touch none of the subtrees become batches without changes, because callers may be waiting for them. */
+  /** Delivers the events of a watch response. Revisions that touch none of the subtrees become batches without changes, because callers may be waiting for them. */
   events(events: readonly Event[]): void {
     const changes: Change[] = [];
     let { revision, count } = this.#watched;
@@ -58,7 +58,7 @@ export class WatchPosition {
 
   /**
    * Returns the store's newest revision if the keys are still those that the watch has reported: none has been modified
-   * since, and there are as many. A progress request would be cheaper, but older versions of etcd answer it ahead of
+   * since, and there are as many. A progress request would be cheaper, but older versions of etcd respond to it ahead of
    * pending events.
    */
   async unchangedUntil(client: Pick<Client, 'range'>, signal: AbortSignal): Promise<number | undefined> {
@@ -73,7 +73,7 @@ export class WatchPosition {
     const { revision } = header;
     const modified = { revision, minModRevision: watched.revision + 1, keysOnly: true, limit: 1 };
     // The count of a response is that of the whole range, without the filter.
-    const responses = await mapConcurrently(ranges, RANGES_AT_ONCE, (range) =>
+    const responses = await mapConcurrently(ranges, MAX_CONCURRENT_RANGES, (range) =>
       client.range({ ...bounds(range), ...modified }, options),
     );
     const count = responses.reduce((sum, response) => sum + response.count, 0);

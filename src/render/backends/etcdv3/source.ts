@@ -6,6 +6,7 @@ import {
   type WatchHandle,
 } from '../../../client/index.js';
 import {
+  type Backoff,
   backoffMs,
   byteStringToUtf8,
   ConfetdError,
@@ -20,6 +21,7 @@ import { sleep, unlessAborted } from '../../../lib/io/index.js';
 import { bytesOf } from '../../../lib/text/index.js';
 import { KVService, RangeRequest } from '../../../proto/generated/etcd_rpc.js';
 import {
+  configuredBackoff,
   type History,
   type Pair,
   type Snapshot,
@@ -31,7 +33,19 @@ import {
 } from '../source.js';
 import { keyRanges, spanningRange } from '../subtree.js';
 import { decodePage, type PairsPage } from './decode.js';
-import { WatchPosition } from './position.js';
+import { MAX_CONCURRENT_RANGES, WatchPosition } from './position.js';
+
+/** etcd's notation for the newest revision. */
+const NEWEST = 0;
+const RANGE_PAIRS = { ...KVService.range, responseDeserialize: decodePage };
+/** Used when there are no subtrees: a read that finds nothing still returns the revision. */
+const NO_KEY: KeyRange = { key: '\0', end: '' };
+/** Chosen by measurement: for each page, etcd walks the whole remaining range to count it. */
+const PAGE_SIZE = 25_000;
+/** Longer than it takes to detect a hung member, so that time remains to try the next one. */
+const REQUEST_TIMEOUT_MS = 15_000;
+const MAX_READ_ATTEMPTS = 10;
+const WATCH_BACKOFF: Backoff = { initialMs: 50, maxMs: 5_000 };
 
 export interface EtcdV3Options extends ClientOptions {
   /** Maximum number of pairs per request; 25,000 by default. */
@@ -46,7 +60,7 @@ export class EtcdV3Source implements Source {
   readonly name = 'etcdv3';
   readonly history: History;
   readonly #cluster: Cluster;
-  readonly #followings = new Subscriptions();
+  readonly #subscriptions = new Subscriptions();
 
   constructor(options: EtcdV3Options) {
     this.#cluster = { ...options, client: new Client({ requestTimeoutMs: REQUEST_TIMEOUT_MS, ...options }) };
@@ -60,8 +74,8 @@ export class EtcdV3Source implements Source {
     try {
       return (await readNewest(this.#cluster, subtrees, signal)).snapshot;
     } catch (error) {
-      const why = messageOf(error);
-      throw this.#failure(accessRemedy(why, subtrees, this.#cluster.login) ?? why, error);
+      const message = messageOf(error);
+      throw this.#failure(explainAuthError(message, subtrees, this.#cluster.login) ?? message, error);
     }
   }
 
@@ -71,7 +85,9 @@ export class EtcdV3Source implements Source {
       position = current;
     };
     return {
-      ...this.#followings.start((signal) => follow(this.#cluster, subtrees, listener, onWatch, signal)),
+      ...this.#subscriptions.start((signal) =>
+        listAndWatch(this.#cluster, subtrees, listener, onWatch, signal),
+      ),
       catchUp: (revision, signal) => catchUp(this.#cluster, () => position, revision, signal),
     };
   }
@@ -81,42 +97,44 @@ export class EtcdV3Source implements Source {
       return (await readAt(this.#cluster, subtrees, revision, signal)).snapshot;
     } catch (error) {
       if (codeOf(error) !== 'out_of_range') throw this.#failure(messageOf(error), error);
-      // Only the newest revision tells whether the requested one is compacted or in the future.
+      // Only the newest revision shows whether the requested one is compacted or in the future.
       const { revision: newest } = await this.load([], signal);
-      const why =
+      const message =
         revision > newest
           ? `revision ${revision} is in the future: the newest is ${newest}`
           : `revision ${revision} has been compacted: use a later one, up to ${newest}`;
-      throw this.#failure(why, error);
+      throw this.#failure(message, error);
     }
   }
 
   /** Binary search over the revisions, which takes a logarithmic number of small reads. */
   async #deletedAt(key: string, from: number, to: number, signal: AbortSignal): Promise<number | undefined> {
-    const isThere = async (revision: number): Promise<boolean> => {
+    const existsAt = async (revision: number): Promise<boolean> => {
       const request = { key: bytesOf(key), countOnly: true, revision };
       return (await this.#cluster.client.range(request, { signal })).count > 0;
     };
     try {
-      if (!(await isThere(from))) return undefined;
-      let [there, gone] = [from, to];
-      while (gone - there > 1) {
-        const middle = there + Math.floor((gone - there) / 2);
-        if (await isThere(middle)) there = middle;
-        else gone = middle;
+      if (!(await existsAt(from))) return undefined;
+      let [present, absent] = [from, to];
+      while (absent - present > 1) {
+        const middle = present + Math.floor((absent - present) / 2);
+        if (await existsAt(middle)) present = middle;
+        else absent = middle;
       }
-      return gone;
+      return absent;
     } catch (error) {
       throw this.#failure(messageOf(error), error);
     }
   }
 
-  #failure(why: string, cause: unknown): ConfetdError {
-    return new ConfetdError('source', `etcdv3 (${this.#cluster.endpoints.join(', ')}): ${why}`, { cause });
+  #failure(message: string, cause: unknown): ConfetdError {
+    return new ConfetdError('source', `etcdv3 (${this.#cluster.endpoints.join(', ')}): ${message}`, {
+      cause,
+    });
   }
 
   async close(): Promise<void> {
-    await this.#followings.close();
+    await this.#subscriptions.close();
     this.#cluster.client.close();
   }
 }
@@ -126,34 +144,37 @@ interface Cluster extends EtcdV3Options {
   readonly client: Client;
 }
 
-interface Loaded {
+interface ClusterSnapshot {
   readonly snapshot: Snapshot;
   readonly clusterId: bigint;
   readonly raftTerm: number;
 }
 
-/** Starts over if the revision is compacted, or the cluster replaced, during the read. */
+/** Reads subtrees at the newest revision. Starts over if the revision is compacted, or the cluster replaced, during the read. */
 async function readNewest(
   cluster: Cluster,
   subtrees: readonly Subtree[],
   signal: AbortSignal,
-): Promise<Loaded> {
+): Promise<ClusterSnapshot> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await readAt(cluster, subtrees, NEWEST, signal);
     } catch (error) {
-      if (codeOf(error) !== 'out_of_range' || attempt >= MAX_ATTEMPTS) throw error;
+      if (codeOf(error) !== 'out_of_range' || attempt >= MAX_READ_ATTEMPTS) throw error;
     }
   }
 }
 
-/** Reads subtrees at one revision, in pages. Fails with `out_of_range` if the revision is compacted or in the future. */
+/**
+ * Reads subtrees at one revision, in pages.
+ * @throws `out_of_range` if the revision is compacted or in the future, or if another cluster responds to a later page.
+ */
 async function readAt(
   { client, clock, pageSize: limit = PAGE_SIZE }: Cluster,
   subtrees: readonly Subtree[],
-  asked: number,
+  requestedRevision: number,
   signal: AbortSignal,
-): Promise<Loaded> {
+): Promise<ClusterSnapshot> {
   const page = ({ key, end }: KeyRange, revision: number): Promise<PairsPage> => {
     const request = RangeRequest.fromPartial({ key: toBytes(key), rangeEnd: toBytes(end), limit, revision });
     // Doesn't read from a member that is cut off: that could block, or return older data than was seen before.
@@ -161,74 +182,68 @@ async function readAt(
   };
   const [first = NO_KEY, ...others] = keyRanges(subtrees);
   // The revision of the first page applies to all others.
-  const opening = await page(first, asked);
-  const { clusterId, raftTerm } = opening.header;
-  const revision = asked === NEWEST ? opening.header.revision : asked;
-  const read = async (range: KeyRange, begun: PairsPage): Promise<Pair[][]> => {
+  const firstPage = await page(first, requestedRevision);
+  const { clusterId, raftTerm } = firstPage.header;
+  const revision = requestedRevision === NEWEST ? firstPage.header.revision : requestedRevision;
+  const read = async (range: KeyRange, startPage: PairsPage): Promise<Pair[][]> => {
     const pages: Pair[][] = [];
-    let current = begun;
+    let current = startPage;
     for (let from = current.nextKey; from !== undefined; from = current.nextKey) {
       const next = page({ key: from.toString('latin1'), end: range.end }, revision);
-      // Decodes this page while the next one is in flight: one turn later, when its request has been sent.
+      // Decodes this page while the next one is in flight. Yielding first lets that request be sent.
       const decoded = clock.yield().then(current.pairs);
-      const [pairs, following] = await Promise.all([decoded, next]);
-      if (following.header.clusterId !== clusterId)
+      const [pairs, nextPage] = await Promise.all([decoded, next]);
+      if (nextPage.header.clusterId !== clusterId)
         throw new ConfetdError('out_of_range', 'another cluster responded');
       pages.push(pairs);
-      current = following;
+      current = nextPage;
     }
     pages.push(current.pairs());
     return pages;
   };
-  const start = { header: opening.header, pairs: () => [] };
-  const parts = await mapConcurrently(others, RANGES_AT_ONCE, (range) =>
+  const start = { header: firstPage.header, pairs: () => [] };
+  const parts = await mapConcurrently(others, MAX_CONCURRENT_RANGES, (range) =>
     read(range, { ...start, nextKey: toBytes(range.key) }),
   );
-  const pairs = (await read(first, opening)).concat(...parts).flat();
+  const pairs = (await read(first, firstPage)).concat(...parts).flat();
   return { snapshot: { origin: storeOrigin(clusterId, raftTerm), revision, pairs }, clusterId, raftTerm };
 }
 
 /**
- * One following: it loads a snapshot, then watches the range that spans the subtrees, and starts over when the watch
+ * Runs one subscription: loads a snapshot, then watches the range that spans the subtrees, and starts over when the watch
  * can't continue. `onWatch` gets the position of each watch, and undefined when it has ended.
  */
-async function follow(
+async function listAndWatch(
   cluster: Cluster,
   subtrees: readonly Subtree[],
   listener: SourceListener,
   onWatch: (position: WatchPosition | undefined) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const {
-    client,
-    clock,
-    random,
-    login,
-    initialRetryMs = FIRST_BACKOFF_MS,
-    maxRetryMs = MAX_BACKOFF_MS,
-  } = cluster;
-  /** Why the connection is lost; undefined if it isn't. */
-  let lost: string | undefined;
+  const { client, clock, random, login } = cluster;
+  const backoff = configuredBackoff(cluster, WATCH_BACKOFF);
+  /** The reason that was reported for the current outage; undefined while the source is connected. */
+  let outage: string | undefined;
 
-  function lose(why: string): void {
-    const remedy = accessRemedy(why, subtrees, login);
-    const reason = remedy ?? why;
-    // A cluster that can be reached again may have another reason to refuse this daemon, which someone must remedy.
-    if (reason === lost || (lost !== undefined && remedy === undefined)) return;
-    lost = reason;
+  function reportOutage(message: string): void {
+    const authError = explainAuthError(message, subtrees, login);
+    const reason = authError ?? message;
+    // An outage is reported once, unless it turns into an authorization error, which needs an operator.
+    if (reason === outage || (outage !== undefined && authError === undefined)) return;
+    outage = reason;
     listener.disconnected(reason);
   }
 
   /** Resolves with the reason when the watch can't continue, or with undefined if it was closed. */
-  async function watch({ snapshot, clusterId, raftTerm }: Loaded): Promise<WatchEnd | undefined> {
+  async function watch({ snapshot, clusterId, raftTerm }: ClusterSnapshot): Promise<WatchEnd | undefined> {
     if (signal.aborted) return undefined;
     const { revision } = snapshot;
     const position = new WatchPosition(subtrees, snapshot, listener);
     onWatch(position);
     const { key, end } = spanningRange(subtrees);
-    let watching: WatchHandle | undefined;
+    let handle: WatchHandle | undefined;
     const ended = new Promise<WatchEnd>((resolve) => {
-      watching = client.watch(
+      handle = client.watch(
         {
           key: toBytes(key),
           rangeEnd: toBytes(end),
@@ -239,7 +254,7 @@ async function follow(
         },
         {
           created: (_response, endpoint) => {
-            lost = undefined;
+            outage = undefined;
             listener.connected(endpoint);
           },
           events: ({ events }) => {
@@ -247,14 +262,14 @@ async function follow(
           },
           // Progress notifications advance an idle watch, so that its revision isn't compacted.
           progress: ({ header }) => position.progress(header?.revision ?? 0),
-          lost: lose,
+          lost: reportOutage,
           ended: resolve,
         },
       );
     });
     const reason = await unlessAborted(ended, signal);
     onWatch(undefined);
-    if (reason === undefined) watching?.close();
+    if (reason === undefined) handle?.close();
     return reason;
   }
 
@@ -268,19 +283,19 @@ async function follow(
       const startMs = clock.monotonicMs();
       const end = await watch(loaded);
       if (end === undefined) return;
-      if (clock.monotonicMs() - startMs > MAX_BACKOFF_MS) attempt = 0;
+      if (clock.monotonicMs() - startMs > WATCH_BACKOFF.maxMs) attempt = 0;
       // A compaction isn't an outage, because the keys can be loaded again. Any other reason means that the store may
       // have been replaced.
-      if (end.kind !== 'compacted') lose(end.reason);
+      if (end.kind !== 'compacted') reportOutage(end.reason);
     } catch (error) {
       if (signal.aborted) return;
-      lose(messageOf(error));
+      reportOutage(messageOf(error));
     }
-    await sleep(clock, backoffMs(attempt, { initialMs: initialRetryMs, maxMs: maxRetryMs }, random), signal);
+    await sleep(clock, backoffMs(attempt, backoff, random), signal);
   }
 }
 
-/** See Following.catchUp. `position` returns that of the current watch, if there is one. */
+/** Implements {@link SourceSubscription.catchUp}. `position` returns the position of the current watch, if there is one. */
 async function catchUp(
   { client, clock, random }: Cluster,
   position: () => WatchPosition | undefined,
@@ -289,38 +304,20 @@ async function catchUp(
 ): Promise<void> {
   for (let attempt = 0; ; attempt++) {
     // Waits first, because the watch delivers most revisions by itself.
-    await sleep(
-      clock,
-      backoffMs(attempt, { initialMs: FIRST_BACKOFF_MS, maxMs: MAX_BACKOFF_MS }, random),
-      signal,
-    );
+    await sleep(clock, backoffMs(attempt, WATCH_BACKOFF, random), signal);
     const current = position();
     if (signal.aborted || (current?.revision ?? 0) >= revision) return;
-    // The watch reports a cluster that can't be reached.
+    // Errors are ignored here, because the watch reports it if the cluster can't be reached.
     const newest = await current?.unchangedUntil(client, signal).catch(() => undefined);
     if (newest !== undefined && current === position()) current?.progress(newest);
   }
 }
 
-/** etcd's notation for the newest revision. */
-const NEWEST = 0;
-const RANGE_PAIRS = { ...KVService.range, responseDeserialize: decodePage };
-/** Used when there are no subtrees: a read that finds nothing still returns the revision. */
-const NO_KEY: KeyRange = { key: '\0', end: '' };
-/** Chosen by measurement: for each page, etcd walks the whole remaining range to count it. */
-const PAGE_SIZE = 25_000;
-/** Longer than it takes to detect a hung member, so that time remains to try the next one. */
-const REQUEST_TIMEOUT_MS = 15_000;
-const RANGES_AT_ONCE = 8;
-const MAX_ATTEMPTS = 10;
-const FIRST_BACKOFF_MS = 50;
-const MAX_BACKOFF_MS = 5_000;
-
 /**
- * Adds what to do to an error of a cluster that doesn't let this daemon read its keys. Undefined if the error has
- * another reason.
+ * Returns etcd's message for an authentication or permission error, together with advice on how to fix it. Returns
+ * undefined for any other error.
  */
-export function accessRemedy(
+export function explainAuthError(
   reason: string,
   subtrees: readonly Subtree[],
   login: Login | undefined,
@@ -328,14 +325,14 @@ export function accessRemedy(
   if (/user name is empty/.test(reason))
     return `the cluster requires a user: set --username and --password (${reason})`;
   if (/authentication failed|invalid auth token/.test(reason) && login !== undefined)
-    return `the cluster refused the user ${login.username}: check --username and --password (${reason})`;
+    return `the cluster rejected the user ${login.username}: check --username and --password (${reason})`;
   if (!/permission denied/.test(reason)) return undefined;
   const user = login === undefined ? 'the user of this daemon' : `the user ${login.username}`;
-  return `${user} needs a role with read access to ${nameOf(subtrees)} (${reason})`;
+  return `${user} needs a role with read access to ${describeAccess(subtrees)} (${reason})`;
 }
 
-/** The range that is watched, in the words of `role grant-permission`. */
-function nameOf(subtrees: readonly Subtree[]): string {
+/** Describes the range that is watched, with the command that grants access to it. */
+function describeAccess(subtrees: readonly Subtree[]): string {
   const { key, end } = spanningRange(subtrees);
   if (subtrees.includes('')) return 'all keys: confetctl role grant-permission ROLE read --prefix ""';
   const [from, to] = [key, end].map((bound) => JSON.stringify(byteStringToUtf8(bound)));

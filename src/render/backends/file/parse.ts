@@ -1,13 +1,13 @@
 import { messageOf } from '../../../lib/index.js';
 import { locateJsonSyntaxError, type TextPosition } from '../../../lib/text/index.js';
-import { numberText } from '../flatten.js';
+import { formatNumber } from '../flatten.js';
 
 /** The contents of a YAML or JSON text, or the position of a syntax error (line 0 means unknown). */
 export type ParsedText =
-  | { readonly value: unknown; readonly fault?: never }
-  | { readonly value?: never; readonly fault: TextPosition & { readonly message: string } };
+  | { readonly value: unknown; readonly error?: never }
+  | { readonly value?: never; readonly error: TextPosition & { readonly message: string } };
 
-/** Parses JSON or YAML, as far as confd's file backend does. Never throws. */
+/** Parses JSON or YAML as confd's file backend does. Never throws. */
 export async function parseText(text: string, isJson: boolean): Promise<ParsedText> {
   if (isJson) {
     try {
@@ -15,8 +15,8 @@ export async function parseText(text: string, isJson: boolean): Promise<ParsedTe
       if (!/\d{16}/.test(text)) return { value };
       // Numbers this long may have lost digits. The YAML parser accepts all JSON and keeps them.
     } catch {
-      const { message, ...place } = locateJsonSyntaxError(text);
-      return { fault: { ...place, message: `not valid JSON: ${message}` } };
+      const { message, ...position } = locateJsonSyntaxError(text);
+      return { error: { ...position, message: `not valid JSON: ${message}` } };
     }
   }
   return parseYaml(text);
@@ -33,24 +33,31 @@ async function parseYaml(text: string): Promise<ParsedText> {
     });
     const [error] = document.errors;
     if (error !== undefined) {
-      const place = error.linePos?.[0];
+      const position = error.linePos?.[0];
       const message = (error.message.split('\n')[0] ?? '').replace(/ at line \d+, column \d+:?$/, '');
-      return { fault: { line: place?.line ?? 0, column: place?.col ?? 0, message: withoutQuote(message) } };
+      return {
+        error: { line: position?.line ?? 0, column: position?.col ?? 0, message: redactInput(message) },
+      };
     }
     visit(document, {
-      Scalar(at, node) {
-        if (at !== 'key' && node.type === 'PLAIN' && node.tag === undefined && typeof node.value === 'string')
+      Scalar(role, node) {
+        if (
+          role !== 'key' &&
+          node.type === 'PLAIN' &&
+          node.tag === undefined &&
+          typeof node.value === 'string'
+        )
           node.value = plainScalar(node.value);
       },
     });
     return { value: document.toJS({ mapAsMap: true }) };
   } catch (error) {
-    return { fault: { line: 0, column: 0, message: withoutQuote(messageOf(error)) } };
+    return { error: { line: 0, column: 0, message: redactInput(messageOf(error)) } };
   }
 }
 
-/** After a colon, the library quotes the text, which may be a password that begins with `*` or `|`. */
-function withoutQuote(message: string): string {
+/** Removes what follows a colon in a parser's message: it quotes the input, which may be a password such as `*abc`. */
+function redactInput(message: string): string {
   return message.replace(/(?<=\S): .*/s, '');
 }
 
@@ -63,10 +70,10 @@ const INTEGER = /^([-+]?)(0[xX][\da-fA-F]+|0[bB][01]+|0[oO]?[0-7]+|0|[1-9]\d*)$/
 const FLOAT = /^[-+]?(?:\.\d+|\d+\.?\d*)(?:[eE][-+]?\d+)?$/;
 
 /**
- * The text of a key's value for a plain YAML scalar, or null if there is none. Follows confd's parser, which mixes YAML 1.1
- * and 1.2: `yes` is true and `0777` is 511, but `1:30` is text.
+ * Returns the value that a plain (unquoted) YAML scalar gives its key, or null for YAML's null. Follows confd's parser, which
+ * mixes YAML 1.1 and 1.2: `yes` is true and `0777` is 511, but `1:30` is text.
  */
-export function plainScalar(text: string): string | null {
+function plainScalar(text: string): string | null {
   if (NULL.has(text)) return null;
   if (TRUE.test(text)) return 'true';
   if (FALSE.test(text)) return 'false';
@@ -81,5 +88,5 @@ export function plainScalar(text: string): string | null {
     return String(sign === '-' ? -value : value);
   }
   const number = FLOAT.test(digits) ? Number(digits) : Number.NaN;
-  return Number.isFinite(number) ? numberText(number) : text;
+  return Number.isFinite(number) ? formatNumber(number) : text;
 }

@@ -1,6 +1,6 @@
-import { ConfetdError, compileGlob, type Glob, messageOf } from '../../../lib/index.js';
+import { ConfetdError, compileGlob, type Glob, Mutex, messageOf } from '../../../lib/index.js';
 import { type Clock, unlessAborted } from '../../../lib/io/index.js';
-import { CountedKeys } from '../local-revisions.js';
+import { LocalRevisions } from '../local-revisions.js';
 import type { Change, Snapshot, Source, SourceListener, SourceSubscription, Subtree } from '../source.js';
 import { inSubtrees, keyOfChange } from '../subtree.js';
 import { readKeys } from './read.js';
@@ -18,16 +18,16 @@ export interface FileSpec {
  */
 export type WatchPaths = (
   paths: readonly string[],
-  tell: { readonly onChange: () => void; readonly onError: (message: string) => void },
+  listener: { readonly onChange: () => void; readonly onError: (message: string) => void },
 ) => Promise<{ close(): Promise<void> }>;
 
-interface Follower {
+interface Subscriber {
   readonly subtrees: readonly Subtree[];
   readonly listener: SourceListener;
   /** Whether it has received its snapshot. */
   started: boolean;
   /** Whether the current outage has been reported to it. */
-  lost: boolean;
+  disconnected: boolean;
 }
 
 /**
@@ -39,11 +39,10 @@ export class FileSource implements Source {
   readonly #paths: readonly string[];
   readonly #watch: WatchPaths;
   readonly #filter: Glob;
-  readonly #followers = new Set<Follower>();
-  readonly #state: CountedKeys;
-  #watching: Promise<{ close(): Promise<void> }> | undefined;
-  /** Serializes the refreshes. */
-  #refreshing: Promise<unknown> = Promise.resolve();
+  readonly #subscribers = new Set<Subscriber>();
+  readonly #revisions: LocalRevisions;
+  #watcher: Promise<{ close(): Promise<void> }> | undefined;
+  readonly #refreshMutex = new Mutex();
   /** A refresh that is queued but hasn't started; further requests share it. */
   #queued: Promise<string | undefined> | undefined;
   /** The files that contained a document at the last successful read. */
@@ -52,109 +51,108 @@ export class FileSource implements Source {
 
   /**
    * `paths` are files, or directories whose files are read in the order of their names. `filter` (path.Match) selects
-   * files in directories by name. Fails with `usage` if it isn't a valid pattern.
+   * files in directories by name.
+   * @throws `usage` if the filter isn't a valid pattern.
    */
   constructor(paths: readonly string[], watch: WatchPaths, filter = '*') {
     this.#paths = paths;
     this.#watch = watch;
-    this.#filter = fileFilter(filter);
-    this.#state = new CountedKeys(`file:${paths.join(',')}`);
+    this.#filter = compileFilter(filter);
+    this.#revisions = new LocalRevisions(`file:${paths.join(',')}`);
   }
 
   async load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {
-    const trouble = await unlessAborted(this.#refresh(), signal);
+    const error = await unlessAborted(this.#refresh(), signal);
     if (signal.aborted) throw new ConfetdError('source', 'the files were not read in time');
-    if (trouble !== undefined) throw new ConfetdError('source', trouble);
-    return this.#state.snapshot(subtrees);
+    if (error !== undefined) throw new ConfetdError('source', error);
+    return this.#revisions.snapshot(subtrees);
   }
 
   subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {
-    const follower: Follower = { subtrees, listener, started: false, lost: false };
-    this.#followers.add(follower);
-    this.#watching ??= this.#startWatching();
-    void this.#watching.then(() => this.#refresh());
+    const subscriber: Subscriber = { subtrees, listener, started: false, disconnected: false };
+    this.#subscribers.add(subscriber);
+    this.#watcher ??= this.#startWatching();
+    void this.#watcher.then(() => this.#refresh());
     return {
       close: async () => {
-        this.#followers.delete(follower);
-        if (this.#followers.size === 0) await this.#stopWatching();
+        this.#subscribers.delete(subscriber);
+        if (this.#subscribers.size === 0) await this.#stopWatching();
       },
     };
   }
 
   async close(): Promise<void> {
     this.#closed = true;
-    this.#followers.clear();
+    this.#subscribers.clear();
     await this.#stopWatching();
-    await this.#refreshing;
+    await this.#refreshMutex.idle();
   }
 
   async #startWatching(): Promise<{ close(): Promise<void> }> {
-    const tellLost = (message: string): void => {
-      for (const follower of this.#followers) lose(follower, message);
+    const onError = (message: string): void => {
+      for (const subscriber of this.#subscribers) reportOutage(subscriber, message);
     };
     try {
-      return await this.#watch(this.#paths, { onChange: () => void this.#refresh(), onError: tellLost });
+      return await this.#watch(this.#paths, { onChange: () => void this.#refresh(), onError });
     } catch (error) {
-      tellLost(`can't watch ${this.#paths.join(', ')}: ${String(error)}`);
+      onError(`can't watch ${this.#paths.join(', ')}: ${String(error)}`);
       return { close: () => Promise.resolve() };
     }
   }
 
   async #stopWatching(): Promise<void> {
-    const watching = await this.#watching;
-    this.#watching = undefined;
-    await watching?.close();
+    const watcher = await this.#watcher;
+    this.#watcher = undefined;
+    await watcher?.close();
   }
 
-  /** Rereads all files and notifies the followers. Returns the error, if there is one. */
+  /** Rereads all files and notifies the subscribers. Returns the error, if there is one. */
   #refresh(): Promise<string | undefined> {
-    if (this.#queued !== undefined) return this.#queued;
-    const queued = this.#refreshing.then(() => {
+    this.#queued ??= this.#refreshMutex.run(() => {
       this.#queued = undefined;
       return this.#read();
     });
-    this.#refreshing = this.#queued = queued;
-    return queued;
+    return this.#queued;
   }
 
   async #read(): Promise<string | undefined> {
-    const { keys, documents, trouble } = await readKeys(this.#paths, this.#filter);
+    const { keys, documents, error } = await readKeys(this.#paths, this.#filter);
     if (this.#closed) return 'the source is closed';
     if (keys === undefined) {
-      for (const follower of this.#followers) lose(follower, trouble);
-      return trouble;
+      for (const subscriber of this.#subscribers) reportOutage(subscriber, error);
+      return error;
     }
-    const changes = this.#state.adopt(keys);
+    const changes = this.#revisions.update(keys);
     const isFileLost = [...this.#documents].some((file) => !documents.has(file));
     this.#documents = documents;
-    for (const follower of this.#followers) this.#tell(follower, changes, isFileLost);
+    for (const subscriber of this.#subscribers) this.#notify(subscriber, changes, isFileLost);
     return undefined;
   }
 
   /** `isFileLost`: a file has vanished or was truncated, so its keys weren't necessarily deleted on purpose. */
-  #tell(follower: Follower, changes: readonly Change[], isFileLost: boolean): void {
-    const { subtrees, listener, started, lost } = follower;
-    if (lost || !started) listener.connected(this.#paths.join(', '));
-    follower.lost = false;
-    follower.started = true;
-    const own = changes.filter((change) => inSubtrees(subtrees, keyOfChange(change)));
-    if (!started || ((lost || isFileLost) && own.some(({ type }) => type === 'delete'))) {
-      listener.snapshot(this.#state.snapshot(subtrees));
+  #notify(subscriber: Subscriber, changes: readonly Change[], isFileLost: boolean): void {
+    const { subtrees, listener, started, disconnected } = subscriber;
+    if (disconnected || !started) listener.connected(this.#paths.join(', '));
+    subscriber.disconnected = false;
+    subscriber.started = true;
+    const relevant = changes.filter((change) => inSubtrees(subtrees, keyOfChange(change)));
+    if (!started || ((disconnected || isFileLost) && relevant.some(({ type }) => type === 'delete'))) {
+      listener.snapshot(this.#revisions.snapshot(subtrees));
       return;
     }
     if (changes.length > 0) {
-      listener.changes({ revision: this.#state.revision, changes: own, committedAtMs: undefined });
+      listener.changes({ revision: this.#revisions.revision, changes: relevant, committedAtMs: undefined });
     }
   }
 }
 
-function lose(follower: Follower, reason: string): void {
-  if (follower.lost) return;
-  follower.lost = true;
-  follower.listener.disconnected(reason);
+function reportOutage(subscriber: Subscriber, reason: string): void {
+  if (subscriber.disconnected) return;
+  subscriber.disconnected = true;
+  subscriber.listener.disconnected(reason);
 }
 
-function fileFilter(pattern: string): Glob {
+function compileFilter(pattern: string): Glob {
   try {
     return compileGlob(pattern);
   } catch (error) {

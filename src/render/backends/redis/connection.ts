@@ -1,7 +1,8 @@
 import { createClient, RESP_TYPES } from '@redis/client';
 import type { TlsOptions } from '../../../client/index.js';
+import { unlessAborted } from '../../../lib/io/index.js';
 import { bytesOf, byteText } from '../../../lib/text/index.js';
-import { ChangeSignal, orAborted } from '../change-signal.js';
+import { ChangeSignal } from '../change-signal.js';
 import type { RelistOptions } from '../relisting.js';
 import type { SourceTiming } from '../source.js';
 import { nodeTlsOptions, type TlsFiles } from '../tls.js';
@@ -19,33 +20,33 @@ export interface RedisSpec extends RelistOptions {
 }
 
 const CONNECT_TIMEOUT_MS = 5_000;
-/** Interval between pings, and the time within which each must be answered. */
-const PING_MS = 5_000;
-const SILENCE_MS = 15_000;
+const PING_INTERVAL_MS = 5_000;
+/** A connection that receives nothing for this long, in spite of the pings, is considered dead. */
+const SOCKET_TIMEOUT_MS = 15_000;
 
 /**
  * A connection to a Redis server, and a second one for its notifications. It doesn't reconnect; the caller opens a new
- * link.
+ * one.
  */
-export class RedisLink {
+export class RedisConnection {
   readonly node: string;
   /** Signals that a subscribed key may have changed; fails when a connection is lost. */
   readonly changes = new ChangeSignal();
   readonly #client: RedisClient;
   /** The same connection, but replies are returned as raw bytes. */
-  readonly #bytes: ReturnType<typeof inBytes>;
+  readonly #bytes: ReturnType<typeof withBinaryReplies>;
   readonly #database: number;
   #subscriber: Promise<RedisClient> | undefined;
   readonly #patterns = new Set<string>();
-  /** Whether the server sends notifications, which is requested only once. */
-  #notifies: Promise<boolean> | undefined;
+  /** Whether the server sends notifications, which is queried only once. */
+  #hasNotifications: Promise<boolean> | undefined;
 
   private constructor(node: string, client: RedisClient, database: number) {
     this.node = node;
     this.#client = client;
-    this.#bytes = inBytes(client);
+    this.#bytes = withBinaryReplies(client);
     this.#database = database;
-    this.#failWith(client);
+    this.#forwardErrors(client);
   }
 
   static async open(
@@ -53,37 +54,37 @@ export class RedisLink {
     spec: RedisSpec,
     tls: TlsOptions | undefined,
     signal: AbortSignal,
-  ): Promise<RedisLink> {
-    const { target, database } = addressOf(node, tls !== undefined);
-    const client = makeClient(target, database, spec, tls);
-    // An error event without a listener would end the process.
+  ): Promise<RedisConnection> {
+    const { target, database } = parseAddress(node, tls !== undefined);
+    const client = createRedisClient(target, database, spec, tls);
+    // An error event without a listener would crash the process.
     client.on('error', () => undefined);
     await orAborted(client.connect(), signal).catch((error: unknown) => {
-      end(client);
+      destroyClient(client);
       throw error;
     });
-    return new RedisLink(node, client, database);
+    return new RedisConnection(node, client, database);
   }
 
-  /** Returns false if the server sends no notifications. */
+  /** Subscribes to the keyspace notifications for the patterns. Returns false if the server sends none. */
   async subscribe(patterns: readonly string[]): Promise<boolean> {
-    this.#notifies ??= this.#asksForNotifications();
-    if (!(await this.#notifies)) return false;
+    this.#hasNotifications ??= this.#queryNotifications();
+    if (!(await this.#hasNotifications)) return false;
     this.#subscriber ??= this.#openSubscriber();
     const subscriber = await this.#subscriber;
     for (const pattern of patterns) {
       if (this.#patterns.has(pattern)) continue;
-      await subscriber.pSubscribe(`__keyspace@${this.#database}__:${pattern}`, () => this.changes.tell());
+      await subscriber.pSubscribe(`__keyspace@${this.#database}__:${pattern}`, () => this.changes.notify());
       this.#patterns.add(pattern);
     }
     return true;
   }
 
   /** Yields the matching names in batches; a name may occur more than once. */
-  async *scan(pattern: string, step: number): AsyncGenerator<readonly string[]> {
+  async *scan(pattern: string, count: number): AsyncGenerator<readonly string[]> {
     let cursor = '0';
     do {
-      const reply = await this.#bytes.scan(cursor, { MATCH: pattern, COUNT: step });
+      const reply = await this.#bytes.scan(cursor, { MATCH: pattern, COUNT: count });
       cursor = String(reply.cursor);
       if (reply.keys.length > 0) yield reply.keys.map(byteText);
     } while (cursor !== '0');
@@ -93,22 +94,23 @@ export class RedisLink {
   async values(names: readonly string[]): Promise<Map<string, string | ReadonlyMap<string, string>>> {
     const client = this.#client;
     const bytes = this.#bytes;
-    // The client pipelines commands that are issued in the same turn of the event loop.
+    // The client pipelines commands that are issued in the same iteration of the event loop.
     const types = await Promise.all(names.map((name) => client.type(bytesOf(name))));
-    const strings = names.filter((_name, at) => types[at] === 'string');
-    const hashes = names.filter((_name, at) => types[at] === 'hash');
+    const strings = names.filter((_name, index) => types[index] === 'string');
+    const hashes = names.filter((_name, index) => types[index] === 'hash');
     const [texts, directories] = await Promise.all([
       strings.length === 0 ? [] : bytes.mGet(strings.map(bytesOf)),
-      Promise.all(hashes.map((name) => bytes.hGetAll(bytesOf(name)).catch(ignoreAnotherType))),
+      Promise.all(hashes.map((name) => bytes.hGetAll(bytesOf(name)).catch(ignoreWrongType))),
     ]);
     const values = new Map<string, string | ReadonlyMap<string, string>>();
-    for (const [at, name] of strings.entries()) {
-      const text = texts[at];
+    for (const [index, name] of strings.entries()) {
+      const text = texts[index];
       if (text !== undefined && text !== null) values.set(name, byteText(text));
     }
-    for (const [at, name] of hashes.entries()) {
+    for (const [index, name] of hashes.entries()) {
       const fields = new Map<string, string>();
-      for (const [field, text] of tuples(directories[at] ?? [])) fields.set(byteText(field), byteText(text));
+      for (const [field, text] of hashEntries(directories[index] ?? []))
+        fields.set(byteText(field), byteText(text));
       values.set(name, fields);
     }
     return values;
@@ -116,11 +118,11 @@ export class RedisLink {
 
   destroy(): void {
     this.changes.fail(new Error('the connection was closed'));
-    end(this.#client);
-    this.#subscriber?.then(end, () => undefined);
+    destroyClient(this.#client);
+    this.#subscriber?.then(destroyClient, () => undefined);
   }
 
-  async #asksForNotifications(): Promise<boolean> {
+  async #queryNotifications(): Promise<boolean> {
     try {
       const { 'notify-keyspace-events': events = '' } =
         await this.#client.configGet('notify-keyspace-events');
@@ -133,24 +135,24 @@ export class RedisLink {
 
   async #openSubscriber(): Promise<RedisClient> {
     const subscriber = this.#client.duplicate();
-    this.#failWith(subscriber);
+    this.#forwardErrors(subscriber);
     await subscriber.connect();
     return subscriber;
   }
 
-  #failWith(client: RedisClient): void {
+  #forwardErrors(client: RedisClient): void {
     client.on('error', (error: Error) => this.changes.fail(error));
     client.on('end', () => this.changes.fail(new Error('the connection was closed')));
   }
 }
 
-type RedisClient = ReturnType<typeof makeClient>;
+type RedisClient = ReturnType<typeof createRedisClient>;
 
-function inBytes(client: RedisClient) {
+function withBinaryReplies(client: RedisClient) {
   return client.withTypeMapping({ [RESP_TYPES.BLOB_STRING]: Buffer, [RESP_TYPES.MAP]: Array });
 }
 
-function makeClient(
+function createRedisClient(
   target: { readonly url: string } | { readonly path: string },
   database: number,
   { username, password, timing }: RedisSpec,
@@ -158,7 +160,7 @@ function makeClient(
 ) {
   const socket = {
     connectTimeout: timing?.dialTimeoutMs ?? CONNECT_TIMEOUT_MS,
-    socketTimeout: SILENCE_MS,
+    socketTimeout: SOCKET_TIMEOUT_MS,
     reconnectStrategy: false,
   } as const;
   const secure = tls === undefined ? {} : { tls: true as const, ...nodeTlsOptions(tls) };
@@ -172,12 +174,12 @@ function makeClient(
     ...(password === '' ? {} : { password }),
     database,
     disableOfflineQueue: true,
-    pingInterval: PING_MS,
+    pingInterval: PING_INTERVAL_MS,
   });
 }
 
-/** `host:port`, `host:port/DB`, `redis[s]://…` or the path of a socket. */
-function addressOf(node: string, secure: boolean) {
+/** Parses `host:port`, `host:port/DB`, `redis[s]://…` or the path of a socket. */
+function parseAddress(node: string, secure: boolean) {
   if (node.startsWith('/')) return { target: { path: node }, database: 0 };
   const scheme = secure ? 'rediss' : 'redis';
   const url = new URL(/^rediss?:\/\//i.test(node) ? node : `${scheme}://${node}`);
@@ -187,17 +189,26 @@ function addressOf(node: string, secure: boolean) {
   return { target: { url: url.href }, database };
 }
 
-/** Yields pairs of field and value. */
-function* tuples(flat: readonly Buffer[]): Generator<readonly [Buffer, Buffer]> {
-  for (let at = 0; at + 1 < flat.length; at += 2) yield [flat[at] as Buffer, flat[at + 1] as Buffer];
+/** Yields the fields and values of an HGETALL reply, in which they alternate. */
+function* hashEntries(flat: readonly Buffer[]): Generator<readonly [Buffer, Buffer]> {
+  for (let index = 0; index + 1 < flat.length; index += 2)
+    yield [flat[index] as Buffer, flat[index + 1] as Buffer];
 }
 
-function ignoreAnotherType(error: unknown): Buffer[] {
+/** A key may have been replaced by one of another type since its type was read. */
+function ignoreWrongType(error: unknown): Buffer[] {
   if (error instanceof Error && error.message.startsWith('WRONGTYPE')) return [];
   throw error;
 }
 
-function end(client: RedisClient): void {
+/** Settles like the task, but rejects as soon as the signal aborts. The caller then has to cancel the task. */
+export async function orAborted<Result>(task: Promise<Result>, signal: AbortSignal): Promise<Result> {
+  const result = await unlessAborted(task, signal);
+  signal.throwIfAborted();
+  return result as Result;
+}
+
+function destroyClient(client: RedisClient): void {
   try {
     client.destroy();
   } catch {

@@ -1,13 +1,12 @@
 import { messageOf } from '../../../lib/index.js';
-import { orAborted } from '../change-signal.js';
-import type { KeyStore, Reading } from '../relisting.js';
+import type { KeyStore, Listing } from '../relisting.js';
 import type { Subtree } from '../source.js';
 import { cleanKey } from '../subtree.js';
 import type { TlsProvider } from '../tls.js';
-import { RedisLink, type RedisSpec } from './connection.js';
+import { orAborted, RedisConnection, type RedisSpec } from './connection.js';
 
 /** Number of keys that one SCAN step examines, and that are read at a time. */
-const STEP = 1_000;
+const SCAN_COUNT = 1_000;
 const MAX_KEYS = 5_000_000;
 
 /**
@@ -21,7 +20,7 @@ export class RedisStore implements KeyStore {
   readonly #spec: RedisSpec;
   readonly #tls: TlsProvider | undefined;
   /** Reads share this connection until one of them fails. The next read then opens another. */
-  #link: Promise<RedisLink> | undefined;
+  #connection: Promise<RedisConnection> | undefined;
   #disconnects = 0;
   #current = 0;
 
@@ -35,101 +34,110 @@ export class RedisStore implements KeyStore {
     return this.#disconnects;
   }
 
-  async read(subtrees: readonly Subtree[], watch: boolean, signal: AbortSignal): Promise<Reading> {
-    this.#link ??= this.#connect(signal);
-    const opening = this.#link;
+  async list(subtrees: readonly Subtree[], watch: boolean, signal: AbortSignal): Promise<Listing> {
+    this.#connection ??= this.#connect(signal);
+    const opening = this.#connection;
     try {
       return await orAborted(this.#readFrom(await opening, subtrees, watch), signal);
     } catch (error) {
       this.#disconnects++;
-      if (this.#link === opening) this.#link = undefined;
+      if (this.#connection === opening) this.#connection = undefined;
       opening.then(
-        (link) => link.destroy(),
+        (connection) => connection.destroy(),
         () => undefined,
       );
-      throw signal.aborted ? error : new Error(inWords(error), { cause: error });
+      throw signal.aborted ? error : new Error(describeError(error), { cause: error });
     }
   }
 
   async close(): Promise<void> {
-    const link = await this.#link?.catch(() => undefined);
-    this.#link = undefined;
-    link?.destroy();
+    const connection = await this.#connection?.catch(() => undefined);
+    this.#connection = undefined;
+    connection?.destroy();
   }
 
-  async #readFrom(link: RedisLink, subtrees: readonly Subtree[], watch: boolean): Promise<Reading> {
+  async #readFrom(
+    connection: RedisConnection,
+    subtrees: readonly Subtree[],
+    watch: boolean,
+  ): Promise<Listing> {
     // Subscribes before reading, so that changes during the read are noticed.
-    const watched = watch && (await link.subscribe(subtrees.map((subtree) => this.#patternOf(subtree))));
-    const before = link.changes.count;
+    const watched =
+      watch && (await connection.subscribe(subtrees.map((subtree) => this.#subtreePattern(subtree))));
+    const before = connection.changes.count;
     const keys = new Map<string, string>();
     for (const subtree of subtrees) {
-      const name = this.#nameOf(subtree);
-      if (subtree !== '') await this.#readKeys(link, [name], keys);
-      const below = subtree === '' ? '*' : `${escaped(name + this.#spec.separator)}*`;
-      for await (const names of link.scan(below, STEP)) {
-        await this.#readKeys(link, names, keys);
+      const name = this.#toRedisKey(subtree);
+      if (subtree !== '') await this.#readKeys(connection, [name], keys);
+      const below = subtree === '' ? '*' : `${escapeGlob(name + this.#spec.separator)}*`;
+      for await (const names of connection.scan(below, SCAN_COUNT)) {
+        await this.#readKeys(connection, names, keys);
         if (keys.size > MAX_KEYS) throw new Error(`more than ${MAX_KEYS} keys: set narrower keys`);
       }
     }
-    const how =
+    const pollingNote =
       watch && !watched
         ? ', polled: it sends no keyspace notifications (CONFIG SET notify-keyspace-events KEA)'
         : '';
     return {
       keys,
-      where: link.node + how,
-      changed: watched ? (until) => link.changes.after(before, until) : undefined,
+      where: connection.node + pollingNote,
+      changed: watched ? (cancel) => connection.changes.after(before, cancel) : undefined,
     };
   }
 
-  async #readKeys(link: RedisLink, names: readonly string[], keys: Map<string, string>): Promise<void> {
-    for (const [name, value] of await link.values(names)) {
-      const key = this.#keyOf(name);
+  async #readKeys(
+    connection: RedisConnection,
+    names: readonly string[],
+    keys: Map<string, string>,
+  ): Promise<void> {
+    for (const [name, value] of await connection.values(names)) {
+      const key = this.#fromRedisKey(name);
       if (typeof value === 'string') keys.set(key, value);
       else for (const [field, text] of value) keys.set(cleanKey(`${key}/${field}`), text);
     }
   }
 
-  async #connect(signal: AbortSignal): Promise<RedisLink> {
+  async #connect(signal: AbortSignal): Promise<RedisConnection> {
     const { nodes } = this.#spec;
     const failures: string[] = [];
-    let last: unknown;
+    let lastError: unknown;
     for (let tried = 0; tried < nodes.length; tried++) {
       const node = nodes[this.#current] ?? '';
       try {
-        return await RedisLink.open(node, this.#spec, await this.#tls?.(), signal);
+        return await RedisConnection.open(node, this.#spec, await this.#tls?.(), signal);
       } catch (error) {
         if (signal.aborted) throw error;
-        last = error;
-        failures.push(`${node}: ${inWords(error)}`);
+        lastError = error;
+        failures.push(`${node}: ${describeError(error)}`);
         this.#current = (this.#current + 1) % nodes.length;
       }
     }
-    throw new Error(failures.join('; '), { cause: last });
+    throw new Error(failures.join('; '), { cause: lastError });
   }
 
   /** Returns the name of a key in Redis. */
-  #nameOf(key: string): string {
+  #toRedisKey(key: string): string {
     const { separator } = this.#spec;
     return separator === '/' ? key : key.replace(/^\//, '').replaceAll('/', separator);
   }
 
-  #keyOf(name: string): string {
+  #fromRedisKey(name: string): string {
     return cleanKey(`/${name.replaceAll(this.#spec.separator, '/')}`);
   }
 
   /** Returns a pattern for all Redis keys that may belong to a subtree. */
-  #patternOf(subtree: Subtree): string {
-    return subtree === '' ? '*' : `${escaped(this.#nameOf(subtree))}*`;
+  #subtreePattern(subtree: Subtree): string {
+    return subtree === '' ? '*' : `${escapeGlob(this.#toRedisKey(subtree))}*`;
   }
 }
 
 /** Escapes a name for MATCH and PSUBSCRIBE, whose patterns are globs. */
-function escaped(name: string): string {
+function escapeGlob(name: string): string {
   return name.replace(/[\\*?[\]^]/g, '\\$&');
 }
 
-function inWords(error: unknown): string {
+function describeError(error: unknown): string {
   const message = messageOf(error);
   if (/^(?:NOAUTH|WRONGPASS|NOPERM)/.test(message)) {
     return `${message}: give --password, and --username where it isn't "default"`;

@@ -1,10 +1,17 @@
 import { readFile } from 'node:fs/promises';
+import * as v from 'valibot';
 import { formatDuration } from '../../../lib/index.js';
 import { type Log, withDeadline } from '../../../lib/io/index.js';
-import { fieldsOf, parseJson } from '../../../lib/text/index.js';
 import { ChangeSignal } from '../change-signal.js';
-import { encoded, type HttpAnswer, type HttpNodes, type HttpRequest } from '../http-nodes.js';
-import { type PollPorts, READ_TIMEOUT_MS, retryMs } from '../polling.js';
+import {
+  encodePath,
+  type HttpNodes,
+  lenient,
+  type NodeRequest,
+  type NodeResponse,
+  parseBody,
+} from '../http-nodes.js';
+import { type PollPorts, READ_TIMEOUT_MS, retryDelayMs } from '../polling.js';
 import type { RelistOptions } from '../relisting.js';
 import type { SourceTiming } from '../source.js';
 import type { TlsFiles } from '../tls.js';
@@ -33,7 +40,14 @@ export type VaultLogin =
 
 export type VaultPorts = PollPorts & { readonly log: Log };
 
-/** Limits for the delay between two renewals. The longer one is far below the maximum of a timer. */
+/** The parts of Vault's responses that concern tokens and errors. Durations are in seconds. */
+const AUTH_RESPONSE = v.object({
+  auth: v.object({ client_token: lenient(v.string()), lease_duration: lenient(v.number()) }),
+});
+const LOOKUP_RESPONSE = v.object({ data: v.object({ ttl: v.number() }) });
+const ERROR_RESPONSE = v.object({ errors: v.array(lenient(v.string())) });
+
+/** Limits for the delay between two renewals. The upper one keeps it far below the maximum delay of a timer. */
 const MIN_RENEWAL_MS = 250;
 const MAX_RENEWAL_MS = 3_600_000;
 
@@ -58,21 +72,21 @@ export class VaultSession {
   }
 
   /** Sends a request with the token. Logs in first if there is none. */
-  async get(path: string, signal: AbortSignal): Promise<HttpAnswer> {
+  async get(path: string, signal: AbortSignal): Promise<NodeResponse> {
     if (this.#token === undefined) await this.logIn(signal);
     return await this.#send({ path }, this.#token, signal);
   }
 
-  /** Asks Vault about the token: 200 if it is valid, 403 if it isn't or lacks the default policy. */
-  lookUp(signal: AbortSignal): Promise<HttpAnswer> {
+  /** Looks up the token. The status is 200 if it is valid, 403 if it isn't or lacks the default policy. */
+  lookUp(signal: AbortSignal): Promise<NodeResponse> {
     return this.get('/v1/auth/token/lookup-self', signal);
   }
 
-  /** Gets a new token. Rejects with Vault's reason if the login is refused. */
+  /** Gets a new token. Rejects with Vault's reason if the login fails. */
   async logIn(signal: AbortSignal): Promise<void> {
     const { login } = this.#spec;
     this.#token = login.type === 'token' ? login.token : await this.#newToken(login, signal);
-    this.#logins.tell();
+    this.#logins.notify();
   }
 
   /** Renews each token when half of its TTL has passed, until the signal aborts. Never rejects. */
@@ -86,8 +100,11 @@ export class VaultSession {
       let delayMs: number;
       try {
         const previousMs = renewed.logins === logins ? renewed.ttlMs : 0;
-        const ttlMs = await withDeadline(clock, timing?.readTimeoutMs ?? READ_TIMEOUT_MS, signal, (bounded) =>
-          this.#renew(previousMs, bounded),
+        const ttlMs = await withDeadline(
+          clock,
+          timing?.readTimeoutMs ?? READ_TIMEOUT_MS,
+          signal,
+          (deadline) => this.#renew(previousMs, deadline),
         );
         renewed = { logins, ttlMs };
         failures = 0;
@@ -95,9 +112,9 @@ export class VaultSession {
           ttlMs === 0 ? MAX_RENEWAL_MS : Math.min(MAX_RENEWAL_MS, Math.max(MIN_RENEWAL_MS, ttlMs / 2));
       } catch {
         // Vault is down or sealed, which the next read reports.
-        delayMs = retryMs(random, failures++, timing);
+        delayMs = retryDelayMs(random, failures++, timing);
       }
-      await withDeadline(clock, delayMs, signal, (due) => this.#logins.after(logins, due));
+      await withDeadline(clock, delayMs, signal, (deadline) => this.#logins.after(logins, deadline));
     }
   }
 
@@ -107,16 +124,18 @@ export class VaultSession {
    */
   async #renew(previousMs: number, signal: AbortSignal): Promise<number> {
     const request = { method: 'POST', path: '/v1/auth/token/renew-self', body: {} } as const;
-    const answer = await this.#send(request, this.#token, signal);
-    if (![200, 400, 403].includes(answer.status)) throw new Error(errorText(answer));
-    const ttlMs = millisecondsOf(fieldsOf(bodyOf(answer).auth).lease_duration);
+    const response = await this.#send(request, this.#token, signal);
+    if (![200, 400, 403].includes(response.status)) throw new Error(describeError(response));
+    const ttlMs = (parseBody(AUTH_RESPONSE, response)?.auth.lease_duration ?? 0) * 1000;
     if (this.isReplaceable || (ttlMs > 0 && ttlMs >= previousMs)) return ttlMs;
-    const leftMs = ttlMs || millisecondsOf(fieldsOf(bodyOf(await this.lookUp(signal)).data).ttl);
-    if (leftMs > 0) {
-      const reason = ttlMs > 0 ? 'it reaches its maximum TTL' : `it can't be renewed (${errorText(answer)})`;
+    const remainingMs =
+      ttlMs || (parseBody(LOOKUP_RESPONSE, await this.lookUp(signal))?.data.ttl ?? 0) * 1000;
+    if (remainingMs > 0) {
+      const reason =
+        ttlMs > 0 ? 'it reaches its maximum TTL' : `it can't be renewed (${describeError(response)})`;
       this.#ports.log.warn(
         {},
-        `the token for vault expires in ${formatDuration(leftMs)}, because ${reason}: use a periodic token, or log in with --auth-type`,
+        `the token for vault expires in ${formatDuration(remainingMs)}, because ${reason}: use a periodic token, or log in with --auth-type`,
       );
     }
     return ttlMs;
@@ -127,20 +146,20 @@ export class VaultSession {
     signal: AbortSignal,
   ): Promise<string> {
     const name = login.type === 'userpass' ? `/${encodeURIComponent(login.username)}` : '';
-    const path = `/v1/auth/${encoded(login.path)}/login${name}`;
-    const answer = await this.#send(
+    const path = `/v1/auth/${encodePath(login.path)}/login${name}`;
+    const response = await this.#send(
       { method: 'POST', path, body: await credentials(login) },
       undefined,
       signal,
     );
-    const token = fieldsOf(bodyOf(answer).auth).client_token;
-    if (answer.status !== 200 || typeof token !== 'string') {
-      throw new Error(`the login with --auth-type ${login.type} is refused: ${errorText(answer)}`);
+    const token = parseBody(AUTH_RESPONSE, response)?.auth.client_token;
+    if (response.status !== 200 || token === undefined) {
+      throw new Error(`the login with --auth-type ${login.type} was rejected: ${describeError(response)}`);
     }
     return token;
   }
 
-  #send(request: HttpRequest, token: string | undefined, signal: AbortSignal): Promise<HttpAnswer> {
+  #send(request: NodeRequest, token: string | undefined, signal: AbortSignal): Promise<NodeResponse> {
     const headers = {
       ...this.#spec.headers,
       'x-vault-request': 'true',
@@ -148,10 +167,6 @@ export class VaultSession {
     };
     return this.#http.send({ ...request, headers }, signal);
   }
-}
-
-function millisecondsOf(seconds: unknown): number {
-  return typeof seconds === 'number' ? seconds * 1000 : 0;
 }
 
 async function credentials(login: Exclude<VaultLogin, { readonly type: 'token' }>): Promise<object> {
@@ -172,15 +187,10 @@ async function credentials(login: Exclude<VaultLogin, { readonly type: 'token' }
   }
 }
 
-export function bodyOf({ text }: HttpAnswer): Readonly<Record<string, unknown>> {
-  return fieldsOf(parseJson(text));
-}
-
-/** Extracts Vault's error messages, which never contain a secret. */
-export function errorText(answer: HttpAnswer): string {
-  const { errors } = bodyOf(answer);
-  const list = Array.isArray(errors) ? errors.filter((error) => typeof error === 'string') : [];
-  return list.length > 0
-    ? `${answer.status}: ${list.join(', ').replace(/\s+/g, ' ').trim()}`
-    : String(answer.status);
+/** Formats the status and Vault's error messages, which never contain a secret. */
+export function describeError(response: NodeResponse): string {
+  const errors = parseBody(ERROR_RESPONSE, response)?.errors.filter((error) => error !== undefined) ?? [];
+  return errors.length > 0
+    ? `${response.status}: ${errors.join(', ').replace(/\s+/g, ' ').trim()}`
+    : String(response.status);
 }

@@ -1,38 +1,54 @@
-import { fieldsOf } from '../../../lib/text/index.js';
+import * as v from 'valibot';
+import { isRecord } from '../../../lib/text/index.js';
 import { flatten } from '../flatten.js';
-import { encoded, type HttpAnswer, HttpNodes } from '../http-nodes.js';
-import type { KeyStore, Reading, Version } from '../relisting.js';
+import { encodePath, HttpNodes, lenient, type NodeResponse, parseBody } from '../http-nodes.js';
+import type { KeyStore, Listing, Version } from '../relisting.js';
 import type { Subtree } from '../source.js';
 import { inSubtree } from '../subtree.js';
 import type { TlsProvider } from '../tls.js';
-import { bodyOf, errorText, type VaultPorts, VaultSession, type VaultSpec } from './session.js';
+import { describeError, type VaultPorts, VaultSession, type VaultSpec } from './session.js';
 
 /** Limits for nested directories and for the total number of secrets. */
 const MAX_DEPTH = 64;
 const MAX_SECRETS = 100_000;
 
+const MOUNT_RESPONSE = v.object({
+  data: v.object({
+    type: lenient(v.string()),
+    path: lenient(v.string()),
+    options: lenient(v.object({ version: v.string() })),
+    uuid: lenient(v.string()),
+    accessor: lenient(v.string()),
+  }),
+});
+const LIST_RESPONSE = v.object({ data: v.object({ keys: v.array(lenient(v.string())) }) });
+/** Not `v.record`, which drops fields with names such as `constructor`. */
+const SECRET = v.custom<Readonly<Record<string, unknown>>>(isRecord);
+const READ_RESPONSE = v.object({ data: SECRET });
+const KV2_READ_RESPONSE = v.object({ data: READ_RESPONSE });
+
 interface Mount {
   /** Mount path with a trailing but no leading slash, such as `secret/`. */
   readonly path: string;
   readonly version: 1 | 2;
-  /** Another one each time an engine is mounted; undefined if Vault hasn't said. */
+  /** Changes each time an engine is mounted; undefined if Vault didn't report it. */
   readonly id?: string | undefined;
-  /** A secret is the whole response of the HTTP API, under the path of the HTTP API. */
+  /** Whether a version 2 engine is read as confd reads it: keys contain `data/`, and a secret includes its metadata. */
   readonly isRaw?: boolean;
 }
 
-/** What the name of a subtree stands for in Vault. */
-type Kind = 'directory' | 'secret' | 'field';
+/** What the name of a subtree refers to in Vault. */
+type NameKind = 'directory' | 'secret' | 'field';
 
-interface Found {
+interface SubtreeResult {
   readonly mount: Mount;
   /** Empty if there is nothing under that name. */
-  readonly kinds: readonly Kind[];
+  readonly kinds: readonly NameKind[];
   readonly keys: ReadonlyMap<string, string>;
 }
 
 /** Vault has responded with 403. */
-class Forbidden extends Error {}
+class ForbiddenError extends Error {}
 
 /**
  * Secrets in Vault's KV engines, versions 1 and 2, over its HTTP API. A secret `/secret/app` is a key whose value is
@@ -45,7 +61,7 @@ export class VaultStore implements KeyStore {
   readonly #http: HttpNodes;
   readonly #session: VaultSession;
   /** Where each subtree was found the last time that it had keys. */
-  readonly #known = new Map<Subtree, Pick<Found, 'mount' | 'kinds'>>();
+  readonly #known = new Map<Subtree, Pick<SubtreeResult, 'mount' | 'kinds'>>();
 
   constructor(spec: VaultSpec, ports: VaultPorts, tls?: TlsProvider) {
     const { nodes, timing } = spec;
@@ -59,12 +75,12 @@ export class VaultStore implements KeyStore {
     return this.#http.disconnects;
   }
 
-  async read(subtrees: readonly Subtree[], _watch: boolean, signal: AbortSignal): Promise<Reading> {
+  async list(subtrees: readonly Subtree[], _watch: boolean, signal: AbortSignal): Promise<Listing> {
     const mayLogIn = this.#session.isReplaceable;
     try {
       return await this.#readAll(subtrees, signal);
     } catch (error) {
-      if (!(error instanceof Forbidden)) throw error;
+      if (!(error instanceof ForbiddenError)) throw error;
       const { status } = await this.#session.lookUp(signal);
       if (status === 200) throw error;
       if (mayLogIn) {
@@ -88,7 +104,7 @@ export class VaultStore implements KeyStore {
     return Promise.resolve();
   }
 
-  async #readAll(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Reading> {
+  async #readAll(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Listing> {
     const keys = new Map<string, string>();
     const versions = new Map<Subtree, Version>();
     for (const subtree of subtrees) {
@@ -104,25 +120,27 @@ export class VaultStore implements KeyStore {
     return { keys, versions, where: this.nodes, changed: undefined };
   }
 
-  async #readSubtree(subtree: Subtree, signal: AbortSignal): Promise<Found> {
-    const answer = await this.#session.get(`/v1/sys/internal/ui/mounts${encoded(subtree)}`, signal);
-    if (answer.status === 200) return await this.#readIn(mountOf(subtree, answer), subtree, signal);
-    if (answer.status !== 403 && answer.status !== 404)
-      throw new Error(`can't look up ${subtree}: ${errorText(answer)}`);
+  async #readSubtree(subtree: Subtree, signal: AbortSignal): Promise<SubtreeResult> {
+    const response = await this.#session.get(`/v1/sys/internal/ui/mounts${encodePath(subtree)}`, signal);
+    if (response.status === 200)
+      return await this.#readFromMount(parseMount(subtree, response), subtree, signal);
+    if (response.status !== 403 && response.status !== 404)
+      throw new Error(`can't look up ${subtree}: ${describeError(response)}`);
     // A proxy may allow nothing but the secrets themselves. The mount is then the one in which they are found.
     const known = this.#known.get(subtree)?.mount;
-    if (known !== undefined && known.id === undefined) return await this.#readIn(known, subtree, signal);
+    if (known !== undefined && known.id === undefined)
+      return await this.#readFromMount(known, subtree, signal);
     for (const mount of possibleMounts(subtree)) {
-      const found = await this.#readIn(mount, subtree, signal).catch(() => undefined);
+      const found = await this.#readFromMount(mount, subtree, signal).catch(() => undefined);
       if (found !== undefined && found.kinds.length > 0) return found;
     }
     signal.throwIfAborted();
-    throw new Forbidden(
-      `no secrets engine is mounted at ${subtree}, or this login may not see it (${errorText(answer)})`,
+    throw new ForbiddenError(
+      `no secrets engine is mounted index ${subtree}, or this login may not see it (${describeError(response)})`,
     );
   }
 
-  async #readIn(mount: Mount, subtree: Subtree, signal: AbortSignal): Promise<Found> {
+  async #readFromMount(mount: Mount, subtree: Subtree, signal: AbortSignal): Promise<SubtreeResult> {
     const name = subtree.slice(1 + mount.path.length);
     if (mount.version === 1 || !name.startsWith('data/'))
       return await this.#readName(mount, name, subtree, signal);
@@ -135,47 +153,46 @@ export class VaultStore implements KeyStore {
 
   /**
    * Reads a name as a secret, as a directory, and as a field of a secret. A policy usually allows only the one that
-   * applies. A refusal of the others is an error only if nothing is found, or if that is where keys were found before.
+   * applies. A 403 for the others is an error only if nothing is found, or if keys were found that way before.
    */
-  async #readName(mount: Mount, name: string, subtree: Subtree, signal: AbortSignal): Promise<Found> {
+  async #readName(mount: Mount, name: string, subtree: Subtree, signal: AbortSignal): Promise<SubtreeResult> {
     const all = new Map<string, string>();
-    const kinds: Kind[] = [];
-    const refusals = new Map<Kind, Forbidden>();
-    const refusedAs = (kind: Kind) => (error: unknown) => {
-      if (!(error instanceof Forbidden)) throw error;
-      refusals.set(kind, error);
+    const kinds: NameKind[] = [];
+    const denials = new Map<NameKind, ForbiddenError>();
+    const recordDenial = (kind: NameKind) => (error: unknown) => {
+      if (!(error instanceof ForbiddenError)) throw error;
+      denials.set(kind, error);
       return undefined;
     };
-    if (name !== '') await this.#readSecret(mount, name, all, signal).catch(refusedAs('secret'));
+    if (name !== '') await this.#readSecret(mount, name, all, signal).catch(recordDenial('secret'));
     if (all.size > 0) kinds.push('secret');
     const directory = name === '' ? '' : `${name}/`;
-    const names = (await this.#list(mount, directory, signal).catch(refusedAs('directory'))) ?? [];
+    const names =
+      (await this.#listDirectory(mount, directory, signal).catch(recordDenial('directory'))) ?? [];
     await this.#readEntries(mount, directory, names, all, 0, signal);
     if (names.length > 0) kinds.push('directory');
     const parent = name.slice(0, Math.max(0, name.lastIndexOf('/')));
     if (kinds.length === 0 && parent !== '')
-      await this.#readSecret(mount, parent, all, signal).catch(refusedAs('field'));
+      await this.#readSecret(mount, parent, all, signal).catch(recordDenial('field'));
     const keys = new Map([...all].filter(([key]) => inSubtree(subtree, key)));
     if (kinds.length === 0 && keys.size > 0) kinds.push('field');
     const required =
       this.#known.get(subtree)?.kinds ?? (kinds.length > 0 ? [] : (['secret', 'directory'] as const));
-    for (const [kind, refusal] of refusals) if (required.some((one) => one === kind)) throw refusal;
+    for (const [kind, denial] of denials)
+      if (required.some((requiredKind) => requiredKind === kind)) throw denial;
     return { mount, kinds, keys };
   }
 
-  /** The names in a directory; those of directories end with a slash. */
-  async #list(mount: Mount, directory: string, signal: AbortSignal): Promise<readonly string[]> {
+  /** Returns the names in a directory. The name of a subdirectory ends with a slash. */
+  async #listDirectory(mount: Mount, directory: string, signal: AbortSignal): Promise<readonly string[]> {
     const path = `${mount.path}${mount.version === 2 ? 'metadata/' : ''}${directory}`;
-    const answer = await this.#session.get(`/v1/${encoded(path)}?list=true`, signal);
-    if (answer.status === 404) return [];
-    if (answer.status !== 200) {
+    const response = await this.#session.get(`/v1/${encodePath(path)}?list=true`, signal);
+    if (response.status === 404) return [];
+    if (response.status !== 200) {
       const advice = `allow "list" on ${path}, or name each secret in keys`;
-      throw failure(`can't list ${mount.path}${directory}`, answer, advice);
+      throw requestError(`can't list ${mount.path}${directory}`, response, advice);
     }
-    const names = fieldsOf(bodyOf(answer).data).keys;
-    return (Array.isArray(names) ? (names as readonly unknown[]) : []).filter(
-      (name) => typeof name === 'string',
-    );
+    return parseBody(LIST_RESPONSE, response)?.data.keys.filter((name) => name !== undefined) ?? [];
   }
 
   async #readEntries(
@@ -190,12 +207,19 @@ export class VaultStore implements KeyStore {
       throw new Error(`${mount.path}${directory}: nested deeper than ${MAX_DEPTH} directories`);
     for (const path of names.map((name) => directory + name)) {
       if (path.endsWith('/'))
-        await this.#readEntries(mount, path, await this.#list(mount, path, signal), keys, depth + 1, signal);
+        await this.#readEntries(
+          mount,
+          path,
+          await this.#listDirectory(mount, path, signal),
+          keys,
+          depth + 1,
+          signal,
+        );
       else await this.#readSecret(mount, path, keys, signal);
     }
   }
 
-  /** Adds nothing if there is no such secret. */
+  /** Adds a secret and its fields to `keys`, if it exists. */
   async #readSecret(
     mount: Mount,
     name: string,
@@ -203,45 +227,50 @@ export class VaultStore implements KeyStore {
     signal: AbortSignal,
   ): Promise<void> {
     const path = `${mount.path}${mount.version === 2 ? 'data/' : ''}${name}`;
-    const answer = await this.#session.get(`/v1/${encoded(path)}`, signal);
-    if (answer.status === 404) return;
-    if (answer.status !== 200)
-      throw failure(`can't read ${mount.path}${name}`, answer, `allow "read" on ${path}`);
-    const { data } = bodyOf(answer);
-    const secret = mount.version === 2 && mount.isRaw !== true ? fieldsOf(data).data : data;
+    const response = await this.#session.get(`/v1/${encodePath(path)}`, signal);
+    if (response.status === 404) return;
+    if (response.status !== 200)
+      throw requestError(`can't read ${mount.path}${name}`, response, `allow "read" on ${path}`);
+    const secret =
+      mount.version === 2 && mount.isRaw !== true
+        ? parseBody(KV2_READ_RESPONSE, response)?.data.data
+        : parseBody(READ_RESPONSE, response)?.data;
     // A deleted version has no data.
-    if (typeof secret !== 'object' || secret === null) return;
+    if (secret === undefined) return;
     const key = `/${mount.path}${mount.isRaw === true ? 'data/' : ''}${name}`;
     const fields = new Map<string, string>();
     flatten(secret, fields);
-    const only = Object.keys(secret).length === 1 ? fieldsOf(secret).value : undefined;
-    keys.set(key, typeof only === 'string' ? only : JSON.stringify(secret));
+    const onlyValue = Object.keys(secret).length === 1 ? secret.value : undefined;
+    keys.set(key, typeof onlyValue === 'string' ? onlyValue : JSON.stringify(secret));
     for (const [path, value] of fields) keys.set(key + path, value);
     if (keys.size > MAX_SECRETS) throw new Error(`more than ${MAX_SECRETS} keys: set narrower keys`);
   }
 }
 
-function mountOf(subtree: Subtree, answer: HttpAnswer): Mount {
-  const { type, path, options, uuid, accessor } = fieldsOf(bodyOf(answer).data);
+function parseMount(subtree: Subtree, response: NodeResponse): Mount {
+  const { type, path, options, uuid, accessor } = parseBody(MOUNT_RESPONSE, response)?.data ?? {};
   if (type !== 'kv' && type !== 'generic') {
-    throw new Error(`the secrets engine at ${subtree} is ${String(type)}: only kv is read`);
+    throw new Error(`the secrets engine index ${subtree} is ${String(type)}: onlyValue kv is read`);
   }
   return {
-    path: typeof path === 'string' ? path : `${subtree.split('/')[1]}/`,
-    version: fieldsOf(options).version === '2' ? 2 : 1,
-    id: [uuid, accessor].find((id) => typeof id === 'string'),
+    path: path ?? `${subtree.split('/')[1]}/`,
+    version: options?.version === '2' ? 2 : 1,
+    id: uuid ?? accessor,
   };
 }
 
-/** Version 1, whose paths don't depend on where the mount ends, and then version 2 at each parent of the subtree. */
+/**
+ * Returns the mounts to try if Vault doesn't reveal the real one: version 1, whose paths don't depend on where the mount
+ * ends, and then version 2 at each ancestor of the subtree.
+ */
 function possibleMounts(subtree: Subtree): readonly Mount[] {
   const segments = subtree.split('/').slice(1);
-  const paths = segments.map((_segment, at) => `${segments.slice(0, at + 1).join('/')}/`);
+  const paths = segments.map((_segment, index) => `${segments.slice(0, index + 1).join('/')}/`);
   return [{ path: paths[0] ?? '', version: 1 }, ...paths.map((path) => ({ path, version: 2 as const }))];
 }
 
 /** `policyAdvice` says how to change the policy, in case that is the reason. */
-function failure(what: string, answer: HttpAnswer, policyAdvice: string): Error {
-  const message = `${what}: ${errorText(answer)}`;
-  return answer.status === 403 ? new Forbidden(`${message}: ${policyAdvice}`) : new Error(message);
+function requestError(context: string, response: NodeResponse, policyAdvice: string): Error {
+  const message = `${context}: ${describeError(response)}`;
+  return response.status === 403 ? new ForbiddenError(`${message}: ${policyAdvice}`) : new Error(message);
 }

@@ -2,7 +2,7 @@ import { constants } from 'node:os';
 import { parseDuration } from '../../../lib/index.js';
 import type { CommandSpec } from '../../../lib/subprocess/index.js';
 import { closestMatch, invalidUtf8Position, type TextPosition } from '../../../lib/text/index.js';
-import type { Problem } from '../types.js';
+import type { Position, Problem } from '../types.js';
 import { parseToml, type TomlTable } from './parse.js';
 import { type KeyPath, Positions } from './positions.js';
 
@@ -36,9 +36,18 @@ export class Fields {
     return empty.#known.has(key);
   }
 
-  /** Position of the table's header. */
-  get place(): TextPosition {
-    return this.#positions.key(this.#path) ?? UNKNOWN;
+  /** The position of the table's header. Its line and column are looked up only when they are read: see {@link Positions}. */
+  get position(): Position {
+    const header = (): TextPosition => this.#headerPlace();
+    return {
+      file: this.#file,
+      get line() {
+        return header().line;
+      },
+      get column() {
+        return header().column;
+      },
+    };
   }
 
   has(key: string): boolean {
@@ -214,7 +223,7 @@ export class Fields {
       const shown = JSON.stringify(key.slice(0, 64)).slice(1, -1);
       this.#tell(
         'error',
-        this.#positions.key([...this.#path, key]) ?? this.place,
+        this.#positions.key([...this.#path, key]) ?? this.#headerPlace(),
         `unknown key ${shown}: ${hint}`,
       );
     }
@@ -246,8 +255,12 @@ export class Fields {
     return new Fields(table, path, this.#file, this.#positions, this.#problems);
   }
 
+  #headerPlace(): TextPosition {
+    return this.#positions.key(this.#path) ?? UNKNOWN;
+  }
+
   #valuePlace(key: string): TextPosition {
-    return this.#positions.value(this.#pathOf(key)) ?? this.place;
+    return this.#positions.value(this.#pathOf(key)) ?? this.#headerPlace();
   }
 
   /** Rejects NUL characters, which no path, key or argument can contain. */

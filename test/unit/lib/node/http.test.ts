@@ -4,7 +4,7 @@ import http, { type RequestListener } from 'node:http';
 import https from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
-import { httpClient } from '../../../../src/lib/node/http.js';
+import { HttpTransport, httpClient } from '../../../../src/lib/node/http.js';
 import { createCertificate, generatePrivateKey, privateKeyPem } from '../../../../src/lib/node/x509.js';
 
 const servers: http.Server[] = [];
@@ -119,4 +119,25 @@ test('a request for an https URL goes through the tunnel of the proxy', async ()
   const send = httpClient(proxy, async () => ({ ca: cert }));
   expect(await send(request, forever)).toMatchObject({ status: 200, text: 'far.invalid' });
   await expect(httpClient(proxy)(request, forever)).rejects.toThrow(/self.signed/);
+});
+
+test('a transport returns a redirect instead of sending its headers to another host', async () => {
+  const url = await serve((_, response) =>
+    response.writeHead(307, { Location: 'http://127.0.0.1:1/' }).end(),
+  );
+  const request = { method: 'GET', url, headers: { authorization: 'secret' } };
+  expect(await new HttpTransport().roundTrip(request)).toMatchObject({ status: 307 });
+});
+
+test('the timeouts for connecting and for the headers don’t apply to the body', async () => {
+  const url = await serve((request, response) => {
+    if (request.url === '/silent') return;
+    response.flushHeaders();
+    setTimeout(() => response.end('late'), 1_200);
+  });
+  const transport = new HttpTransport();
+  const slowBody = { method: 'GET', url, connectTimeoutMs: 1_000, headersTimeoutMs: 1_000 };
+  expect(await transport.roundTrip(slowBody)).toMatchObject({ text: 'late' });
+  const silent = { method: 'GET', url: new URL('/silent', url), headersTimeoutMs: 1 };
+  await expect(transport.roundTrip(silent)).rejects.toMatchObject({ code: 'ETIMEDOUT', phase: 'headers' });
 });

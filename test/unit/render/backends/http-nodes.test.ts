@@ -6,11 +6,19 @@ import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { HttpNodes } from '../../../../src/render/backends/http-nodes.js';
 
 /** Nodes with one idle connection, and the server's end of it. */
-async function idle(keepsIdle: boolean): Promise<{ readonly nodes: HttpNodes; readonly socket: Socket }> {
+async function idle(
+  keepIdleConnections: boolean,
+): Promise<{ readonly nodes: HttpNodes; readonly socket: Socket }> {
   const server = createServer({ keepAliveTimeout: 0 }, (_request, response) => response.end());
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const node = `127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const options = { scheme: 'http', clock: new NodeClock(), tls: undefined, dialTimeoutMs: 1_000, keepsIdle };
+  const options = {
+    scheme: 'http',
+    clock: new NodeClock(),
+    tls: undefined,
+    dialTimeoutMs: 1_000,
+    keepIdleConnections,
+  };
   const nodes = new HttpNodes([node], options);
   onTestFinished(() => {
     nodes.close();

@@ -3,8 +3,8 @@ import type { Clock } from '../../../../../src/lib/io/clock.js';
 import type { FeedMessage, FeedRequest } from '../../../../../src/render/backends/embedded/feed.js';
 import { FeedServer } from '../../../../../src/render/backends/embedded/feed-server.js';
 import {
-  CUT_OFF_AFTER_MS,
-  LEADER_SAMPLE_MS,
+  LEADER_POLL_INTERVAL_MS,
+  PARTITIONED_AFTER_MS,
 } from '../../../../../src/render/backends/embedded/leader-monitor.js';
 import { EmbeddedSource } from '../../../../../src/render/backends/embedded/source.js';
 import { Mirror } from '../../../../../src/render/backends/mirror.js';
@@ -12,14 +12,14 @@ import type { ChangeBatch, Snapshot } from '../../../../../src/render/backends/s
 import { FeedStore } from './feed-store.js';
 
 /** Looks at the leader come when a test says so, everything else in the next turn. */
-let look = (): void => {};
+let poll = (): void => {};
 let nowMs = 0;
 const clock: Clock = {
   monotonicMs: () => nowMs,
   wallMs: () => 1_000_000 + nowMs,
   schedule: (delayMs, task) => {
-    if (delayMs === LEADER_SAMPLE_MS) {
-      look = task;
+    if (delayMs === LEADER_POLL_INTERVAL_MS) {
+      poll = task;
       return { cancel: () => {} };
     }
     const timer = setImmediate(task);
@@ -37,8 +37,8 @@ async function turns(count = 20): Promise<void> {
 
 async function pass(ms: number): Promise<void> {
   for (const until = nowMs + ms; nowMs < until; ) {
-    nowMs += LEADER_SAMPLE_MS;
-    look();
+    nowMs += LEADER_POLL_INTERVAL_MS;
+    poll();
   }
   await turns();
 }
@@ -304,20 +304,20 @@ describe('the embedded source', () => {
     expect(wire.snapshots).toHaveLength(1);
     // Neither here nor there: it may be an election.
     expect(wire.lost).toEqual([]);
-    await pass(CUT_OFF_AFTER_MS + 10_000);
+    await pass(PARTITIONED_AFTER_MS + 10_000);
     expect(wire.lost).toEqual([`cut off from the leader since ${bootMs}`]);
     wire.store.leaderKnown = true;
-    await pass(LEADER_SAMPLE_MS);
+    await pass(LEADER_POLL_INTERVAL_MS);
     expect(wire.lost.slice(1)).toEqual(['found']);
     // An election is no news.
     wire.store.leaderKnown = false;
-    await pass(CUT_OFF_AFTER_MS - LEADER_SAMPLE_MS);
+    await pass(PARTITIONED_AFTER_MS - LEADER_POLL_INTERVAL_MS);
     wire.store.leaderKnown = true;
-    await pass(LEADER_SAMPLE_MS);
+    await pass(LEADER_POLL_INTERVAL_MS);
     expect(wire.lost).toHaveLength(2);
-    const cutMs = nowMs + LEADER_SAMPLE_MS;
+    const cutMs = nowMs + LEADER_POLL_INTERVAL_MS;
     wire.store.leaderKnown = false;
-    await pass(CUT_OFF_AFTER_MS + LEADER_SAMPLE_MS);
+    await pass(PARTITIONED_AFTER_MS + LEADER_POLL_INTERVAL_MS);
     expect(wire.lost.slice(2)).toEqual([`cut off from the leader since ${cutMs}`]);
     // What it still applies is told, and says nothing of the leader.
     wire.store.put({ '/s/a': '2' });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { FileSource, type WatchPaths } from '../../../../../src/render/backends/file/source.js';
-import { numberText } from '../../../../../src/render/backends/flatten.js';
+import { formatNumber } from '../../../../../src/render/backends/flatten.js';
 import type { ChangeBatch, Snapshot, SourceListener } from '../../../../../src/render/backends/source.js';
 
 let directory: string;
@@ -141,7 +141,7 @@ describe('keys of files', () => {
       -1e300,
       Number.POSITIVE_INFINITY,
       Number.NaN,
-    ].map(numberText);
+    ].map(formatNumber);
     expect(texts.slice(0, 6)).toEqual([
       '0',
       '-0',
@@ -182,7 +182,7 @@ describe('a broken file', () => {
     await mkdir(at('d'));
     await writeFile(at('d/README'), 'Keys\n');
     await expect(new FileSource([at('d')], never).load([''], signal)).rejects.toThrow(
-      `${at('d/README')}: expected a map of keys at the top; if it holds no keys, leave it out with --filter "*.yaml"`,
+      `${at('d/README')}: expected a map of keys at the top; if it contains no keys, leave it out with --filter "*.yaml"`,
     );
   });
 

@@ -166,7 +166,7 @@ test('what goes wrong is told with vault’s words, never with a secret', async 
   ]);
   const userpass = { type: 'userpass', path: 'userpass', username: 'ann', password: 'hush' } as const;
   await expect(keys(server.node, ['/secret'], userpass)).rejects.toThrow(
-    /^vault \(http:.*\): the login with --auth-type userpass is refused: 400: invalid username or password$/,
+    /^vault \(http:.*\): the login with --auth-type userpass was rejected: 400: invalid username or password$/,
   );
   await expect(keys(server.node, ['/none'])).rejects.toThrow(
     'no secrets engine is mounted at /none, or this login may not see it (403: preflight denied)',

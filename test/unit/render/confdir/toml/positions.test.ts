@@ -76,7 +76,7 @@ describe('Positions', () => {
       expect(found.key([name]), name).toBeDefined();
   });
 
-  it('has a place for every key of everything the parser takes', () => {
+  it('has a position for every key of a valid document', () => {
     const documents = [
       text,
       'a = """"quoted""""\nb = 1',
@@ -100,7 +100,27 @@ describe('Positions', () => {
     }
   });
 
-  it('survives what isn’t TOML, and a quarter of a megabyte of anything', () => {
+  it.each([
+    ['a float without a fraction', 'x = 1.'],
+    ['a day that the month lacks', 'x = 1979-02-30'],
+    ['a dotted key that extends a table with a header', 'b.x = 1'],
+  ])('finds the other keys in a text that only @iarna/toml accepts: %s', (_name, line) => {
+    const source = lines('[a.b]', '[a]', 'before = 1', line, 'after = 0o7');
+    expect(parseToml(source).error).toBeUndefined();
+    const lenient = new Positions(source);
+    expect(lenient.key(['a', 'before'])).toEqual({ line: 3, column: 1 });
+    expect(lenient.value(['a', 'after'])).toEqual({ line: 5, column: 9 });
+    expect(lenient.raw(['a', 'after'])).toBe('0o7');
+  });
+
+  it('finds a value that only @iarna/toml accepts, and gives up if there are many', () => {
+    const lenient = new Positions('x = 1.');
+    expect([lenient.value(['x']), lenient.raw(['x'])]).toEqual([{ line: 1, column: 5 }, '1.']);
+    const many = lines(...Array.from({ length: 20 }, (_, index) => `x${index} = 1.`));
+    expect(new Positions(many).key(['x0'])).toBeUndefined();
+  });
+
+  it('doesn’t throw for long texts that aren’t TOML', () => {
     const size = 1 << 18;
     const long = [
       ' ',
@@ -124,7 +144,7 @@ describe('Positions', () => {
     ];
     for (const piece of long) {
       for (const start of ['', 'a = ', 'a = """', "a = '''", 'a = "']) {
-        new Positions(start + piece.repeat(Math.ceil(size / piece.length)));
+        new Positions(start + piece.repeat(Math.ceil(size / piece.length))).key(['a']);
       }
     }
     expect(new Positions('a = "x').key(['a'])).toEqual({ line: 1, column: 1 });
