@@ -5,10 +5,10 @@ import { systemCode } from '../../lib/index.js';
 export const CONFETD_DIRECTORY = '/etc/confetd';
 export const CONFD_DIRECTORY = '/etc/confd';
 
-/** Ends the search in a loop of symbolic links. */
+/** Bounds the search, because symbolic links may form a loop. */
 const MAX_DEPTH = 8;
 
-/** The configuration directory if --confdir isn't given, and warnings to show. */
+/** Returns the configuration directory to use without --confdir: confd's if only that has resources, otherwise confetd's. */
 export function defaultDirectory(): { readonly directory: string; readonly warnings: readonly string[] } {
   const hasResources = (directory: string): boolean => hasTomlFile(join(directory, 'conf.d'), MAX_DEPTH);
   if (!hasResources(CONFD_DIRECTORY)) return { directory: CONFETD_DIRECTORY, warnings: [] };
@@ -27,7 +27,7 @@ function hasTomlFile(directory: string, depth: number): boolean {
       .filter((name) => !name.startsWith('.'))
       .some((name) => name.endsWith('.toml') || (depth > 0 && hasTomlFile(join(directory, name), depth - 1)));
   } catch (error) {
-    // An ordinary user should get an error about the daemon's directory, not results for the other one.
+    // An unprivileged user should get a permission error for the daemon's directory, not results from the other one.
     return systemCode(error) === 'EACCES';
   }
 }

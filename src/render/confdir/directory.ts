@@ -6,31 +6,35 @@ import { fileProblem, type Problem } from './types.js';
 /** Limits for a directory tree; files beyond them are skipped, with a problem. */
 const MAX_FILES = 10_000;
 const MAX_DEPTH = 32;
+const MAX_FILE_BYTES = 1 << 20;
+
+/** Limits the number of configuration files that are open at a time. */
+export const MAX_CONCURRENT_READS = 32;
 
 /**
  * Returns the sorted paths of the `.toml` files under a directory, relative to it. Symbolic links are followed, but
  * each directory is visited once. Hidden directories are skipped, such as `..data` of a Kubernetes volume, whose files
- * also appear as links under their own names, and so are `.#NAME` and `._NAME`, which editors and macOS create. Fails
- * with a Node.js system error if the directory itself can't be read.
+ * also appear as links under their own names, and so are `.#NAME` and `._NAME`, which editors and macOS create.
+ * @throws A Node.js system error if the directory itself can't be read.
  */
-export async function findFiles(directory: string): Promise<{ files: string[]; problems: Problem[] }> {
+export async function findTomlFiles(directory: string): Promise<{ files: string[]; problems: Problem[] }> {
   const files: string[] = [];
   const problems: Problem[] = [];
   const problem = (path: string, message: string) => problems.push(fileProblem(path, message));
   const visited = new Set([await realpath(directory)]);
   const pending: { path: string; depth: number }[] = [{ path: '', depth: 0 }];
-  for (let at = pending.pop(); at !== undefined; at = pending.pop()) {
-    const here = join(directory, at.path);
-    let entries: Awaited<ReturnType<typeof list>>;
+  for (let current = pending.pop(); current !== undefined; current = pending.pop()) {
+    const currentPath = join(directory, current.path);
+    let entries: Awaited<ReturnType<typeof listEntries>>;
     try {
-      entries = await list(here);
+      entries = await listEntries(currentPath);
     } catch (error) {
-      if (at.path === '') throw error;
-      problem(here, `the directory can't be read: ${messageOf(error)}`);
+      if (current.path === '') throw error;
+      problem(currentPath, `the directory can't be read: ${messageOf(error)}`);
       continue;
     }
     for (const entry of entries) {
-      const path = join(at.path, entry.name);
+      const path = join(current.path, entry.name);
       let isDirectory = entry.isDirectory();
       if (entry.isSymbolicLink() || isDirectory) {
         // A dangling link counts as a file, so that reading it reports the error.
@@ -40,30 +44,27 @@ export async function findFiles(directory: string): Promise<{ files: string[]; p
         if (isDirectory && real !== undefined) visited.add(real);
       }
       if (isDirectory) {
-        if (at.depth < MAX_DEPTH) pending.push({ path, depth: at.depth + 1 });
+        if (current.depth < MAX_DEPTH) pending.push({ path, depth: current.depth + 1 });
         else problem(join(directory, path), `nested deeper than ${MAX_DEPTH} directories: move it up`);
       } else if (path.endsWith('.toml')) {
         files.push(path);
       }
     }
     if (files.length > MAX_FILES) {
-      problem(directory, `holds more than ${MAX_FILES} .toml files: only those read first are used`);
+      problem(directory, `contains more than ${MAX_FILES} .toml files: only those read first are used`);
       return { files: files.slice(0, MAX_FILES).sort(), problems };
     }
   }
   return { files: files.sort(), problems };
 }
 
-async function list(directory: string) {
+async function listEntries(directory: string) {
   const entries = await readdir(directory, { withFileTypes: true });
   return entries.filter(({ name }) => !name.startsWith('.') || /^\.[^.#_].*\.toml$/.test(name));
 }
 
-/** Maximum size of a file in bytes. */
-const MAX_FILE_BYTES = 1 << 20;
-
 /** Returns the bytes of a configuration file, or the reason why it can't be read. */
-export async function contents(path: string): Promise<Buffer | string> {
+export async function readConfigFile(path: string): Promise<Buffer | string> {
   try {
     // Without O_NONBLOCK, opening a named pipe would block until it has a writer.
     const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
@@ -76,7 +77,7 @@ export async function contents(path: string): Promise<Buffer | string> {
       await file.close();
     }
   } catch (error) {
-    if (systemCode(error) === 'ENOENT') return 'gone, or a link to a file that does not exist';
+    if (systemCode(error) === 'ENOENT') return 'no such file, or a link to a file that does not exist';
     if (systemCode(error) === 'EACCES') return 'no permission to read it: change its mode or its owner';
     return `can't be read: ${messageOf(error)}`;
   }

@@ -11,45 +11,45 @@ const NAME = /^([A-Za-z_][A-Za-z0-9_]*)(?::-(.*))?$/s;
  * Expands `${NAME}` and `${NAME:-default}` in a value, as a shell would. Commands aren't expanded, because they run
  * with their own environment. Returns undefined if a variable isn't set; the error has then been reported to `fields`.
  */
-export function fromEnvironment(
+export function expandVariables(
   fields: Fields,
   key: string,
   value: string | undefined,
   env: Environment,
 ): string | undefined {
   if (value === undefined || !value.includes('${')) return value;
-  let wrong: string | undefined;
+  let error: string | undefined;
   const text = value.replace(REFERENCE, (written, inner: string | undefined) => {
     if (inner === undefined) return '${';
     const [, name, fallback] = (written.endsWith('}') ? NAME.exec(inner) : null) ?? [];
     if (name === undefined) {
-      wrong ??= `${key}: ${JSON.stringify(written)} is not a valid reference: write \${NAME} or \${NAME:-default}, or $\${ for the text itself`;
+      error ??= `${key}: ${JSON.stringify(written)} is not a valid reference: write \${NAME} or \${NAME:-default}, or $\${ for the text itself`;
       return '';
     }
-    const found = env[name];
-    if (found !== undefined && (found !== '' || fallback === undefined)) return found;
+    const variable = env[name];
+    if (variable !== undefined && (variable !== '' || fallback === undefined)) return variable;
     if (fallback === undefined)
-      wrong ??= `${key}: the environment variable ${name} isn't set: set it, or write \${${name}:-default}`;
+      error ??= `${key}: the environment variable ${name} isn't set: set it, or write \${${name}:-default}`;
     return fallback ?? '';
   });
-  if (text.includes('\0')) wrong ??= `${key} holds a NUL character: remove it`;
-  return wrong === undefined ? text : fields.error(key, wrong);
+  if (text.includes('\0')) error ??= `${key} contains a NUL character: remove it`;
+  return error === undefined ? text : fields.error(key, error);
 }
 
 /**
  * Wraps an environment so that every variable that is read is recorded in `used`. HOSTNAME always has a value: shells
- * set it without exporting it, and a service has none.
+ * set it without exporting it, and a systemd service doesn't get it.
  */
-export function recorded(env: Environment, used: Record<string, string>): Environment {
+export function recordingEnvironment(env: Environment, used: Record<string, string>): Environment {
   return new Proxy(env, {
     get: (variables, name) => {
-      const value = typeof name === 'string' ? (variables[name] ?? fallback(name)) : undefined;
+      const value = typeof name === 'string' ? (variables[name] ?? implicitValue(name)) : undefined;
       if (typeof name === 'string' && value !== undefined) used[name] = value;
       return value;
     },
   });
 }
 
-function fallback(name: string): string | undefined {
+function implicitValue(name: string): string | undefined {
   return name === 'HOSTNAME' ? hostname() : undefined;
 }

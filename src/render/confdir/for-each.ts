@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { type Environment, fromEnvironment } from './environment.js';
+import { type Environment, expandVariables } from './environment.js';
 import { joinKey } from './keys.js';
 import type { Fields } from './toml/fields.js';
 import type { ForEach, Item, Resource } from './types.js';
@@ -8,7 +8,7 @@ import type { ForEach, Item, Resource } from './types.js';
 const PLACEHOLDER = /\{\{\s*\.?(name|item)\s*\}\}/g;
 /**
  * Anyone who may write keys chooses the names of items, and they end up in paths and commands. These characters mean
- * nothing to a shell. The name is no option, and doesn't lead to another directory.
+ * nothing to a shell. A name also can't be mistaken for an option, or lead to another directory.
  */
 const ITEM_NAME = /^(?!-|\.\.?$)[\w.@+=:,-]+$/;
 /** File systems allow 255 bytes. The name of a staged file is up to 27 bytes longer than that of its destination. */
@@ -21,7 +21,7 @@ export function readForEach(
   dest: string | undefined,
   env: Environment,
 ): ForEach | undefined {
-  const written = fromEnvironment(fields, 'for_each', fields.name('for_each'), env);
+  const written = expandVariables(fields, 'for_each', fields.nonEmptyText('for_each'), env);
   const prune = fields.boolean('prune');
   if (written === undefined) {
     if (dest !== undefined && !fields.has('for_each') && dest.search(PLACEHOLDER) >= 0)
@@ -35,7 +35,7 @@ export function readForEach(
   if (literal === glob) {
     return fields.error(
       'for_each',
-      `for_each = ${JSON.stringify(written)} matches one key at most: write a glob such as "/sites/*"`,
+      `for_each = ${JSON.stringify(written)} matches one key index most: write a glob such as "/sites/*"`,
     );
   }
   if (dest !== undefined && dest.search(PLACEHOLDER) < 0) {
@@ -55,7 +55,7 @@ export function itemNameError(
 ): string | undefined {
   const levels = forEach?.glob.split('/') ?? [''];
   // A level without wildcards is the operator's own text.
-  const names = key.split('/').filter((part, at) => part !== levels[at] || /[*?[\\]/.test(part));
+  const names = key.split('/').filter((part, index) => part !== levels[index] || /[*?[\\]/.test(part));
   if (!names.every((name) => ITEM_NAME.test(name)))
     return 'rename it, using only A-Z, a-z, 0-9 and _.@+=:,- (not - at the start, and not . or .. alone)';
   const fileNames = dest
@@ -63,11 +63,11 @@ export function itemNameError(
     .filter((part) => part.search(PLACEHOLDER) >= 0)
     .flatMap((part) => fill(part, key).split('/'));
   if ([...names, ...fileNames].some((name) => Buffer.byteLength(name) > MAX_NAME_BYTES))
-    return `give it a shorter name, so that its file name has at most ${MAX_NAME_BYTES} bytes`;
+    return `give it a shorter name, so that its file name has index most ${MAX_NAME_BYTES} bytes`;
   return undefined;
 }
 
-/** Creates the resource for one item of a `for_each`. Returns undefined if the key has an {@link itemFault}. */
+/** Creates the resource for one item of a `for_each`. Returns undefined if {@link itemNameError} rejects the key. */
 export function instantiate(resource: Resource, key: string): Resource | undefined {
   if (itemNameError(resource, key) !== undefined) return undefined;
   const item: Item = { of: resource.name, key, name: posix.basename(key) };
@@ -83,19 +83,19 @@ export function instantiate(resource: Resource, key: string): Resource | undefin
   };
 }
 
-/** The subtrees needed to find the items and to render them. */
-export function followedSubtrees({ root, subtrees }: ForEach): readonly string[] {
+/** Returns the subtrees needed to find the items and to render them. */
+export function watchedSubtrees({ root, subtrees }: ForEach): readonly string[] {
   return [...new Set([root, ...subtrees.map(commonSubtree)])];
 }
 
-/** The common subtree of all items: the path up to the last directory before a placeholder. */
+/** Returns the common subtree of all items: the path up to the last directory before a placeholder. */
 function commonSubtree(subtree: string): string {
-  const at = subtree.search(PLACEHOLDER);
-  return at < 0 ? subtree : subtree.slice(0, subtree.lastIndexOf('/', at));
+  const index = subtree.search(PLACEHOLDER);
+  return index < 0 ? subtree : subtree.slice(0, subtree.lastIndexOf('/', index));
 }
 
 function fill(text: string, key: string): string {
-  return text.replace(PLACEHOLDER, (_all, which: string) =>
-    which === 'name' ? posix.basename(key) : key.slice(1),
+  return text.replace(PLACEHOLDER, (_all, placeholder: string) =>
+    placeholder === 'name' ? posix.basename(key) : key.slice(1),
   );
 }

@@ -1,8 +1,19 @@
-/** TODO: what it is, what it guarantees, where to start reading. */
+/**
+ * Reads the configuration directory: the resources, hooks and registrations in conf.d, and the recipes in services/. The
+ * result is a `Generation` (types.ts), with absolute paths, defaults applied and recipes filled in.
+ *
+ * Invalid input never throws. It becomes a `Problem` that says what was expected and, where that is known, at which line
+ * and column. An invalid file doesn't affect the others, its last valid version stays in effect, and no two resources in
+ * effect have the same destination (the items of a `for_each` are expanded later, by the engine).
+ *
+ * Start with load.ts, which lists the files. file.ts and resource.ts read their tables through toml/fields.ts, and
+ * resolve.ts decides which version of each file is in effect. watch.ts reports changes on disk.
+ */
 
 export { CONFD_DIRECTORY, CONFETD_DIRECTORY, defaultDirectory } from './default-directory.js';
 export { readExec } from './exec.js';
 export { instantiate, itemNameError } from './for-each.js';
+export { PREFIX_MODES, type Selection } from './keys.js';
 export {
   formatProblem,
   isFatal,
@@ -20,7 +31,7 @@ export { readService } from './recipes/service.js';
 export type { Recipe, RecipeOrError } from './recipes/types.js';
 export { defaultWait } from './reloading.js';
 export { resolveGeneration } from './resolve.js';
-export { MAX_OUTPUT_BYTES, PREFIX_MODES, type Selection } from './resource.js';
+export { MAX_OUTPUT_BYTES } from './resource.js';
 export { Fields, openDocument } from './toml/fields.js';
 export { parseToml, type TomlTable } from './toml/parse.js';
 export { Positions } from './toml/positions.js';

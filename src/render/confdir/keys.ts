@@ -1,10 +1,59 @@
 import { posix } from 'node:path';
+import { type Environment, expandVariables } from './environment.js';
+import type { Fields } from './toml/fields.js';
+
+export type PrefixMode = (typeof PREFIX_MODES)[number];
+export const PREFIX_MODES = ['replace', 'join'] as const;
+
+/**
+ * What `keys = ["/app"]` selects. In every backend: `/app` and everything under `/app/`. With `text`, as in confd's
+ * file and consul backends, also keys such as `/app_name`. With `variables`, the same, and both `/My_App` and `/my/app`
+ * stand for the variable MY_APP.
+ */
+export type Selection = 'paths' | 'text' | 'variables';
+
+/** The settings of the daemon that determine which keys a table selects. */
+export interface KeysContext {
+  /** The global prefix, which replaces or precedes the resource's own. */
+  readonly prefix: string | undefined;
+  /** Whether the global prefix replaces a resource's own prefix, as in confd, or precedes it. */
+  readonly prefixMode: PrefixMode;
+  readonly selection: Selection;
+  readonly env: Environment;
+}
+
+/** Reads `prefix` and `prefix_mode`, which all tables that name keys have in common. */
+export function readPrefix(fields: Fields, { prefix: global, prefixMode, env }: KeysContext): string {
+  const own = expandVariables(fields, 'prefix', fields.text('prefix'), env) ?? '';
+  const mode = fields.choice('prefix_mode', PREFIX_MODES) ?? prefixMode;
+  return mode === 'join' ? joinKey(global ?? '', own) : cleanPrefix(global ?? own);
+}
+
+/** Reads the prefix and `keys`, which templates and hooks have in common. */
+export function readSubtrees(
+  fields: Fields,
+  context: KeysContext,
+): { prefix: string; subtrees: readonly string[] } {
+  const { env, selection } = context;
+  const prefix = readPrefix(fields, context);
+  const keys = fields.texts('keys')?.flatMap((key) => expandVariables(fields, 'keys', key, env) ?? []) ?? [
+    '/',
+  ];
+  const normalize = selection === 'variables' ? variableKey : (key: string): string => key;
+  const subtrees = keys.map((key) => {
+    // confd's redis and zookeeper backends ignore the asterisk, and so does the file backend of its fork.
+    const path = normalize(joinKey(prefix, key.replace(/\/\*$/, '')));
+    return path === '' || path === prefix || selection === 'paths' ? path : `${path}//`;
+  });
+  // No key from the environment begins with a prefix such as `/My_App`, so, as in confd, it isn't removed from the keys.
+  return { prefix: normalize(prefix) === prefix ? prefix : '', subtrees: [...new Set(subtrees)] };
+}
 
 /**
  * Normalizes a prefix as confd does: with a leading slash, cleaned, without a trailing slash. An empty prefix is the
  * whole keyspace.
  */
-export function cleanPrefix(prefix: string): string {
+function cleanPrefix(prefix: string): string {
   const cleaned = posix.join('/', prefix);
   return cleaned.endsWith('/') ? cleaned.slice(0, -1) : cleaned;
 }
@@ -14,7 +63,7 @@ export function joinKey(prefix: string, key: string): string {
   return cleanPrefix(posix.join('/', prefix, key));
 }
 
-/** The key of the environment variable that a key stands for: `/My_App` and `/my/app` are both MY_APP. */
-export function variableKey(key: string): string {
+/** Returns the key under which the env backend has a variable: `/My_App` and `/my/app` both mean MY_APP, or `/my/app`. */
+function variableKey(key: string): string {
   return cleanPrefix(key.toLowerCase().replaceAll('_', '/'));
 }

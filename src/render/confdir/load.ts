@@ -1,14 +1,15 @@
 import { join, resolve } from 'node:path';
 import { mapConcurrently, messageOf, systemCode } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
-import { contents, findFiles } from './directory.js';
-import { type Environment, recorded } from './environment.js';
-import { readFile } from './file.js';
+import { findTomlFiles, MAX_CONCURRENT_READS, readConfigFile } from './directory.js';
+import { type Environment, recordingEnvironment } from './environment.js';
+import { parseFile } from './file.js';
+import type { PrefixMode, Selection } from './keys.js';
 import type { ReservedDirectory } from './ownership.js';
-import { isRecipe, type Recipes, readCustomRecipes, recipesOf } from './recipes/recipes.js';
+import { isRecipe, type Recipes, readCustomRecipes, recipesFromCopies } from './recipes/recipes.js';
 import { BUILT_IN_DEFAULTS } from './reloading.js';
 import { resolveGeneration } from './resolve.js';
-import type { PrefixMode, Secrets, Selection } from './resource.js';
+import type { Secrets } from './resource.js';
 import {
   type ConfdFile,
   type ConfdFiles,
@@ -26,7 +27,7 @@ export interface LoadOptions {
   readonly prefixMode?: PrefixMode | undefined;
   /** What `keys` selects in the backend; `paths` if undefined. */
   readonly selection?: Selection | undefined;
-  /** If undefined, only its own settings and its file make a resource sensitive. */
+  /** If undefined, whether a resource is sensitive depends only on its own settings and on its file's permissions. */
   readonly secrets?: Secrets | undefined;
   /** Environment for `${NAME}` references; the process's own by default. */
   readonly env?: Environment | undefined;
@@ -37,9 +38,6 @@ export interface LoadOptions {
   /** Base directory for relative destinations; the process's working directory by default. */
   readonly cwd?: string | undefined;
 }
-
-/** Maximum number of files open at a time. */
-const READ_AT_ONCE = 32;
 
 /**
  * Reads the `.toml` files under `CONFDIR/conf.d`. Never fails: errors are returned as problems, and a file with an
@@ -52,8 +50,8 @@ export async function load(confdir: string, options: LoadOptions = {}): Promise<
 }
 
 /**
- * Like {@link load}, but parses each file separately; `settle` then decides which files own their destinations. The
- * recipes of CONFDIR/services are among the files. `previous`: the files in effect until now.
+ * The first half of {@link load}: parses each file separately, for {@link resolveGeneration}. The recipes of
+ * CONFDIR/services are among the files. `previous` are the files that were in effect until now.
  */
 export async function readFiles(
   confdir: string,
@@ -61,28 +59,32 @@ export async function readFiles(
   previous: readonly ConfdFile[] = [],
 ): Promise<ConfdFiles> {
   const directory = resolve(confdir, 'conf.d');
-  const { recipes, ...own } = await readCustomRecipes(confdir, previous);
-  let found: Awaited<ReturnType<typeof findFiles>>;
+  const { recipes, ...custom } = await readCustomRecipes(confdir, previous);
+  let listing: Awaited<ReturnType<typeof findTomlFiles>>;
   try {
-    found = await findFiles(directory);
+    listing = await findTomlFiles(directory);
   } catch (error) {
     const missing = systemCode(error) === 'ENOENT';
-    return { files: own.files, problems: [...own.problems, unreadableDirectory(directory, error)], missing };
+    return {
+      files: custom.files,
+      problems: [...custom.problems, unreadableDirectory(directory, error)],
+      missing,
+    };
   }
-  const files: ConfdFile[] = [...own.files];
-  const problems: Problem[] = [...own.problems, ...found.problems];
-  const read = await mapConcurrently(found.files, READ_AT_ONCE, async (name) => {
-    const bytes = await contents(join(directory, name));
+  const files: ConfdFile[] = [...custom.files];
+  const problems: Problem[] = [...custom.problems, ...listing.problems];
+  const results = await mapConcurrently(listing.files, MAX_CONCURRENT_READS, async (name) => {
+    const bytes = await readConfigFile(join(directory, name));
     if (typeof bytes !== 'string') return parse(name, bytes, recipes, confdir, options);
     return { problems: [fileProblem(join(directory, name), bytes)], file: undefined };
   });
-  for (const { file, problems: found } of read) {
-    if (file !== undefined) files.push(file);
-    problems.push(...found);
+  for (const result of results) {
+    if (result.file !== undefined) files.push(result.file);
+    problems.push(...result.problems);
   }
-  if (found.files.length === 0)
+  if (listing.files.length === 0)
     problems.push(fileProblem(directory, 'Found no templates: put NAME.toml files into it', 'warning'));
-  return { files, problems, missing: found.files.length === 0 };
+  return { files, problems, missing: listing.files.length === 0 };
 }
 
 /** Parses saved copies of files. Copies that this version of confetd no longer accepts are skipped. */
@@ -91,7 +93,7 @@ export function readCopies(
   confdir: string,
   options: LoadOptions,
 ): readonly ConfdFile[] {
-  const recipes = recipesOf(copies);
+  const recipes = recipesFromCopies(copies);
   return copies.flatMap((copy) => {
     const { name, text, env } = copy;
     if (isRecipe(copy)) return { ...copy, file: resolve(confdir, 'conf.d', name), ...NOTHING_DEFINED };
@@ -108,7 +110,7 @@ function parse(
 ): { readonly problems: readonly Problem[]; readonly file?: ConfdFile } {
   const file = resolve(confdir, 'conf.d', name);
   const used: Record<string, string> = {};
-  const { problems, ...defined } = readFile(bytes, {
+  const { problems, ...defined } = parseFile(bytes, {
     file,
     name: name.slice(0, -'.toml'.length),
     templates: resolve(confdir, 'templates'),
@@ -117,7 +119,7 @@ function parse(
     prefixMode: options.prefixMode ?? 'replace',
     selection: options.selection ?? 'paths',
     secrets: options.secrets,
-    env: recorded(options.env ?? process.env, used),
+    env: recordingEnvironment(options.env ?? process.env, used),
     defaults: options.defaults ?? BUILT_IN_DEFAULTS,
     recipes,
   });
@@ -137,16 +139,16 @@ export function reservedDirectories(confdir: string, options: LoadOptions): read
 
 /** Formats a problem as `file:line:column: message`. */
 export function formatProblem({ file, line, column, message }: Problem): string {
-  const place = line === 0 ? '' : `:${line}:${column}`;
-  return `${file}${place}: ${message}`;
+  const position = line === 0 ? '' : `:${line}:${column}`;
+  return `${file}${position}: ${message}`;
 }
 
-/** Whether a problem makes a command fail: an error does, and under --strict a warning. */
+/** Whether a problem makes a command fail: an error always does, and a warning does with --strict. */
 export function isFatal({ severity }: Problem, strict: boolean): boolean {
   return strict || severity === 'error';
 }
 
-/** Logs the problems of conf.d. Returns the number of faults among them. */
+/** Logs the problems of conf.d. Returns the number of fatal ones. */
 export function logProblems({ problems }: Generation, strict: boolean, log: Log): number {
   for (const problem of problems)
     log[problem.severity === 'error' ? 'error' : 'warn']({}, formatProblem(problem));

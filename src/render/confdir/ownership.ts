@@ -3,7 +3,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { isWithin } from '../../lib/index.js';
 import type { ConfdFile, Resource } from './types.js';
 
-/** A directory that must not contain any destination, and its name in messages. */
+/** A directory that must not contain any destination. */
 export interface ReservedDirectory {
   readonly directory: string;
   /** Name in messages, such as `the templates directory`. */
@@ -22,14 +22,14 @@ const MAX_NAMED = 3;
 /**
  * Decides which file may write to which destination. Each destination (its real path, with links resolved) has one
  * owner: the file that owned it before keeps it. If several files claim a destination that none of them owned, all are
- * refused, so that the result doesn't depend on the order of the files.
+ * rejected, so that the result doesn't depend on the order of the files.
  */
 export class Claims {
   readonly #reserved: readonly ReservedDirectory[];
   readonly #real: ReadonlyMap<string, string>;
   /**
    * Claims by destination. A claim remains even if its file reverts to an earlier version, because the current file
-   * still asks for it.
+   * still claims it.
    */
   readonly #claims = new Map<string, Claim[]>();
   /** Previous owner of each destination. */
@@ -52,13 +52,13 @@ export class Claims {
   }
 
   /** Records that this file already owned its destinations. */
-  own({ file, resources }: ConfdFile): void {
-    for (const resource of resources) this.#owners.set(this.#destOf(resource), file);
+  recordOwner({ file, resources }: ConfdFile): void {
+    for (const resource of resources) this.#owners.set(this.#realDest(resource), file);
   }
 
   add(version: ConfdFile): void {
     for (const resource of version.resources) {
-      const dest = this.#destOf(resource);
+      const dest = this.#realDest(resource);
       const claims = this.#claims.get(dest);
       if (claims === undefined) this.#claims.set(dest, [{ resource, version }]);
       else claims.push({ resource, version });
@@ -66,50 +66,50 @@ export class Claims {
   }
 
   /** Returns the file versions that claim a destination of this one. */
-  rivalsOf({ resources }: ConfdFile): readonly ConfdFile[] {
+  competingVersions({ resources }: ConfdFile): readonly ConfdFile[] {
     return resources
-      .flatMap((one) => this.#claims.get(this.#destOf(one)) ?? [])
+      .flatMap((resource) => this.#claims.get(this.#realDest(resource)) ?? [])
       .map(({ version }) => version);
   }
 
   /** Returns the reserved directory that contains the destination. */
   reservedFor(resource: Resource): ReservedDirectory | undefined {
-    return this.#reserved.find(({ directory }) => isWithin(directory, this.#destOf(resource)));
+    return this.#reserved.find(({ directory }) => isWithin(directory, this.#realDest(resource)));
   }
 
-  /** Returns why a resource is refused its destination, or undefined if it gets it. */
-  refusal(resource: Resource, version: ConfdFile): string | undefined {
+  /** Returns why a resource can't have its destination, or undefined if it can. */
+  conflict(resource: Resource, version: ConfdFile): string | undefined {
     const inside = this.reservedFor(resource);
     if (inside !== undefined)
       return `dest ${resource.dest} lies inside ${inside.name} ${inside.directory}: choose another place`;
-    const dest = this.#destOf(resource);
+    const dest = this.#realDest(resource);
     const claims = this.#claims.get(dest) ?? [];
     if (claims.length < 2) return undefined;
     const owner = this.#owners.get(dest);
-    const holder = claims.find((other) => other.version.file === owner);
-    if (holder !== undefined && owner !== version.file) {
-      const { file, line } = holder.resource.position;
+    const ownerClaim = claims.find((other) => other.version.file === owner);
+    if (ownerClaim !== undefined && owner !== version.file) {
+      const { file, line } = ownerClaim.resource.position;
       return `dest ${resource.dest} belongs to ${file}:${line}: choose another one, or remove one of the two`;
     }
-    const rivals = claims.filter(
+    const competitors = claims.filter(
       (other) =>
         other.resource !== resource &&
-        (other.version === version || (holder === undefined && other.version.file !== version.file)),
+        (other.version === version || (ownerClaim === undefined && other.version.file !== version.file)),
     );
-    if (rivals.length === 0) return undefined;
-    const named = rivals
+    if (competitors.length === 0) return undefined;
+    const named = competitors
       .slice(0, MAX_NAMED)
       .map(({ resource: { position } }) => `${position.file}:${position.line}`);
-    if (rivals.length > MAX_NAMED) named.push(`${rivals.length - MAX_NAMED} more`);
+    if (competitors.length > MAX_NAMED) named.push(`${competitors.length - MAX_NAMED} more`);
     return `dest ${resource.dest} is claimed by ${named.join(', ')} too: neither is rendered until one is changed`;
   }
 
-  #destOf({ dest }: Resource): string {
+  #realDest({ dest }: Resource): string {
     return this.#real.get(dest) ?? dest;
   }
 }
 
-/** The limit for links in Linux. */
+/** Linux follows at most this many symbolic links in one path (path_resolution(7)). */
 const MAX_LINKS = 40;
 
 /**

@@ -1,16 +1,17 @@
 import { hasPlaceholder } from '../../lib/subprocess/index.js';
 import { MIN_RELOAD_INTERVAL_MS } from '../service/index.js';
 import type { FilledRecipe } from './recipes/fill.js';
-import { readService, type ServiceSurroundings } from './recipes/service.js';
+import { readService, type ServiceContext } from './recipes/service.js';
 import type { Fields } from './toml/fields.js';
 import type { ReloadingSettings, Resource, ResourceDefaults, Rollout, Wait } from './types.js';
 
 /** Settings for what happens after the swap of one file, or of all files of a group. */
 export interface Reloading extends ReloadingSettings {
-  /** The recipe of its service. */
+  /** The recipe of the service; undefined if there is no `service`. */
   readonly recipe: FilledRecipe | undefined;
 }
 
+/** The defaults that apply if no flag sets others. */
 export const BUILT_IN_DEFAULTS: ResourceDefaults = {
   renderTimeoutMs: 10_000,
   maxOutputBytes: 64 * 1024 * 1024,
@@ -19,22 +20,25 @@ export const BUILT_IN_DEFAULTS: ResourceDefaults = {
   wait: undefined,
 };
 
-export interface ReloadingSurroundings extends ServiceSurroundings {
+const MAX_PARALLEL = 1_000;
+const DEFAULT_HEALTHY_FOR_MS = 10_000;
+
+export interface ReloadingContext extends ServiceContext {
   /** Defaults for settings that a resource doesn't have. */
   readonly defaults: ResourceDefaults;
 }
 
-export function readReloading(fields: Fields, around: ReloadingSurroundings): Reloading {
-  const { defaults } = around;
+export function readReloading(fields: Fields, context: ReloadingContext): Reloading {
+  const { defaults } = context;
   const reloadCmd = fields.command('reload_cmd', 'unset');
-  const recipe = readService(fields, around);
+  const recipe = readService(fields, context);
   const reloadTimeoutMs = fields.duration('reload_cmd_timeout') ?? defaults.reloadTimeoutMs;
   const rollback = fields.boolean('rollback_on_reload_failure') ?? false;
   const reloads = reloadCmd !== undefined || fields.has('service');
   if (fields.has('service') && fields.has('rollback_on_reload_failure')) {
     fields.error(
       'rollback_on_reload_failure',
-      'a service always gets its previous file back if it refuses the new one: remove rollback_on_reload_failure',
+      'a service always gets its previous file back if it rejects the new one: remove rollback_on_reload_failure',
     );
   } else if (rollback && !reloads)
     fields.error('rollback_on_reload_failure', 'rollback_on_reload_failure requires a reload_cmd');
@@ -44,9 +48,9 @@ export function readReloading(fields: Fields, around: ReloadingSurroundings): Re
       'reload_cmd applies to the whole service, not to one file: write the path itself',
     );
   }
-  const asked = fields.duration('min_reload_interval', 'zero');
-  const minReloadIntervalMs = asked ?? (rollback ? 0 : MIN_RELOAD_INTERVAL_MS);
-  if (asked !== undefined && asked > 0 && !reloads)
+  const configuredIntervalMs = fields.duration('min_reload_interval', 'zero');
+  const minReloadIntervalMs = configuredIntervalMs ?? (rollback ? 0 : MIN_RELOAD_INTERVAL_MS);
+  if (configuredIntervalMs !== undefined && configuredIntervalMs > 0 && !reloads)
     fields.error('min_reload_interval', 'min_reload_interval requires a reload_cmd or a service');
   // A rollback restores the file from before the last swap, but a delayed reload may cover several swaps.
   if (minReloadIntervalMs > 0 && rollback) {
@@ -76,37 +80,35 @@ export function readReloading(fields: Fields, around: ReloadingSurroundings): Re
 }
 
 /**
- * The commands that check one file of a service; `own`: those that the resource sets. The main file is checked before
- * the swap. Any other file is only a part of the configuration, which is verified as a whole after the swap.
+ * Chooses the commands that check one file of a service. The main file is checked before the swap. Any other file is only
+ * a part of the configuration, which is verified as a whole after the swap. `overrides` are the resource's own commands.
  */
-export function commandsOf(
+export function checkCommands(
   recipe: FilledRecipe,
   dest: string | undefined,
-  own: Pick<Resource, 'checkCmd' | 'verifyCmd'>,
+  overrides: Pick<Resource, 'checkCmd' | 'verifyCmd'>,
 ): Pick<Resource, 'checkCmd' | 'verifyCmd' | 'partHint'> {
   // Some services, such as dnsmasq with its hosts, read files that need no main file to be checked.
-  const isAlone = recipe.config === undefined || dest === recipe.config;
-  const isWhole = isAlone && recipe.checkCmd !== undefined;
+  const isSelfContained = recipe.config === undefined || dest === recipe.config;
+  const isCheckedBeforeSwap = isSelfContained && recipe.checkCmd !== undefined;
   return {
-    checkCmd: own.checkCmd ?? (isWhole ? recipe.checkCmd : undefined),
-    verifyCmd: own.verifyCmd ?? (isWhole ? undefined : recipe.verifyCmd),
+    checkCmd: overrides.checkCmd ?? (isCheckedBeforeSwap ? recipe.checkCmd : undefined),
+    verifyCmd: overrides.verifyCmd ?? (isCheckedBeforeSwap ? undefined : recipe.verifyCmd),
     partHint: recipe.partHint,
   };
 }
 
-/**
- * Default wait for resources that set none, from --debounce and --batch-interval; 0 means that the flag isn't given.
- */
+/** Returns the default wait that --debounce and --batch-interval set; 0 means that a flag isn't given. */
 export function defaultWait(debounceMs: number, batchMs: number): Wait | undefined {
   if (batchMs > 0) {
     const minMs = debounceMs > 0 ? Math.min(debounceMs, batchMs) : batchMs;
     return { minMs, maxMs: batchMs, together: true };
   }
-  return debounceMs > 0 ? waitOf(debounceMs) : undefined;
+  return debounceMs > 0 ? waitWithDefaultMax(debounceMs) : undefined;
 }
 
 /** `max` defaults to four times `min`. */
-function waitOf(minMs: number): Wait {
+function waitWithDefaultMax(minMs: number): Wait {
   return { minMs, maxMs: minMs * 4 };
 }
 
@@ -122,7 +124,7 @@ function readWait(fields: Fields, fallback: Wait | undefined): Wait | undefined 
   }
   if (wait === undefined) {
     if (debounceMs === undefined) return fallback;
-    return debounceMs === 0 ? undefined : waitOf(debounceMs);
+    return debounceMs === 0 ? undefined : waitWithDefaultMax(debounceMs);
   }
   const minMs = wait.duration('min', 'zero');
   if (!wait.has('min')) wait.error('min', 'wait has no min: write wait = { min = "1s", max = "5s" }');
@@ -134,16 +136,13 @@ function readWait(fields: Fields, fallback: Wait | undefined): Wait | undefined 
   return { minMs, maxMs: maxMs ?? minMs * 4 };
 }
 
-const MAX_PARALLEL = 1_000;
-const HEALTHY_FOR_MS = 10_000;
-
-/** Only a service shows whether it is well, so a rollout needs one. */
+/** Reads `rollout`. It requires a service, because only a service has a health check. */
 function readRollout(fields: Fields, service: string | undefined): Rollout | undefined {
   const rollout = fields.table('rollout', '{ parallel = 1, healthy_for = "10s" }');
   if (rollout === undefined) return undefined;
-  const name = rollout.name('name') ?? service ?? '';
+  const name = rollout.nonEmptyText('name') ?? service ?? '';
   const parallel = rollout.integer('parallel', 1, MAX_PARALLEL) ?? 1;
-  const healthyForMs = rollout.duration('healthy_for', 'zero') ?? HEALTHY_FOR_MS;
+  const healthyForMs = rollout.duration('healthy_for', 'zero') ?? DEFAULT_HEALTHY_FOR_MS;
   rollout.rejectUnknown();
   if (!fields.has('service'))
     return fields.error(

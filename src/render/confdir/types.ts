@@ -26,7 +26,7 @@ export function fileProblem(file: string, message: string, severity: Problem['se
 
 /**
  * One `[template]` of conf.d, with resolved paths and with its keys joined to the prefix. Durations are in
- * milliseconds. A resource with `forEach` stands for one file per matching item: see `instanceOf`.
+ * milliseconds. A resource with `forEach` stands for one file per matching item: see `instantiate`.
  */
 export interface Resource extends ReloadingSettings {
   /**
@@ -46,7 +46,7 @@ export interface Resource extends ReloadingSettings {
    * The subtrees that the template may read: the prefix joined to each key, or the whole prefix if `keys` is missing.
    */
   readonly subtrees: readonly string[];
-  /** Permission bits. If undefined, those of the existing destination are kept; a new file gets 0644. */
+  /** Permission bits. If undefined, the existing destination's mode is kept; a new file gets 0644. */
   readonly mode: number | undefined;
   /** Whether its content and values are kept out of logs and reports. If undefined, that depends on who may read it. */
   readonly sensitive: boolean | undefined;
@@ -64,7 +64,7 @@ export interface Resource extends ReloadingSettings {
   readonly renderTimeoutMs: number;
   readonly maxOutputBytes: number;
   readonly checkCmd: CommandSpec | undefined;
-  /** What to do if `checkCmd` says that the file is only a part of another one. */
+  /** Advice to show if `checkCmd` fails because the file was assumed to be the main file, but is only included by it. */
   readonly partHint?: string | undefined;
   readonly checkTimeoutMs: number;
   /**
@@ -96,7 +96,7 @@ export interface Resource extends ReloadingSettings {
   readonly absent: boolean;
 }
 
-/** What happens after the swap of a file. All files of a `[[group]]` have the same settings. */
+/** The settings for the steps after the swap of a file. All files of a `[[group]]` have the same settings. */
 export interface ReloadingSettings {
   readonly verifyCmd: CommandSpec | undefined;
   readonly verifyTimeoutMs: number;
@@ -118,13 +118,13 @@ export interface ReloadingSettings {
   readonly reloadSplayMs: number;
   /** Set if hosts change the service one after another. */
   readonly rollout: Rollout | undefined;
-  /** Name of its `[[group]]`, whose files are swapped all together or not at all. */
+  /** Name of the `[[group]]`, whose files are swapped all together or not at all. */
   readonly groupName: string | undefined;
 }
 
 /** How a change reaches the hosts that run the same service. */
 export interface Rollout {
-  /** Hosts with the same name take turns. */
+  /** Hosts whose rollouts have the same name share its slots. */
   readonly name: string;
   /** Number of hosts that may change at the same time. */
   readonly parallel: number;
@@ -186,7 +186,7 @@ export interface Hook {
   readonly sensitive: boolean;
 }
 
-/** One `[[register]]` of conf.d: a key that exists as long as its service is well. */
+/** One `[[register]]` of conf.d: a key that exists as long as its service is healthy. */
 export interface Register {
   readonly name: string;
   readonly position: Position;
@@ -194,7 +194,7 @@ export interface Register {
   readonly value: string;
   /** Seconds until the key disappears if this host fails. */
   readonly ttl: number;
-  /** Without one, the service counts as well. */
+  /** Without a probe, the service always counts as healthy. */
   readonly probe: Probe | undefined;
   readonly checkIntervalMs: number;
 }
@@ -213,7 +213,7 @@ export interface ConfdFile {
   readonly registers: readonly Register[];
 }
 
-/** What a recipe, or a file with an error, defines. */
+/** The empty definitions of a recipe, or of a file with an error. */
 export const NOTHING_DEFINED = { resources: [], hooks: [], registers: [] } as const;
 
 /** The current files of conf.d. */
@@ -221,7 +221,7 @@ export interface ConfdFiles {
   /** The files without an error. */
   readonly files: readonly ConfdFile[];
   readonly problems: readonly Problem[];
-  /** There is no conf.d directory, or no file in it. */
+  /** Whether conf.d is missing or has no files. */
   readonly missing: boolean;
 }
 

@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { FSWatcher } from 'chokidar';
-import { messageOf } from '../../lib/index.js';
+import { Mutex, messageOf } from '../../lib/index.js';
 import type { Clock, Timer } from '../../lib/io/index.js';
 
 export interface WatchOptions {
@@ -23,16 +23,16 @@ export interface PathWatcher {
   close(): Promise<void>;
 }
 
-const QUIET_MS = 200;
+const DEBOUNCE_MS = 200;
 /** Caps the debounce, so that continuous writes can't delay the callback forever. */
-const MAX_WAIT_MS = 5_000;
+const MAX_DEBOUNCE_MS = 5_000;
 /**
  * Interval for checking the paths themselves: events get lost when a directory is deleted and recreated, or swapped.
  */
 const CHECK_MS = 2_000;
 const CHECK_WHILE_MISSING_MS = 250;
 /**
- * Interval for rereading everything while the system refuses to watch, because changes inside files would go unnoticed.
+ * Interval for rereading everything while watching fails, because changes inside files would go unnoticed.
  */
 const CHECK_WHILE_FAILING_MS = 30_000;
 const MAX_DEPTH = 32;
@@ -45,35 +45,34 @@ export function watchConfdir(confdir: string, options: WatchOptions): Promise<Pa
 
 /**
  * Watches files, and directories with all of their contents. Links are followed, and missing paths may be created
- * later. Resolves once every later change will be reported. `optional`: paths that are usually missing, so that nobody
- * waits for them.
+ * later. Resolves once every later change will be reported. The `optional` paths are usually missing, so their
+ * absence doesn't shorten the polling interval.
  */
 export async function watchPaths(
   paths: readonly string[],
   options: WatchOptions,
   optional: readonly string[] = [],
 ): Promise<PathWatcher> {
-  const watch = new PathWatch(paths, options, optional);
+  const watch = new DebouncedWatcher(paths, options, optional);
   await watch.open();
   return watch;
 }
 
-class PathWatch implements PathWatcher {
+class DebouncedWatcher implements PathWatcher {
   /** The required paths come first. */
   readonly #paths: readonly string[];
   readonly #required: number;
   readonly #options: WatchOptions;
   #watcher: FSWatcher | undefined;
-  #marks: readonly Mark[] = [];
+  #states: readonly PathState[] = [];
   #checkTimer: Timer | undefined;
-  #quietTimer: Timer | undefined;
-  #burstStart = 0;
+  #debounceTimer: Timer | undefined;
+  #burstStartMs = 0;
   #failing = false;
   /** Whether one of the paths was deleted, or the watcher failed, since the watcher was created. */
-  #unwatched = false;
+  #isWatchLost = false;
   #closed = false;
-  /** The check in progress, so that closing can wait for it. */
-  #checking: Promise<void> = Promise.resolve();
+  readonly #checkMutex = new Mutex();
 
   constructor(paths: readonly string[], options: WatchOptions, optional: readonly string[]) {
     this.#paths = [...paths, ...optional];
@@ -82,23 +81,23 @@ class PathWatch implements PathWatcher {
   }
 
   async open(): Promise<void> {
-    this.#marks = await Promise.all(this.#paths.map(markOf));
-    await this.#arm();
-    this.#checkLater();
+    this.#states = await Promise.all(this.#paths.map(statPath));
+    await this.#restartWatcher();
+    this.#scheduleCheck();
   }
 
   async close(): Promise<void> {
     this.#closed = true;
     this.#checkTimer?.cancel();
-    this.#quietTimer?.cancel();
-    await this.#checking;
+    this.#debounceTimer?.cancel();
+    await this.#checkMutex.idle();
     await this.#watcher?.close();
   }
 
   /** Creates a new watcher, because a watcher whose directory was replaced would keep watching the old one. */
-  async #arm(): Promise<void> {
+  async #restartWatcher(): Promise<void> {
     await this.#watcher?.close();
-    const present = this.#paths.filter((_path, at) => this.#marks[at]?.identity !== MISSING);
+    const present = this.#paths.filter((_path, index) => this.#states[index]?.identity !== MISSING);
     this.#watcher = undefined;
     if (present.length === 0) return;
     const { watch } = await import('chokidar');
@@ -106,7 +105,7 @@ class PathWatch implements PathWatcher {
     this.#watcher = watcher;
     watcher.on('all', (event, path) => {
       // A directory that is recreated immediately may even get the same inode, but the watch on it is lost anyway.
-      if (event.startsWith('unlink') && this.#paths.includes(path)) this.#unwatched = true;
+      if (event.startsWith('unlink') && this.#paths.includes(path)) this.#isWatchLost = true;
       this.#changed();
     });
     watcher.on('error', (error) => this.#fail(messageOf(error)));
@@ -116,59 +115,54 @@ class PathWatch implements PathWatcher {
     });
   }
 
-  #checkLater(): void {
+  #scheduleCheck(): void {
     if (this.#closed) return;
-    const missing = this.#marks.slice(0, this.#required).some(({ identity }) => identity === MISSING);
+    const missing = this.#states.slice(0, this.#required).some(({ identity }) => identity === MISSING);
     const usualMs = missing ? CHECK_WHILE_MISSING_MS : CHECK_MS;
-    this.#checkTimer = this.#options.clock.schedule(this.#failing ? CHECK_WHILE_FAILING_MS : usualMs, () => {
-      this.#checking = this.#checkNow();
-    });
+    this.#checkTimer = this.#options.clock.schedule(this.#failing ? CHECK_WHILE_FAILING_MS : usualMs, () =>
+      this.#check(),
+    );
   }
 
-  /** Checks the paths without waiting for the interval. If a check is in progress, another one follows it. */
-  #checkSoon(): void {
-    this.#checkTimer?.cancel();
-    this.#checking = this.#checking.then(() => {
+  /** Checks the paths now, and then schedules the next check. If a check is in progress, another one follows it. */
+  #check(): void {
+    void this.#checkMutex.run(async () => {
       this.#checkTimer?.cancel();
-      return this.#checkNow();
+      await this.#compare().catch((error: unknown) => this.#fail(messageOf(error)));
+      this.#scheduleCheck();
     });
-  }
-
-  #checkNow(): Promise<void> {
-    return this.#compare()
-      .catch((error: unknown) => this.#fail(messageOf(error)))
-      .then(() => this.#checkLater());
   }
 
   async #compare(): Promise<void> {
-    const before = this.#marks;
-    const marks = await Promise.all(this.#paths.map(markOf));
+    const before = this.#states;
+    const states = await Promise.all(this.#paths.map(statPath));
     if (this.#closed) return;
-    this.#marks = marks;
-    const replaced = this.#unwatched || marks.some(({ identity }, at) => identity !== before[at]?.identity);
-    if (!this.#unwatched) this.#failing = false;
-    this.#unwatched = false;
-    if (replaced) await this.#arm();
-    if (replaced || marks.some(({ version }, at) => version !== before[at]?.version)) this.#changed();
+    this.#states = states;
+    const replaced =
+      this.#isWatchLost || states.some(({ identity }, index) => identity !== before[index]?.identity);
+    if (!this.#isWatchLost) this.#failing = false;
+    this.#isWatchLost = false;
+    if (replaced) await this.#restartWatcher();
+    if (replaced || states.some(({ version }, index) => version !== before[index]?.version)) this.#changed();
   }
 
   #changed(): void {
     if (this.#closed) return;
     const { clock } = this.#options;
     const now = clock.monotonicMs();
-    if (this.#quietTimer === undefined) this.#burstStart = now;
-    this.#quietTimer?.cancel();
-    const delayMs = Math.max(0, Math.min(QUIET_MS, this.#burstStart + MAX_WAIT_MS - now));
-    this.#quietTimer = clock.schedule(delayMs, () => {
-      this.#quietTimer = undefined;
-      if (this.#unwatched && !this.#failing) this.#checkSoon();
+    if (this.#debounceTimer === undefined) this.#burstStartMs = now;
+    this.#debounceTimer?.cancel();
+    const delayMs = Math.max(0, Math.min(DEBOUNCE_MS, this.#burstStartMs + MAX_DEBOUNCE_MS - now));
+    this.#debounceTimer = clock.schedule(delayMs, () => {
+      this.#debounceTimer = undefined;
+      if (this.#isWatchLost && !this.#failing) this.#check();
       if (!this.#closed) this.#options.onChange();
     });
   }
 
   #fail(message: string): void {
     // The next check creates a new watcher.
-    this.#unwatched = true;
+    this.#isWatchLost = true;
     if (this.#failing || this.#closed) return;
     this.#failing = true;
     this.#options.onError(`can't watch ${this.#paths.join(' and ')}: ${message}`);
@@ -176,14 +170,14 @@ class PathWatch implements PathWatcher {
 }
 
 /** Identifies the file or directory at a path, and its version. */
-interface Mark {
+interface PathState {
   readonly identity: string;
   readonly version: string;
 }
 
 const MISSING = 'missing';
 
-async function markOf(path: string): Promise<Mark> {
+async function statPath(path: string): Promise<PathState> {
   try {
     const { dev, ino, birthtimeMs, mtimeMs, size } = await stat(path);
     return { identity: `${dev}:${ino}:${birthtimeMs}`, version: `${mtimeMs}:${size}` };

@@ -1,6 +1,6 @@
 import { type CommandSpec, substitute } from '../../../lib/subprocess/index.js';
 import type { Probe, Proof, ProofQuery, ServiceSpec } from '../../service/index.js';
-import { fillCommand, fillPattern, fillText, type Values } from './placeholders.js';
+import { fillCommand, fillPattern, fillText, type SettingValues } from './placeholders.js';
 import type { Recipe } from './types.js';
 
 /** A recipe with all settings filled in. */
@@ -11,11 +11,11 @@ export interface FilledRecipe {
   readonly versionCmd: CommandSpec | undefined;
   readonly checkCmd: CommandSpec | undefined;
   readonly verifyCmd: CommandSpec | undefined;
-  /** Set if the main file was recognized by its name: what to do if it is only a part of another one. */
+  /** Set if the main file was guessed from its name: advice for the case that it is only included by the real one. */
   readonly partHint?: string | undefined;
 }
 
-export function fillRecipe(recipe: Recipe, values: Values): FilledRecipe {
+export function fillRecipe(recipe: Recipe, values: SettingValues): FilledRecipe {
   const command = (spec: CommandSpec | undefined) => spec && fillCommand(spec, values);
   const setting = (name: string) => values.get(name) || undefined;
   const changed = [...recipe.settings].filter(
@@ -33,7 +33,7 @@ export function fillRecipe(recipe: Recipe, values: Values): FilledRecipe {
       (checkCmd && config && substitute(checkCmd, { src: config, dest: config })),
     spec: {
       name: recipe.name,
-      // Two running services with the same recipe differ in at least one setting. With the defaults, it is the name.
+      // Two running services with the same recipe differ in at least one setting. With all defaults, the ID is the name.
       id: [recipe.name, ...changed.map(([name]) => `${name}=${values.get(name)}`)].join(' '),
       config,
       programs: recipe.programs.map((program) => fillText(program, values)),
@@ -54,7 +54,7 @@ export function fillRecipe(recipe: Recipe, values: Values): FilledRecipe {
   };
 }
 
-function fillProof(proof: Proof, values: Values): Proof {
+function fillProof(proof: Proof, values: SettingValues): Proof {
   switch (proof.type) {
     case 'workers':
       return { ...proof, title: fillPattern(proof.title, values) };
@@ -69,7 +69,7 @@ function fillProof(proof: Proof, values: Values): Proof {
     case 'query':
       return {
         ...proof,
-        query: fillQuestion(proof.query, values),
+        query: fillQuery(proof.query, values),
         changes: fillPattern(proof.changes, values),
         refused: proof.refused && fillPattern(proof.refused, values),
       };
@@ -78,13 +78,13 @@ function fillProof(proof: Proof, values: Values): Proof {
   }
 }
 
-function fillQuestion(query: ProofQuery, values: Values): ProofQuery {
+function fillQuery(query: ProofQuery, values: SettingValues): ProofQuery {
   if ('command' in query) return { command: fillCommand(query.command, values) };
   if ('http' in query) return { http: fillText(query.http, values) };
   return { socket: fillText(query.socket, values), send: fillText(query.send, values) };
 }
 
-function fillProbe({ http, tcp, command, timeoutMs }: Probe, values: Values): Probe {
+function fillProbe({ http, tcp, command, timeoutMs }: Probe, values: SettingValues): Probe {
   return {
     http: http && fillText(http, values),
     tcp: tcp && fillText(tcp, values),

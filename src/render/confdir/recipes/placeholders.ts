@@ -2,46 +2,46 @@ import { type CommandSpec, withQuotedPaths } from '../../../lib/subprocess/index
 import { shellQuote } from '../../../lib/text/index.js';
 
 /** The values of a service's settings, by name. */
-export type Values = ReadonlyMap<string, string>;
+export type SettingValues = ReadonlyMap<string, string>;
 
 /**
  * Matches `{{{setting}}}` with the space before it, and `{{setting}}`, but not `{{src}}` and `{{dest}}`, which are
- * known only during a pass.
+ * known only when a file is checked.
  */
 const PLACEHOLDER = /( ?)\{\{\{\s*\.?(\w+)\s*\}\}\}|\{\{\s*\.?(?!(?:src|dest)\s*\}\})(\w+)\s*\}\}/g;
 
 /** Returns the names of the settings in a text. */
 export function settingsIn(text: string): readonly string[] {
-  return [...text.matchAll(PLACEHOLDER)].map(([, , written, quoted]) => written ?? quoted ?? '');
+  return [...text.matchAll(PLACEHOLDER)].map(([, , raw, quoted]) => raw ?? quoted ?? '');
 }
 
 /**
- * Inserts `{{setting}}` as one word, quoted for the shell if need be, and `{{{setting}}}` as it is. `{{src}}` and
+ * Inserts `{{setting}}` as one word, quoted for the shell if necessary, and `{{{setting}}}` as it is. `{{src}}` and
  * `{{dest}}` will be one word too.
  */
-export function fillCommand(spec: CommandSpec, values: Values): CommandSpec {
+export function fillCommand(spec: CommandSpec, values: SettingValues): CommandSpec {
   return typeof spec === 'string'
     ? withQuotedPaths(fill(spec, values, shellQuote))
     : spec.map((word) => fillText(word, values));
 }
 
-export function fillText(text: string, values: Values): string {
+export function fillText(text: string, values: SettingValues): string {
   return fill(text, values, (value) => value);
 }
 
 /** In a regular expression, `{{setting}}` matches the value itself, and `{{{setting}}}` is part of the expression. */
-export function fillPattern(pattern: string, values: Values): string {
+export function fillPattern(pattern: string, values: SettingValues): string {
   return fill(pattern, values, (value) => value.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'));
 }
 
-function fill(text: string, values: Values, quote: (value: string) => string): string {
-  return text.replace(PLACEHOLDER, (_all, space?: string, written?: string, quoted?: string) =>
-    written === undefined ? quote(values.get(quoted ?? '') ?? '') : valueAsWritten(space, written, values),
+function fill(text: string, values: SettingValues, quote: (value: string) => string): string {
+  return text.replace(PLACEHOLDER, (_all, space?: string, raw?: string, quoted?: string) =>
+    raw === undefined ? quote(values.get(quoted ?? '') ?? '') : rawValue(space, raw, values),
   );
 }
 
 /** Leaves out the space before an empty value. */
-function valueAsWritten(space = '', name: string, values: Values): string {
+function rawValue(space = '', name: string, values: SettingValues): string {
   const value = values.get(name) ?? '';
   return value === '' ? '' : space + value;
 }

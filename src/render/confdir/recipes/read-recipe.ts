@@ -8,38 +8,47 @@ import { settingsIn } from './placeholders.js';
 import { readProbe } from './probe.js';
 import type { Recipe, Setting } from './types.js';
 
-export interface ReadRecipe {
+const DEFAULT_PROOF_TIMEOUT_MS = 5_000;
+
+/** Each proof has exactly one of these keys. */
+const PROOF_KINDS = ['exit', 'workers', 'sockets', 'log', 'command', 'http', 'socket', 'haproxy'] as const;
+type ProofKind = (typeof PROOF_KINDS)[number];
+
+/** `name` selects the recipe in `service = { name = … }`, and `src` and `dest` are the placeholders for a file. */
+const RESERVED_SETTINGS: readonly string[] = ['name', 'src', 'dest'];
+
+export interface ParsedRecipe {
   readonly problems: readonly Problem[];
   /** Undefined if the file has an error. */
   readonly recipe: Recipe | undefined;
 }
 
 /**
- * Parses the file of a recipe. With a `base`, the file extends that recipe: what it doesn't set stays as it is. Never
+ * Parses the file of a recipe. With a `base`, the file extends that recipe: keys that it doesn't set are inherited. Never
  * throws.
  */
-export function readRecipe(bytes: Buffer, file: string, name: string, base?: Recipe): ReadRecipe {
+export function readRecipe(bytes: Buffer, file: string, name: string, base?: Recipe): ParsedRecipe {
   const problems: Problem[] = [];
   const root = openDocument(bytes, file, problems)?.root;
   if (root === undefined) return { problems, recipe: undefined };
   const settings = readSettings(root.table('settings', '{ config = "/etc/app.conf" }'), base);
-  const texts = new RecipeTexts([...settings.keys()]);
-  const proof = readProof(root, texts, base);
+  const reader = new RecipeValueReader([...settings.keys()]);
+  const proof = readProof(root, reader, base);
   const recipe = {
     name,
     files: [...(base?.files ?? []), file],
-    title: root.name('title') ?? base?.title ?? name,
+    title: root.nonEmptyText('title') ?? base?.title ?? name,
     tested: root.texts('tested') ?? base?.tested ?? [],
     limits: root.text('limits') ?? base?.limits ?? '',
-    programs: texts.texts(root, 'programs') ?? base?.programs ?? [],
-    versionCmd: texts.serviceCommand(root, 'version_cmd') ?? base?.versionCmd,
-    checkCmd: texts.command(root, 'check_cmd') ?? base?.checkCmd,
-    verifyCmd: texts.command(root, 'verify_cmd') ?? base?.verifyCmd,
-    reload: readReload(root, texts) ?? base?.reload,
-    restartFor: texts.patterns(root, 'restart_for') ?? base?.restartFor ?? [],
-    startCmd: texts.serviceCommand(root, 'start_cmd') ?? base?.startCmd,
-    listen: texts.addresses(root, 'listen') ?? base?.listen ?? [],
-    probe: readProbe(root, texts) ?? base?.probe,
+    programs: reader.texts(root, 'programs') ?? base?.programs ?? [],
+    versionCmd: reader.serviceCommand(root, 'version_cmd') ?? base?.versionCmd,
+    checkCmd: reader.command(root, 'check_cmd') ?? base?.checkCmd,
+    verifyCmd: reader.command(root, 'verify_cmd') ?? base?.verifyCmd,
+    reload: readReload(root, reader) ?? base?.reload,
+    restartFor: reader.patterns(root, 'restart_for') ?? base?.restartFor ?? [],
+    startCmd: reader.serviceCommand(root, 'start_cmd') ?? base?.startCmd,
+    listen: reader.addresses(root, 'listen') ?? base?.listen ?? [],
+    probe: readProbe(root, reader) ?? base?.probe,
     settings,
   };
   if (proof?.proof.type === 'exit' && typeof recipe.reload === 'object' && 'signal' in recipe.reload)
@@ -55,27 +64,24 @@ export function readRecipe(bytes: Buffer, file: string, name: string, base?: Rec
   };
 }
 
-/** `name` names the recipe in `service = { name = … }`, and the others stand for a file in commands. */
-const RESERVED: readonly string[] = ['name', 'src', 'dest'];
-
 /** A setting is given as its default, or as a table with the default and an explanation. */
 function readSettings(table: Fields | undefined, base: Recipe | undefined): ReadonlyMap<string, Setting> {
   const settings = new Map(base?.settings);
   if (table === undefined) return settings;
   for (const name of table.keys) {
-    const known = settings.get(name);
-    const own = table.isTable(name) ? table.table(name, '{ default = "…", help = "…" }') : undefined;
-    const fallback = own === undefined ? table.text(name) : own.text('default');
+    const inherited = settings.get(name);
+    const details = table.isTable(name) ? table.table(name, '{ default = "…", help = "…" }') : undefined;
+    const fallback = details === undefined ? table.text(name) : details.text('default');
     const unknown = settingsIn(fallback ?? '').find((other) => !settings.has(other));
     if (unknown !== undefined)
       table.error(name, `the default of ${name} contains {{${unknown}}}, which is not a setting above it`);
     settings.set(name, {
-      fallback: fallback ?? known?.fallback,
-      elsewhere: own?.text('elsewhere') ?? known?.elsewhere,
-      help: own?.text('help') ?? known?.help ?? '',
+      fallback: fallback ?? inherited?.fallback,
+      elsewhere: details?.text('elsewhere') ?? inherited?.elsewhere,
+      help: details?.text('help') ?? inherited?.help ?? '',
     });
-    own?.rejectUnknown();
-    if (RESERVED.includes(name) || !/^[a-z]\w*$/.test(name))
+    details?.rejectUnknown();
+    if (RESERVED_SETTINGS.includes(name) || !/^[a-z]\w*$/.test(name))
       table.error(
         name,
         `${JSON.stringify(name)} can't be the name of a setting: choose another one, such as "port"`,
@@ -84,8 +90,8 @@ function readSettings(table: Fields | undefined, base: Recipe | undefined): Read
   return settings;
 }
 
-function readReload(root: Fields, texts: RecipeTexts): Recipe['reload'] {
-  const command = texts.serviceCommand(root, 'reload_cmd');
+function readReload(root: Fields, reader: RecipeValueReader): Recipe['reload'] {
+  const command = reader.serviceCommand(root, 'reload_cmd');
   const signal = root.signal('reload_signal');
   const restart = root.boolean('restart') === true;
   const [first, second] = ['reload_cmd', 'reload_signal', ...(restart ? ['restart'] : [])].filter((key) =>
@@ -98,16 +104,10 @@ function readReload(root: Fields, texts: RecipeTexts): Recipe['reload'] {
   return restart ? 'restart' : undefined;
 }
 
-const DEFAULT_PROOF_TIMEOUT_MS = 5_000;
-
-/** Each proof has exactly one of these keys. */
-const KINDS = ['exit', 'workers', 'sockets', 'log', 'command', 'http', 'socket', 'haproxy'] as const;
-type Kind = (typeof KINDS)[number];
-
 /** Reads `proof`. With a `base`, it may consist only of a timeout, or be missing. */
-export function readProof(
+function readProof(
   root: Fields,
-  texts: RecipeTexts,
+  reader: RecipeValueReader,
   base: Recipe | undefined,
 ): Pick<Recipe, 'proof' | 'proofTimeoutMs'> | undefined {
   const fields = root.table('proof', '{ exit = true }');
@@ -115,20 +115,20 @@ export function readProof(
     if (base !== undefined || root.has('proof')) return base;
     return root.error(
       'proof',
-      'proof is missing: write proof = { exit = true } if the reload command fails when the service refuses its configuration',
+      'proof is missing: write proof = { exit = true } if the reload command fails when the service rejects its configuration',
     );
   }
   const timeoutMs = fields.duration('timeout') ?? base?.proofTimeoutMs ?? DEFAULT_PROOF_TIMEOUT_MS;
-  const kinds = KINDS.filter((kind) => fields.has(kind));
+  const kinds = PROOF_KINDS.filter((kind) => fields.has(kind));
   const [kind] = kinds;
-  const proof = kind === undefined ? base?.proof : proofOf(kind, fields, texts);
+  const proof = kind === undefined ? base?.proof : readProofStrategy(kind, fields, reader);
   fields.rejectUnknown();
   if (kinds.length > 1 || (kind === undefined && proof === undefined))
-    return root.error('proof', `proof needs exactly one of ${KINDS.join(', ')}`);
+    return root.error('proof', `proof needs exactly one of ${PROOF_KINDS.join(', ')}`);
   return proof === undefined ? undefined : { proof, proofTimeoutMs: timeoutMs };
 }
 
-function proofOf(kind: Kind, fields: Fields, texts: RecipeTexts): Proof | undefined {
+function readProofStrategy(kind: ProofKind, fields: Fields, reader: RecipeValueReader): Proof | undefined {
   switch (kind) {
     case 'exit':
     case 'sockets':
@@ -136,22 +136,22 @@ function proofOf(kind: Kind, fields: Fields, texts: RecipeTexts): Proof | undefi
         return fields.error(kind, `${kind} = false proves nothing: write ${kind} = true`);
       return { type: kind };
     case 'workers': {
-      const title = texts.pattern(fields, kind);
+      const title = reader.pattern(fields, kind);
       return title === undefined ? undefined : { type: kind, title };
     }
     case 'log': {
-      const loaded = texts.pattern(fields, kind);
-      const refused = texts.pattern(fields, 'refused');
+      const loaded = reader.pattern(fields, kind);
+      const refused = reader.pattern(fields, 'refused');
       return loaded === undefined ? undefined : { type: kind, loaded, refused };
     }
     case 'haproxy': {
-      const socket = texts.text(fields, kind);
+      const socket = reader.text(fields, kind);
       return socket === undefined ? undefined : { type: kind, socket };
     }
     default: {
-      const query = questionOf(kind, fields, texts);
-      const changes = texts.pattern(fields, 'changes');
-      const refused = texts.pattern(fields, 'refused');
+      const query = readProofQuery(kind, fields, reader);
+      const changes = reader.pattern(fields, 'changes');
+      const refused = reader.pattern(fields, 'refused');
       fields.require('changes', 'a regular expression for the text that a reload changes');
       if (query === undefined || changes === undefined) return undefined;
       return { type: 'query', query, changes, refused };
@@ -159,24 +159,24 @@ function proofOf(kind: Kind, fields: Fields, texts: RecipeTexts): Proof | undefi
   }
 }
 
-function questionOf(
+function readProofQuery(
   kind: 'command' | 'http' | 'socket',
   fields: Fields,
-  texts: RecipeTexts,
+  reader: RecipeValueReader,
 ): ProofQuery | undefined {
   if (kind === 'command') {
-    const command = texts.serviceCommand(fields, kind);
+    const command = reader.serviceCommand(fields, kind);
     return command === undefined ? undefined : { command };
   }
-  const place = texts.text(fields, kind);
-  if (kind === 'http') return place === undefined ? undefined : { http: place };
-  const send = texts.text(fields, 'send');
+  const address = reader.text(fields, kind);
+  if (kind === 'http') return address === undefined ? undefined : { http: address };
+  const send = reader.text(fields, 'send');
   fields.require('send', 'send = "…", the line that is sent to the socket');
-  return place === undefined || send === undefined ? undefined : { socket: place, send };
+  return address === undefined || send === undefined ? undefined : { socket: address, send };
 }
 
-/** Reads the texts of a recipe, and reports placeholders that aren't settings. */
-export class RecipeTexts {
+/** Reads the values of a recipe that may contain placeholders, and reports placeholders that aren't settings. */
+class RecipeValueReader {
   readonly #settings: readonly string[];
 
   constructor(settings: readonly string[]) {
@@ -184,7 +184,7 @@ export class RecipeTexts {
   }
 
   text(fields: Fields, key: string): string | undefined {
-    return this.#checked(fields, key, fields.name(key));
+    return this.#checked(fields, key, fields.nonEmptyText(key));
   }
 
   texts(fields: Fields, key: string): readonly string[] | undefined {
@@ -237,8 +237,9 @@ export class RecipeTexts {
   ): T | undefined {
     for (const name of settingsIn([value ?? ''].flat().join('\n'))) {
       if (this.#settings.includes(name)) continue;
-      const near = closestMatch(name, [...this.#settings, 'src', 'dest']);
-      const hint = near === undefined ? `write ${name} = "…" under [settings]` : `did you mean {{${near}}}?`;
+      const closest = closestMatch(name, [...this.#settings, 'src', 'dest']);
+      const hint =
+        closest === undefined ? `write ${name} = "…" under [settings]` : `did you mean {{${closest}}}?`;
       return fields.error(key, `${key}: {{${name}}} is not a setting of this recipe: ${hint}`);
     }
     return value;

@@ -1,15 +1,15 @@
 import { basename, dirname, join, resolve } from 'node:path';
 import { isWithin } from '../../../lib/index.js';
 import { commandText } from '../../../lib/subprocess/index.js';
-import { type Environment, fromEnvironment } from '../environment.js';
+import { type Environment, expandVariables } from '../environment.js';
 import type { Fields } from '../toml/fields.js';
 import { type FilledRecipe, fillRecipe } from './fill.js';
-import { fillCommand, fillText, type Values } from './placeholders.js';
-import { readProbe, textsWithEnvironment } from './probe.js';
+import { fillCommand, fillText, type SettingValues } from './placeholders.js';
+import { environmentReader, readProbe } from './probe.js';
 import type { Recipes } from './recipes.js';
 import type { Recipe } from './types.js';
 
-export interface ServiceSurroundings {
+export interface ServiceContext {
   readonly recipes: Recipes;
   /** Base directory for relative paths. */
   readonly cwd: string;
@@ -20,9 +20,9 @@ export interface ServiceSurroundings {
 }
 
 /** Reads `service` and `probe`. */
-export function readService(fields: Fields, around: ServiceSurroundings): FilledRecipe | undefined {
-  const { cwd, env } = around;
-  const probe = readProbe(fields, textsWithEnvironment(env));
+export function readService(fields: Fields, context: ServiceContext): FilledRecipe | undefined {
+  const { cwd, env } = context;
+  const probe = readProbe(fields, environmentReader(env));
   if (!fields.has('service')) {
     if (fields.has('probe'))
       fields.error('probe', 'probe requires a service: write service = "nginx", or use verify_cmd instead');
@@ -30,34 +30,40 @@ export function readService(fields: Fields, around: ServiceSurroundings): Filled
   }
   const table = fields.isTable('service') ? fields.table('service', '{ name = "nginx" }') : undefined;
   table?.require('name', 'service = { name = "nginx", … }');
-  const [place, key] = table === undefined ? [fields, 'service'] : [table, 'name'];
-  const name = place.name(key);
+  const [nameTable, key] = table === undefined ? [fields, 'service'] : [table, 'name'];
+  const name = nameTable.nonEmptyText(key);
   if (name === undefined) return undefined;
-  const recipe = around.recipes.find(name);
-  if ('error' in recipe) return place.error(key, recipe.error);
+  const recipe = context.recipes.find(name);
+  if ('error' in recipe) return nameTable.error(key, recipe.error);
   const given = new Map<string, string>();
   for (const [setting, { fallback }] of recipe.settings) {
-    const own = table && fromEnvironment(table, setting, table.text(setting), env);
-    if (own !== undefined) given.set(setting, own);
+    const value = table && expandVariables(table, setting, table.text(setting), env);
+    if (value !== undefined) given.set(setting, value);
     else if (fallback === undefined && table?.has(setting) !== true)
-      place.error(key, `${name} needs a ${setting}: write service = { name = "${name}", ${setting} = "…" }`);
+      nameTable.error(
+        key,
+        `${name} needs a ${setting}: write service = { name = "${name}", ${setting} = "…" }`,
+      );
   }
   table?.rejectUnknown();
-  const usual = valuesOf(recipe, given, cwd);
-  const usualConfig = usual.get('config') ?? '';
-  const main = given.has('config') ? undefined : ownMainFile(usualConfig, around.dests ?? []);
-  const values = main === undefined ? usual : valuesOf(recipe, ownSettings(main, recipe, usual, given), cwd);
+  const defaults = resolveSettings(recipe, given, cwd);
+  const defaultConfig = defaults.get('config') ?? '';
+  const main = given.has('config') ? undefined : findSeparateMainFile(defaultConfig, context.dests ?? []);
+  const values =
+    main === undefined
+      ? defaults
+      : resolveSettings(recipe, separateInstanceSettings(main, recipe, defaults, given), cwd);
   const { spec, ...commands } = fillRecipe(recipe, values);
   return {
     ...commands,
     spec: { ...spec, probe: probe ?? spec.probe, isUnitAssumed: given.has('pid_file') && !given.has('unit') },
     partHint:
       main &&
-      `${main} is taken for the main file of ${name}. If ${usualConfig} includes it, write service = { name = "${name}", config = "${usualConfig}" }`,
+      `${main} is assumed to be the main file of ${name}. If ${defaultConfig} includes it, write service = { name = "${name}", config = "${defaultConfig}" }`,
   };
 }
 
-function valuesOf({ settings }: Recipe, given: Values, cwd: string): Values {
+function resolveSettings({ settings }: Recipe, given: SettingValues, cwd: string): SettingValues {
   const values = new Map<string, string>();
   for (const [setting, { fallback = '' }] of settings) {
     const value = given.get(setting) ?? fillText(fallback, values);
@@ -67,34 +73,39 @@ function valuesOf({ settings }: Recipe, given: Values, cwd: string): Values {
 }
 
 /**
- * Finds the main file of an instance of its own, such as that of `nginx -p /srv/web -c nginx.conf`. It has the usual
- * name in another directory. Below the usual directory, it is a file that the usual one includes.
+ * Finds the main file of a separate instance, such as `nginx -p /srv/web -c nginx.conf`: a destination with the default
+ * name in another directory. A file below the default directory doesn't count, because the default main file includes it.
  */
-function ownMainFile(usual: string, dests: readonly string[]): string | undefined {
+function findSeparateMainFile(defaultConfig: string, dests: readonly string[]): string | undefined {
   // With a placeholder of for_each, each item has a file of its own, but all belong to one service.
   return dests.find(
     (dest) =>
-      usual !== '' &&
-      basename(dest) === basename(usual) &&
-      !isWithin(dirname(usual), dest) &&
+      defaultConfig !== '' &&
+      basename(dest) === basename(defaultConfig) &&
+      !isWithin(dirname(defaultConfig), dest) &&
       !dest.includes('{{'),
   );
 }
 
-/** The usual paths belong to another instance, so the files of this one are expected next to its main file. */
-function ownSettings(main: string, { settings }: Recipe, usual: Values, given: Values): Values {
+/** Returns the settings of a separate instance. Its files are expected next to its main file, not at the default paths. */
+function separateInstanceSettings(
+  main: string,
+  { settings }: Recipe,
+  defaults: SettingValues,
+  given: SettingValues,
+): SettingValues {
   const directory = dirname(main);
-  const beside = [...usual]
+  const siblingFiles = [...defaults]
     .filter(([setting, path]) => path !== '' && /^(?:pid_file|log_file|socket)$/.test(setting))
     .map(([setting, path]) => [setting, join(directory, basename(path))] as const);
   // Where programs are built from source, the main file is in PREFIX/conf.
   const prefix = basename(directory) === 'conf' ? dirname(directory) : directory;
-  const others = [...settings].flatMap(([setting, { elsewhere }]) =>
+  const relocated = [...settings].flatMap(([setting, { elsewhere }]) =>
     elsewhere === undefined
       ? []
       : [[setting, commandText(fillCommand(elsewhere, new Map([['directory', prefix]])))] as const],
   );
-  return new Map([['config', main], ['unit', ''], ...beside, ...others, ...given]);
+  return new Map([['config', main], ['unit', ''], ...siblingFiles, ...relocated, ...given]);
 }
 
 /** Settings with these names are paths. In a resource they may be relative, like dest. */

@@ -10,12 +10,12 @@ export interface Recipe
     ServiceSpec,
     'id' | 'config' | 'pidFile' | 'unit' | 'isUnitAssumed' | 'logFile' | 'reloadTimeoutMs'
   > {
-  /** The file that it was read from, after the file that it extends. */
+  /** The files that define the recipe: the one that it extends, if any, and then its own. */
   readonly files: readonly string[];
   readonly title: string;
   /** The versions with which the recipe was tested, such as `nginx 1.22.1`. */
   readonly tested: readonly string[];
-  /** What the proof doesn't show, in whole sentences; '' if nothing. */
+  /** The limitations of the proof, in whole sentences; '' if there are none. */
   readonly limits: string;
   /** Prints the version of the installed program. */
   readonly versionCmd: CommandSpec | undefined;
@@ -31,10 +31,10 @@ export type RecipeOrError = Recipe | { readonly error: string };
 
 /** A value that a resource may set for its service. */
 export interface Setting {
-  /** Undefined if every resource has to set it. */
+  /** The default value; undefined if every resource has to set one. */
   readonly fallback: string | undefined;
-  /** Replaces `fallback` if the main file is not in its usual directory but in `{{directory}}`. */
+  /** Replaces `fallback` if the main file is not in its default directory but in `{{directory}}`. */
   readonly elsewhere?: string | undefined;
-  /** '' for the settings that all recipes have in common. */
+  /** Explains the setting; '' for the settings that all recipes have in common. */
   readonly help: string;
 }

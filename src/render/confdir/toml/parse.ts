@@ -6,16 +6,16 @@ import { positionAt, type TextPosition } from '../../../lib/text/index.js';
 
 export type TomlTable = Readonly<Record<string, unknown>>;
 
-export type Parsed =
+export type ParsedToml =
   | { readonly table: TomlTable; readonly error?: never }
   | { readonly table?: never; readonly error: TextPosition & { readonly message: string } };
 
 /** Parses TOML. Never throws: a syntax error is returned with its position and a message. */
-export function parseToml(text: string): Parsed {
+export function parseToml(text: string): ParsedToml {
   try {
     return { table: parse(text) };
   } catch (error) {
-    const offset = faultAt(error) ?? faultyLine(text);
+    const offset = errorOffset(error) ?? findInvalidLine(text);
     return { error: { ...positionAt(text, offset), message: explain(text, offset, messageOf(error)) } };
   }
 }
@@ -23,17 +23,17 @@ export function parseToml(text: string): Parsed {
 /**
  * Offset of a syntax error. The parser's row and column are inconsistent, but its `pos`, which starts at 1, is exact.
  */
-function faultAt(error: unknown): number | undefined {
+function errorOffset(error: unknown): number | undefined {
   return error instanceof Error && 'pos' in error && typeof error.pos === 'number'
     ? Math.max(0, error.pos - 1)
     : undefined;
 }
 
 /**
- * Finds the start of the faulty line for errors without a position, such as impossible dates: the first line up to
+ * Finds the start of the invalid line for errors without a position, such as impossible dates: the first line up to
  * which parsing fails with the same error. The parser reads from front to back, so a binary search finds it.
  */
-function faultyLine(text: string): number {
+function findInvalidLine(text: string): number {
   const ends = [...text.matchAll(/\n/g)].map(({ index }) => index + 1);
   let [low, high] = [0, ends.length];
   while (low < high) {
@@ -49,7 +49,7 @@ function failsWithoutPosition(text: string): boolean {
     parse(text);
     return false;
   } catch (error) {
-    return faultAt(error) === undefined;
+    return errorOffset(error) === undefined;
   }
 }
 

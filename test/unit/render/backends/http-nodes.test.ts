@@ -37,7 +37,7 @@ test('an idle connection that the server closes is a disconnect', async () => {
   await expect.poll(() => nodes.disconnects).toBeGreaterThan(0);
 });
 
-test('an idle connection that times out is none', async () => {
+test('an idle connection that times out is not a disconnect', async () => {
   const { nodes, socket } = await idle(false);
   await once(socket, 'close');
   expect(nodes.disconnects).toBe(0);

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Mirror } from '../../../../src/render/backends/mirror.js';
 import type { Change, Pair } from '../../../../src/render/backends/source.js';
-import { cleanKey, inSubtree, outermost } from '../../../../src/render/backends/subtree.js';
+import { cleanKey, inSubtree } from '../../../../src/render/backends/subtree.js';
 
 const pair = (key: string, value = key, modRevision = 1): Pair => ({ key, value, modRevision });
 const put = (key: string, value = key, modRevision = 2): Change => ({
@@ -16,7 +16,7 @@ const all = (mirror: Mirror) => mirror.withPrefix('').map(({ key, value }) => [k
 const batch = (revision: number, ...changes: Change[]) => ({ revision, changes, committedAtMs: undefined });
 
 describe('Mirror', () => {
-  it('knows whose revision it holds, and starts over from another snapshot', () => {
+  it('has the origin and revision of its snapshot, and is replaced by the next one', () => {
     const mirror = new Mirror();
     expect([mirror.origin, mirror.revision, mirror.withPrefix('').length]).toEqual(['', 0, 0]);
     mirror.load({ origin: 'a', revision: 7, pairs: [pair('/x')] });
@@ -25,7 +25,7 @@ describe('Mirror', () => {
     expect([mirror.origin, mirror.revision, all(mirror)]).toEqual(['b', 3, [['/y', '/y']]]);
   });
 
-  it('orders an unsorted snapshot, the last of equal keys winning', () => {
+  it('sorts an unsorted snapshot, in which the last of equal keys wins', () => {
     const mirror = new Mirror({
       origin: 'o',
       revision: 1,
@@ -37,7 +37,7 @@ describe('Mirror', () => {
     ]);
   });
 
-  it('applies a batch whole and answers the names it touched', () => {
+  it('applies a batch and returns the changed names', () => {
     const mirror = mirrorOf('/a', '/b');
     const changed = mirror.apply(batch(4, put('/a', 'new'), remove('/b'), put('/c'), remove('/never')));
     expect([...changed].sort()).toEqual(['/a', '/b', '/c']);
@@ -48,7 +48,7 @@ describe('Mirror', () => {
     ]);
   });
 
-  it('refuses to go back', () => {
+  it('rejects a batch of an earlier revision', () => {
     const mirror = mirrorOf('/a');
     mirror.apply(batch(5));
     expect(() => mirror.apply(batch(4))).toThrow('came after revision 5');
@@ -72,7 +72,7 @@ describe('Mirror', () => {
     expect(inSubtree('/db', '/web/../db/a')).toBe(false);
   });
 
-  it('prefers the key of that very name, and falls back when it goes', () => {
+  it('prefers the key with exactly the clean name, and falls back when it is deleted', () => {
     const mirror = mirrorOf('/a', '/a/');
     expect(mirror.get('/a')?.value).toBe('/a');
     expect([...mirror.apply(batch(2, put('/a/', 'hidden')))]).toEqual([]);
@@ -93,7 +93,7 @@ describe('Mirror', () => {
     expect(mirror.children('/none')).toEqual({ leaves: [], directories: [] });
   });
 
-  it('scans from a prefix on, and stops when told', () => {
+  it('scans from a prefix on, until the visitor returns false', () => {
     const mirror = mirrorOf('/a', '/b/1', '/b/2', '/b/3', '/c');
     const seen: string[] = [];
     mirror.scan('/b/', ({ key }) => {
@@ -151,7 +151,7 @@ describe('Mirror', () => {
           expect(mirror.withPrefix('/a').map((p) => p.key)).toEqual(
             sorted.map(([key]) => key).filter((key) => key.startsWith('/a')),
           );
-          // Every difference a template could see is announced.
+          // Every difference a template could see is reported.
           for (const name of new Set([...before.keys(), ...expected.keys()])) {
             if (before.get(name) !== expected.get(name)) expect(changed).toContain(name);
           }
@@ -178,20 +178,5 @@ describe('Mirror', () => {
     );
     pairs.sort((a, b) => (a.key < b.key ? -1 : 1));
     expect(new Mirror({ origin: 'o', revision: 1, pairs }).withPrefix('').length).toBe(50_000);
-  });
-});
-
-describe('subtrees', () => {
-  it('names the key itself and what lies under it, nothing beside it', () => {
-    expect(inSubtree('/a', '/a')).toBe(true);
-    expect(inSubtree('/a', '/a/b')).toBe(true);
-    expect(inSubtree('/a', '/a//b')).toBe(true);
-    expect(inSubtree('/a', '/ab')).toBe(false);
-    expect(inSubtree('', 'anything')).toBe(true);
-  });
-
-  it('drops what another subtree covers', () => {
-    expect(outermost(['/a/c', '/a-b', '/a', '/a'])).toEqual(['/a', '/a-b']);
-    expect(outermost(['/x', ''])).toEqual(['']);
   });
 });

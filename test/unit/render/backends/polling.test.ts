@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -11,7 +11,7 @@ import { Recorder } from './recorder.js';
 const ports = { clock: new NodeClock(), random: new NodeRandom() };
 const unwatched: WatchPaths = () => Promise.reject(new Error('nobody watches a polled source'));
 
-test('a polled source is read every interval, told only where it differs, and survives trouble', async () => {
+test('a polled source is read at every interval, delivers only new revisions, and recovers from errors', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'polled-'));
   const path = join(directory, 'keys.json');
   await writeFile(path, '{"a": 1}');
@@ -33,22 +33,4 @@ test('a polled source is read every interval, told only where it differs, and su
   await subscription.close();
   await source.close();
   await rm(directory, { recursive: true });
-});
-
-test('of a directory only files whose name fits the filter are read', async () => {
-  const directory = await mkdtemp(join(tmpdir(), 'filter-'));
-  await mkdir(join(directory, 'sub'));
-  await writeFile(join(directory, 'app-1.yaml'), 'a: 1');
-  await writeFile(join(directory, 'sub', 'app-2.yaml'), 'b: 2');
-  await writeFile(join(directory, 'other.yaml'), 'c: 3');
-  const source = new FileSource([directory], unwatched, 'app-?.yaml');
-  const { pairs } = await source.load([''], new AbortController().signal);
-  expect(pairs.map(({ key }) => key)).toEqual(['/a', '/b']);
-  await rm(directory, { recursive: true });
-});
-
-test.each(['[a', 'a\\', '[]'])('the filter %s is refused', (pattern) => {
-  expect(() => new FileSource(['keys.yaml'], unwatched, pattern)).toThrow(
-    `--filter ${JSON.stringify(pattern)}`,
-  );
 });

@@ -1,17 +1,17 @@
 import { expect } from 'vitest';
 import type { ChangeBatch, Snapshot, SourceListener } from '../../../../src/render/backends/source.js';
 
-/** Remembers what a following source tells, applies it, and lets tests await a state. */
+/** Records the events of a subscription, applies them to `state`, and lets tests wait for a condition. */
 export class Recorder implements SourceListener {
   readonly state = new Map<string, string>();
   readonly snapshots: Snapshot[] = [];
   readonly batches: ChangeBatch[] = [];
   readonly disconnections: string[] = [];
   readonly connections: string[] = [];
-  /** Of each change since the first snapshot, in the order in which they were told. */
+  /** The revision of each change since the first snapshot, in the order of delivery. */
   readonly revisions: number[] = [];
   revision = 0;
-  #waiting: { readonly holds: () => boolean; readonly resolve: () => void }[] = [];
+  #waiting: { readonly condition: () => boolean; readonly resolve: () => void }[] = [];
 
   snapshot(snapshot: Snapshot): void {
     this.snapshots.push(snapshot);
@@ -43,13 +43,13 @@ export class Recorder implements SourceListener {
     this.#wake();
   }
 
-  until(holds: () => boolean): Promise<void> {
-    if (holds()) return Promise.resolve();
-    return new Promise((resolve) => this.#waiting.push({ holds, resolve }));
+  until(condition: () => boolean): Promise<void> {
+    if (condition()) return Promise.resolve();
+    return new Promise((resolve) => this.#waiting.push({ condition, resolve }));
   }
 
   #wake(): void {
-    for (const waiter of this.#waiting.filter(({ holds }) => holds())) waiter.resolve();
-    this.#waiting = this.#waiting.filter(({ holds }) => !holds());
+    for (const waiter of this.#waiting.filter(({ condition }) => condition())) waiter.resolve();
+    this.#waiting = this.#waiting.filter(({ condition }) => !condition());
   }
 }

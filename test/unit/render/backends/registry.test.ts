@@ -13,7 +13,7 @@ test.each<[string, (name: string) => Promise<unknown>]>([
   );
 });
 
-test('a fault of the package itself is passed on', async () => {
+test('any other error from loading the package is passed on', async () => {
   const broken = importOptional('x', () => Promise.reject(new TypeError('broken inside')));
   await expect(broken).rejects.toThrow('broken inside');
 });

@@ -2,18 +2,18 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { onTestFinished } from 'vitest';
 
-/** One request and its answer, as they went over the wire. */
+/** One request and its response, as they went over the wire. */
 export interface Exchange {
   /** `GET /v1/kv/app?recurse=true` */
   readonly request: string;
   /** Headers that the request must have. */
-  readonly needs?: Readonly<Record<string, string>>;
-  /** The JSON that the request must carry. */
-  readonly carries?: unknown;
+  readonly requestHeaders?: Readonly<Record<string, string>>;
+  /** The JSON body that the request must have. */
+  readonly requestBody?: unknown;
   readonly status?: number;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: unknown;
-  /** Answered only once this has resolved: a query that waits. */
+  /** Delays the response until this resolves, as in a blocking query. */
   readonly after?: Promise<void>;
 }
 
@@ -22,25 +22,27 @@ export interface ReplayServer {
   readonly node: string;
   /** Requests so far, as `METHOD /path`. */
   readonly requests: readonly string[];
-  /** What is answered from now on, each of them any number of times. */
+  /** Replaces the recording. Each exchange may be replayed any number of times. */
   play(exchanges: readonly Exchange[]): void;
   /** Closes its connections, as a restart does. */
   disconnect(): void;
 }
 
-/** A server that answers as another one was recorded to; what wasn't recorded gets the status `otherwise`. */
+/** Starts a server that replays recorded responses. Any other request gets the status `otherwise`. */
 export async function replayServer(exchanges: readonly Exchange[], otherwise = 501): Promise<ReplayServer> {
   let playing = exchanges;
   const requests: string[] = [];
-  const answer = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
+  const respond = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const line = `${request.method} ${request.url}`;
     requests.push(line);
     const text = (await request.toArray()).map(String).join('');
-    const fits = (one: Exchange): boolean =>
-      one.request === line &&
-      Object.entries(one.needs ?? {}).every(([name, value]) => request.headers[name] === value) &&
-      (one.carries === undefined || text === JSON.stringify(one.carries));
-    const found = playing.find(fits);
+    const matches = (exchange: Exchange): boolean =>
+      exchange.request === line &&
+      Object.entries(exchange.requestHeaders ?? {}).every(
+        ([name, value]) => request.headers[name] === value,
+      ) &&
+      (exchange.requestBody === undefined || text === JSON.stringify(exchange.requestBody));
+    const found = playing.find(matches);
     if (found === undefined) {
       response.writeHead(otherwise).end(`not replayServer: ${line} ${text}`);
       return;
@@ -49,7 +51,7 @@ export async function replayServer(exchanges: readonly Exchange[], otherwise = 5
     response.writeHead(found.status ?? 200, { ...found.headers });
     response.end(found.body === undefined ? '' : JSON.stringify(found.body));
   };
-  const server = createServer((request, response) => void answer(request, response));
+  const server = createServer((request, response) => void respond(request, response));
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   onTestFinished(() => {

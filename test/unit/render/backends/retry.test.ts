@@ -6,7 +6,7 @@ import { isUnreachable, withRetries } from '../../../../src/render/backends/retr
 import { ManualClock, ManualSource } from '../engine/rig.js';
 import { ports as networkPorts } from './ports.js';
 
-/** A source that fails so many times, and what it was asked. */
+/** Returns a source whose first loads fail, and the number of loads so far. */
 function failing(times: number, error: Error) {
   let loads = 0;
   const source = new ManualSource();
@@ -17,7 +17,9 @@ function failing(times: number, error: Error) {
   return { source, count: () => loads };
 }
 
-const away = new ConfetdError('source', 'etcdv3: away', { cause: new ConfetdError('unavailable', 'away') });
+const unreachable = new ConfetdError('source', 'etcdv3: away', {
+  cause: new ConfetdError('unavailable', 'away'),
+});
 const ports = { clock: new ManualClock(), random: { uint32: () => 0, float: () => 1 } };
 const signal = new AbortController().signal;
 
@@ -27,59 +29,59 @@ async function settled(promise: Promise<unknown>, clock: ManualClock): Promise<u
     (value) => (result = value),
     (error: unknown) => (result = error),
   );
-  for (let turn = 0; turn < 50 && result === undefined; turn++) {
+  for (let iteration = 0; iteration < 50 && result === undefined; iteration++) {
     await clock.yield();
     clock.advance(10_000);
   }
   return result;
 }
 
-describe('a load that finds nobody', () => {
-  it('is tried again so often, with pauses that double up to the most', async () => {
+describe('a load from an unreachable store', () => {
+  it('is retried up to loadAttempts, with delays that double up to the maximum', async () => {
     const clock = new ManualClock();
-    const { source, count } = failing(9, away);
+    const { source, count } = failing(9, unreachable);
     const timing = { loadAttempts: 4, initialRetryMs: 100, maxRetryMs: 150 };
     const retrying = withRetries(source, timing, { ...ports, clock });
-    const pauses: number[] = [];
+    const delays: number[] = [];
     const schedule = clock.schedule.bind(clock);
     clock.schedule = (delayMs, task) => {
-      pauses.push(delayMs);
+      delays.push(delayMs);
       return schedule(delayMs, task);
     };
-    expect(await settled(retrying.load([], signal), clock)).toBe(away);
-    expect([count(), pauses]).toEqual([4, [100, 150, 150]]);
+    expect(await settled(retrying.load([], signal), clock)).toBe(unreachable);
+    expect([count(), delays]).toEqual([4, [100, 150, 150]]);
   });
 
-  it('succeeds with the first that answers', async () => {
-    const { source, count } = failing(2, away);
+  it('returns the first successful attempt', async () => {
+    const { source, count } = failing(2, unreachable);
     const retrying = withRetries(source, { loadAttempts: 3 }, ports);
     expect(await settled(retrying.load([], signal), ports.clock)).toMatchObject({ origin: 'c1' });
     expect(count()).toBe(3);
   });
 
-  it('is not tried again where it was refused, or the time is over', async () => {
-    const refused = new ConfetdError('source', 'vault: permission denied');
-    const { source, count } = failing(9, refused);
-    await expect(withRetries(source, { loadAttempts: 3 }, ports).load([], signal)).rejects.toBe(refused);
+  it('is not retried after a permission error, or once the signal has aborted', async () => {
+    const denied = new ConfetdError('source', 'vault: permission denied');
+    const { source, count } = failing(9, denied);
+    await expect(withRetries(source, { loadAttempts: 3 }, ports).load([], signal)).rejects.toBe(denied);
     expect(count()).toBe(1);
-    const other = failing(9, away);
+    const other = failing(9, unreachable);
     const load = withRetries(other.source, { loadAttempts: 3 }, ports).load([], AbortSignal.abort());
-    await expect(load).rejects.toBe(away);
+    await expect(load).rejects.toBe(unreachable);
     expect(other.count()).toBe(1);
     const late = new AbortController();
-    const last = failing(9, away);
+    const last = failing(9, unreachable);
     let loads = 0;
     last.source.load = async () => {
-      if (++loads === 1) throw away;
+      if (++loads === 1) throw unreachable;
       late.abort();
       throw new ConfetdError('source', 'cut off');
     };
     const cut = withRetries(last.source, { loadAttempts: 3 }, ports).load([], late.signal);
-    expect(await settled(cut, ports.clock)).toBe(away);
+    expect(await settled(cut, ports.clock)).toBe(unreachable);
   });
 });
 
-describe('who nobody reaches', () => {
+describe('isUnreachable', () => {
   /** A port that refuses connections. */
   async function refusingPort(): Promise<number> {
     const server = createServer();
@@ -93,20 +95,20 @@ describe('who nobody reaches', () => {
     return port;
   }
 
-  const rereading = { intervalMs: 1000, watch: false };
+  const relisting = { intervalMs: 1000, watch: false };
   it.each(['etcdv3', 'consul', 'redis', 'vault'] as const)(
-    '%s: a refused connection is such a case',
+    'is true for a refused connection to %s',
     async (type) => {
       const node = `127.0.0.1:${await refusingPort()}`;
       const specs = {
         etcdv3: { type: 'etcdv3', endpoints: [node] },
-        consul: { type: 'consul', nodes: [node], scheme: 'http', token: '', ...rereading },
-        redis: { type: 'redis', nodes: [node], username: '', password: '', separator: '/', ...rereading },
+        consul: { type: 'consul', nodes: [node], scheme: 'http', token: '', ...relisting },
+        redis: { type: 'redis', nodes: [node], username: '', password: '', separator: '/', ...relisting },
         vault: {
           type: 'vault',
           nodes: [`http://${node}`],
           login: { type: 'token', token: 't' },
-          ...rereading,
+          ...relisting,
         },
       } as const;
       const timing = { dialTimeoutMs: 300, readTimeoutMs: 2_000 };

@@ -3,8 +3,7 @@ import { readFile, truncate, writeFile } from 'node:fs/promises';
 import type { AddressInfo } from 'node:net';
 import tls from 'node:tls';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { SourceSpec } from '../../../../src/render/backends/registry.js';
-import { openSource } from '../../../../src/render/backends/registry.js';
+import { openSource, type SourceSpec } from '../../../../src/render/backends/registry.js';
 import { openTls } from '../../../../src/render/backends/tls.js';
 import { Certificates, type Pair } from '../../server/certificates.js';
 import { ports } from './ports.js';
@@ -12,8 +11,8 @@ import { ports } from './ports.js';
 let files: Certificates;
 let authority: Pair;
 let server: tls.Server;
-/** Serial numbers of the certificates that clients showed. */
-let shown: string[] = [];
+/** Serial numbers of the certificates that clients presented. */
+let presented: string[] = [];
 
 beforeAll(async () => {
   files = await Certificates.create();
@@ -27,7 +26,7 @@ beforeAll(async () => {
     ALPNProtocols: ['h2', 'http/1.1'],
   };
   server = tls.createServer(options, (socket) => {
-    shown.push(socket.getPeerCertificate().serialNumber);
+    presented.push(socket.getPeerCertificate().serialNumber);
     socket.on('error', () => undefined);
     socket.destroy();
   });
@@ -39,16 +38,16 @@ afterAll(async () => {
   await files.remove();
 });
 
-const rereading = { intervalMs: 60_000, watch: false };
+const relisting = { intervalMs: 60_000, watch: false };
 
 test.each(['etcdv3', 'consul', 'redis', 'vault'] as const)(
-  '%s is shown a renewed client certificate at the next connection',
+  '%s presents a renewed client certificate at the next connection',
   async (type) => {
     const pair = await files.issue(type, authority, 'DNS:client');
     const serial = async () => new X509Certificate(await readFile(pair.certFile)).serialNumber;
     const node = `127.0.0.1:${(server.address() as AddressInfo).port}`;
     const common = {
-      ...rereading,
+      ...relisting,
       tls: { ...pair, caFile: authority.certFile },
       timing: { dialTimeoutMs: 2_000, readTimeoutMs: 2_000 },
     };
@@ -60,17 +59,17 @@ test.each(['etcdv3', 'consul', 'redis', 'vault'] as const)(
     };
     const source = await openSource(specs[type], ports);
     for (const _time of [1, 2]) {
-      shown = [];
+      presented = [];
       await expect(source.load(['/secret/a'], AbortSignal.timeout(10_000))).rejects.toThrow();
-      // Not only: etcd's client goes on dialling by itself for a while.
-      expect(shown).toContain(await serial());
+      // There may be others, because the etcd client keeps reconnecting for a while.
+      expect(presented).toContain(await serial());
       await files.issue(type, authority, 'DNS:client');
     }
     await source.close();
   },
 );
 
-test('files that can’t be used are refused by flag and path', async () => {
+test('files that can’t be used are reported with their flag and path', async () => {
   const { certFile, keyFile } = await files.issue('client', authority, 'DNS:client');
   const none = files.path('none.pem');
   await expect(openTls({ caFile: none }, ports)).rejects.toMatchObject({

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { load } from '../../../../src/render/confdir/load.js';
-import { only, root, template, useDirectory, write } from './temporary-confdir.js';
+import { loadResource, root, template, useDirectory, write } from './temporary-confdir.js';
 
 useDirectory();
 
-describe('what confd accepts', () => {
-  it('is an empty text in place of no value', async () => {
+describe('as in confd', () => {
+  it('an empty text counts as unset', async () => {
     const unset = ['mode', 'owner', 'group', 'check_cmd', 'reload_cmd'].map((key) => `${key} = ""`);
-    expect(await only(template(unset.join('\n')))).toEqual(await only(template()));
+    expect(await loadResource(template(unset.join('\n')))).toEqual(await loadResource(template()));
   });
 
   it.each([
@@ -19,12 +19,12 @@ describe('what confd accepts', () => {
     ['0100644', 0o644],
     ['04755', 0o4755],
     ['0', 0],
-  ])('is the mode %s in any notation of Go', async (text, mode) => {
-    expect(await only(template(`mode = "${text}"`))).toMatchObject({ mode });
+  ])('the mode %s is read in Go’s notation', async (text, mode) => {
+    expect(await loadResource(template(`mode = "${text}"`))).toMatchObject({ mode });
   });
 
-  it('is a key in capitals, but not the same key twice', async () => {
-    const resource = await only(
+  it('keys are case-insensitive, but may not occur twice', async () => {
+    const resource = await loadResource(
       '[Template]\nSrc = "x.tmpl"\nDEST = "/tmp/x"\nKeys = ["/a"]\nReload_Cmd = "r"',
     );
     expect(resource).toMatchObject({ src: 'x.tmpl', dest: '/tmp/x', subtrees: ['/a'], reloadCmd: 'r' });
@@ -34,8 +34,8 @@ describe('what confd accepts', () => {
     ]);
   });
 
-  it('is a template’s path with a slash in front', async () => {
-    const resource = await only('[template]\nsrc = "/x.tmpl"\ndest = "/tmp/x"');
+  it('src may have a leading slash', async () => {
+    const resource = await loadResource('[template]\nsrc = "/x.tmpl"\ndest = "/tmp/x"');
     expect(resource?.srcPath).toBe(`${root}/templates/x.tmpl`);
   });
 });
@@ -51,7 +51,7 @@ describe('keys select what they do in confd', () => {
     expect(await selected('keys = ["/app", "b/*", "/"]')).toEqual(['', '/app', '/b', '']);
   });
 
-  it('by their beginning in files and in Consul', async () => {
+  it('by text prefix in files and in Consul', async () => {
     expect(await selected('keys = ["/app", "/"]', 'text', 'p')).toEqual(['/p', '/p/app//', '/p']);
   });
 

@@ -7,13 +7,13 @@ import { root, template, useDirectory, write } from './temporary-confdir.js';
 useDirectory();
 
 describe('the directory', () => {
-  it('without files says so', async () => {
+  it('without files is a warning', async () => {
     expect((await load(root)).problems).toMatchObject([
       { severity: 'warning', message: expect.stringMatching('^Found no templates') },
     ]);
   });
 
-  it('that is missing, or is a file, says so', async () => {
+  it('that is missing is a warning, and one that is a file is an error', async () => {
     await rm(join(root, 'conf.d'), { recursive: true });
     expect((await load(root)).problems).toMatchObject([
       { severity: 'warning', message: expect.stringContaining('does not exist') },
@@ -48,24 +48,24 @@ describe('the directory', () => {
     expect(resources.map(({ name }) => name)).toEqual(['.old', 'web']);
   });
 
-  it('names links to nowhere and what isn’t a file', async () => {
+  it('reports dangling links and special files', async () => {
     await symlink('nowhere', join(root, 'conf.d/a.toml'));
     await symlink('/dev/null', join(root, 'conf.d/b.toml'));
     const { problems } = await load(root);
     expect(problems.map(({ message }) => message)).toEqual([
-      'gone, or a link to a file that does not exist',
+      'no such file, or a link to a file that does not exist',
       'not a regular file: remove it from this directory',
     ]);
   });
 
-  it.skipIf(process.getuid?.() === 0)('names files that it may not read', async () => {
+  it.skipIf(process.getuid?.() === 0)('reports unreadable files', async () => {
     await chmod(await write('a.toml', template()), 0);
     expect((await load(root)).problems).toMatchObject([
       { message: expect.stringContaining('no permission') },
     ]);
   });
 
-  it('bad input: garbage, ten megabytes and a key twice are told with the file, and the others are read', async () => {
+  it('reports binary, oversized and invalid files by name, and reads the others', async () => {
     await write(
       'garbage.toml',
       Buffer.from(Array.from({ length: 4096 }, (_, at) => (at * 2_654_435_761) >>> 24)),

@@ -13,7 +13,7 @@ function read(text: string, command?: readonly string[]) {
   return { settings, problems: problems.map(({ line, column, message }) => `${line}:${column} ${message}`) };
 }
 
-it('reads every key, and the command line goes first', () => {
+it('reads every key, and the command line takes precedence', () => {
   const text =
     'command = "nginx"\nreload_signal = "hup"\nkill_signal = "SIGQUIT"\nkill_timeout = "5s"\nsplay = 2\n';
   const rest = { reloadSignal: 'SIGHUP', killSignal: 'SIGQUIT', killTimeoutMs: 5000, splayMs: 2000 };
@@ -39,6 +39,6 @@ it.each([
   expect(read(`${line}\ncommand = "x"`).problems).toEqual([expected]);
 });
 
-it('misses a command', () => {
+it('reports a missing command', () => {
   expect(read('splay = 1').problems[0]).toContain('command is missing: write command = "…" under [exec]');
 });

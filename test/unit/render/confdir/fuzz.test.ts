@@ -1,7 +1,7 @@
 import { parse as smolParse } from 'smol-toml';
 import { describe, expect, it } from 'vitest';
 import { Prng } from '../../../../src/lib/prng.js';
-import { readFile } from '../../../../src/render/confdir/file.js';
+import { parseFile } from '../../../../src/render/confdir/file.js';
 import { Recipes } from '../../../../src/render/confdir/recipes/recipes.js';
 import { BUILT_IN_DEFAULTS } from '../../../../src/render/confdir/reloading.js';
 import { parseToml } from '../../../../src/render/confdir/toml/parse.js';
@@ -9,7 +9,7 @@ import { repeats } from '../../../support/nightly.js';
 
 const INPUTS = repeats(10_000);
 
-const around = {
+const context = {
   defaults: BUILT_IN_DEFAULTS,
   file: 'f.toml',
   name: 'f',
@@ -68,13 +68,13 @@ function mutate(text: string, random: Prng): string {
 }
 
 describe('broken TOML', () => {
-  it(`never throws, and is told with a place: ${INPUTS} inputs`, () => {
+  it(`never throws, and is reported with a position: ${INPUTS} inputs`, () => {
     const random = new Prng(20_201);
     let broken = 0;
     for (let round = 0; round < INPUTS; round++) {
       const bytes = Buffer.from(mutate(seeds[round % seeds.length] ?? '', random));
       if (round % 10 === 0 && bytes.length > 0) bytes[random.below(bytes.length)] = random.below(256);
-      const generation = readFile(bytes, around);
+      const generation = parseFile(bytes, context);
       const errors = generation.problems.filter(({ severity }) => severity === 'error');
       if (errors.length === 0) continue;
       broken++;
@@ -88,7 +88,7 @@ describe('broken TOML', () => {
     expect(broken).toBeGreaterThan(INPUTS / 2);
   });
 
-  it('reads as a second parser does where both take it', () => {
+  it('has the same values in a second parser if both accept it', () => {
     const random = new Prng(7);
     let compared = 0;
     for (let round = 0; round < repeats(3_000); round++) {
@@ -108,7 +108,7 @@ describe('broken TOML', () => {
   });
 });
 
-/** Both parsers' values in one shape: plain objects, dates as milliseconds, whole numbers alike. */
+/** Both parsers' values in one shape: plain objects, dates as milliseconds, bigints as numbers. */
 function normal(value: unknown): unknown {
   if (value instanceof Date) return value.getTime();
   if (typeof value === 'bigint') return Number(value);

@@ -5,7 +5,7 @@ import { root, template, useDirectory, write } from './temporary-confdir.js';
 useDirectory();
 
 describe('a hook', () => {
-  it('stands alone or beside a template', async () => {
+  it('can be in a file of its own or next to a template', async () => {
     await write(
       'web.toml',
       template(

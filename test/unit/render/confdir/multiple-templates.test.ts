@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { instantiate } from '../../../../src/render/confdir/for-each.js';
 import { load } from '../../../../src/render/confdir/load.js';
-import { only, root, template, useDirectory, write } from './temporary-confdir.js';
+import { loadResource, root, template, useDirectory, write } from './temporary-confdir.js';
 
 useDirectory();
 
 describe('several templates', () => {
   const two = '[[template]]\nsrc = "a.hbs"\ndest = "/tmp/a"\n[[template]]\nsrc = "b.hbs"\ndest = "/tmp/b"\n';
 
-  it('stand in one file, each with its own name and place', async () => {
+  it('in one file each have their own name and position', async () => {
     await write('web.toml', two);
     const { resources, problems } = await load(root);
     expect(problems).toEqual([]);
@@ -37,8 +37,8 @@ describe('several templates', () => {
     ]);
   });
 
-  it('of one item each come from a for_each, whose key never chooses a directory', async () => {
-    const parent = await only(
+  it('come from a for_each, one for each item, whose key can’t select another directory', async () => {
+    const parent = await loadResource(
       template('for_each = "/sites/*/"', 'prefix = "/p"', 'keys = ["/sites/{{.name}}", "/global"]').replace(
         '/tmp/a.conf',
         '/tmp/{{ .name }}.conf',

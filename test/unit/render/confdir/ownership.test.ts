@@ -9,7 +9,7 @@ useDirectory();
 describe('ownership', () => {
   const at = (dest: string) => template().replace('/tmp/a.conf', dest);
 
-  it('refuses both of two claimants, by the real parent', async () => {
+  it('rejects both resources that claim one destination through a linked directory', async () => {
     await mkdir(join(root, 'out'));
     await symlink('out', join(root, 'link'));
     await write('a.toml', at(`${root}/out/x.conf`));
@@ -24,7 +24,7 @@ describe('ownership', () => {
     ]);
   });
 
-  it('refuses a destination inside conf.d, templates or the data directory, through links and missing directories', async () => {
+  it('rejects a destination inside conf.d, templates or the data directory, through links and missing directories', async () => {
     await symlink('conf.d', join(root, 'link'));
     await write('a.toml', at(`${root}/link/x.toml`));
     await write('b.toml', at(`${root}/templates/deep/b.hbs`));
@@ -39,7 +39,7 @@ describe('ownership', () => {
     ]);
   });
 
-  it('refuses two destinations that are one file by a link, whether or not that is there yet', async () => {
+  it('rejects two destinations that link to the same file, whether or not it exists', async () => {
     await mkdir(join(root, 'out'));
     await symlink('out/x', join(root, 'one'));
     await symlink('../one', join(root, 'out/two'));

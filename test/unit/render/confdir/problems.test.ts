@@ -25,11 +25,17 @@ describe('a problem', () => {
     ],
     ['keys = [\n  "/a", # one\n  2]', '6:3 error keys[1] is 2: expected text in quotes'],
     ['prefix = 3', '4:10 error prefix is 3: expected text in quotes, such as prefix = "…"'],
-    ['check_cmd = "test {{.src"', /^4:13 error check_cmd holds "\{\{\.src", but only \{\{\.src\}\} and /],
-    ['check_cmd = "a {{.src}} {{nope}} {{b}}"', /^4:13 error check_cmd holds "\{\{nope\}\}", but only /],
+    [
+      'check_cmd = "test {{.src"',
+      /^4:13 error check_cmd contains "\{\{\.src", but loadResource \{\{\.src\}\} and /,
+    ],
+    [
+      'check_cmd = "a {{.src}} {{nope}} {{b}}"',
+      /^4:13 error check_cmd contains "\{\{nope\}\}", but loadResource /,
+    ],
     ['[[hook]]\ncommand = ""', '5:11 error command is empty: write a command'],
     ['check_cmd = []', /^4:13 error check_cmd names no program: /],
-    ['check_cmd = "a\\u0000b"', '4:13 error check_cmd holds a NUL character: remove it'],
+    ['check_cmd = "a\\u0000b"', '4:13 error check_cmd contains a NUL character: remove it'],
     [
       'uid = "root"',
       '4:7 error uid is the text "root": expected a whole number from -1 to 4294967294, without quotes',
@@ -126,11 +132,11 @@ describe('a problem', () => {
     ['[template]\nsrc = nginx', '2:8 error src: text needs quotes: write src = "nginx"'],
     ['[template]\nsrc = "a"\nsrc = "b"', /^3:\d+ error not valid TOML: /],
     ['__proto__ = 1\nconstructor = 2', /^1:1 error unknown key __proto__/],
-  ])('is told of a whole file: %j', async (content, expected) => {
+  ])('is reported for a whole file: %j', async (content, expected) => {
     expect((await problems(content))[0]).toMatch(expected);
   });
 
-  it('tells where a file stops being UTF-8', async () => {
+  it('names the position of the first byte that isn’t UTF-8', async () => {
     const bytes = Buffer.concat([
       Buffer.from('# é \ufffd\n[template]\nsrc = "'),
       Buffer.from([0xe9]),
@@ -139,7 +145,7 @@ describe('a problem', () => {
     expect(await problems(bytes)).toEqual(['3:8 error not UTF-8 text: save the file in that encoding']);
   });
 
-  it('leaves the other resources alone, and takes nothing from its own file', async () => {
+  it('disables its whole file, but no other', async () => {
     await write('bad.toml', template('[[hook]]', 'command = "true"', '[nonsense]'));
     await write('deep/good.toml', template());
     const { resources, hooks, problems } = await load(root);
@@ -150,7 +156,7 @@ describe('a problem', () => {
     ]);
   });
 
-  it('bounds their number a file', async () => {
+  it('is reported at most 50 times per file', async () => {
     const found = await problems(Array.from({ length: 1000 }, (_, at) => `key${at} = 1`).join('\n'));
     expect(found).toHaveLength(50);
   });

@@ -25,7 +25,7 @@ describe('a registration', () => {
     ]);
   });
 
-  it('takes the environment, the name of the host and the prefix, and has the probe of a resource', async () => {
+  it('expands variables and HOSTNAME, uses the prefix, and has the same probe as a resource', async () => {
     await write(
       'web.toml',
       `[[register]]
@@ -73,13 +73,13 @@ probe = { tcp = "[::1]:8001" }
     ],
     ['key = "/a"\nvalue = "b"\nttl = 0', ['4:7 error ttl is 0']],
     ['key = "/a"\nvalue = "b"\ninterval = 1', ['4:1 error unknown key interval']],
-  ])('%j is refused', async (text, expected) => {
+  ])('%j is rejected', async (text, expected) => {
     expect(await problems(`[[register]]\n${text}\n`)).toEqual(
       expected.map((message) => expect.stringContaining(message)),
     );
   });
 
-  it('is refused if another one has the same key', async () => {
+  it('is rejected if another one has the same key', async () => {
     await write('a.toml', '[[register]]\nkey = "/a"\nvalue = "1"\n');
     await write('b.toml', '[[register]]\nkey = "a"\nvalue = "2"\n');
     const { registers, problems } = await load(root);

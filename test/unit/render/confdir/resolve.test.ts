@@ -17,25 +17,25 @@ const at = (dest: string, more = '') => `${template().replace('/tmp/a.conf', des
 
 /** A daemon's configuration, read again after each change. */
 class Daemon {
-  #now: Generation = { resources: [], hooks: [], registers: [], problems: [] };
+  #generation: Generation = { resources: [], hooks: [], registers: [], problems: [] };
   readonly options: LoadOptions;
 
   constructor(options: LoadOptions = {}) {
     this.options = options;
   }
 
-  /** What is in force: `NAME DEST` of each resource. */
+  /** Returns `NAME DEST` for each resource in effect. */
   async read(templateErrors?: ReadonlyMap<string, string>): Promise<readonly string[]> {
-    this.#now = await resolveGeneration(await readFiles(root, this.options), {
+    this.#generation = await resolveGeneration(await readFiles(root, this.options), {
       reserved: reservedDirectories(root, this.options),
-      previous: this.#now.files ?? [],
+      previous: this.#generation.files ?? [],
       ...(templateErrors === undefined ? {} : { templateErrors }),
     });
-    return this.#now.resources.map(({ name, dest }) => `${name} ${dest}`).sort();
+    return this.#generation.resources.map(({ name, dest }) => `${name} ${dest}`).sort();
   }
 
   get errors(): readonly string[] {
-    return this.#now.problems
+    return this.#generation.problems
       .filter(({ severity }) => severity === 'error')
       .map(({ file, line, message }) =>
         `${file.slice(root.length + 8)}:${line}: ${message}`.replaceAll(root, ''),
@@ -43,14 +43,14 @@ class Daemon {
   }
 
   get hooks(): readonly string[] {
-    return this.#now.hooks.map(({ name }) => name);
+    return this.#generation.hooks.map(({ name }) => name);
   }
 
-  /** As after a restart: from copies of the files that were in force. */
+  /** Simulates a restart, which starts from copies of the files that were in effect. */
   restarted(options: LoadOptions = this.options): Daemon {
     const next = new Daemon(options);
-    const copies = (this.#now.files ?? []).map(({ name, text, env }) => ({ name, text, env }));
-    next.#now = {
+    const copies = (this.#generation.files ?? []).map(({ name, text, env }) => ({ name, text, env }));
+    next.#generation = {
       resources: [],
       hooks: [],
       registers: [],
@@ -61,18 +61,18 @@ class Daemon {
   }
 }
 
-describe('which version of a file of conf.d is in force', () => {
-  it('a broken file stays in force as it was, hooks included, also after a restart; a removed one does not', async () => {
+describe('which version of a file of conf.d is in effect', () => {
+  it('a broken file stays in effect as it was, hooks included, also after a restart; a removed one does not', async () => {
     await write('a.toml', `${at('/tmp/a')}[[hook]]\ncommand = "true"\n`);
     await write('b.toml', at('/tmp/b'));
     const daemon = new Daemon();
     await daemon.read();
     await write('a.toml', at('/tmp/other', 'mode = 0644'));
     await write('b.toml', at('/tmp/new'));
-    for (const one of [daemon, daemon.restarted()]) {
-      expect(await one.read()).toEqual(['a /tmp/a', 'b /tmp/new']);
-      expect(one.errors).toEqual([expect.stringMatching(/^a\.toml:\d+: .*mode = "0644"/)]);
-      expect(one.hooks.length).toBe(1);
+    for (const instance of [daemon, daemon.restarted()]) {
+      expect(await instance.read()).toEqual(['a /tmp/a', 'b /tmp/new']);
+      expect(instance.errors).toEqual([expect.stringMatching(/^a\.toml:\d+: .*mode = "0644"/)]);
+      expect(instance.hooks.length).toBe(1);
     }
     await rm(join(root, 'conf.d/a.toml'));
     expect(await daemon.read()).toEqual(['b /tmp/new']);
@@ -80,18 +80,18 @@ describe('which version of a file of conf.d is in force', () => {
     expect(await daemon.read()).toEqual(['b /tmp/new']);
   });
 
-  it('a copied file doesn’t take the destination from the one that has it, whatever their order', async () => {
+  it('a copied file doesn’t take the destination from its owner, whatever their order', async () => {
     await write('m.toml', at('/tmp/x'));
     const daemon = new Daemon();
     await daemon.read();
     await write('a.toml', at('/tmp/x'));
     await write('z.toml', at('/tmp/x'));
-    for (const one of [daemon, daemon.restarted()]) {
-      expect(await one.read()).toEqual(['m /tmp/x']);
-      expect(one.errors).toEqual(
+    for (const instance of [daemon, daemon.restarted()]) {
+      expect(await instance.read()).toEqual(['m /tmp/x']);
+      expect(instance.errors).toEqual(
         ['a', 'z'].map(
           (name) =>
-            `${name}.toml:1: dest /tmp/x belongs to /conf.d/m.toml:1: choose another one, or remove one of the two`,
+            `${name}.toml:1: dest /tmp/x belongs to /conf.d/m.toml:1: choose another instance, or remove instance of the two`,
         ),
       );
     }
@@ -112,7 +112,7 @@ describe('which version of a file of conf.d is in force', () => {
     await write('a.toml', at('/tmp/2'));
     await write('b.toml', at('/tmp/1'));
     expect(await daemon.read()).toEqual(['a /tmp/2', 'b /tmp/1', 'c /tmp/3']);
-    // c has 3 and stays there, so b stays at 1, and so a can't have that.
+    // c keeps /tmp/3, so b stays at /tmp/1, which a therefore can't have.
     await write('b.toml', at('/tmp/3'));
     await write('a.toml', at('/tmp/1'));
     expect(await daemon.read()).toEqual(['a /tmp/2', 'b /tmp/1', 'c /tmp/3']);
@@ -123,7 +123,7 @@ describe('which version of a file of conf.d is in force', () => {
     expect(await daemon.read()).toEqual(['a /tmp/1', 'b /tmp/3', 'c /tmp/4']);
   });
 
-  it('a file that names one destination twice goes back to its previous version as a whole', async () => {
+  it('a file that names one destination twice reverts to its previous version as a whole', async () => {
     await write('a.toml', at('/tmp/1'));
     const daemon = new Daemon();
     await daemon.read();
@@ -135,16 +135,16 @@ describe('which version of a file of conf.d is in force', () => {
     expect(await new Daemon().read()).toEqual(['a#2 /tmp/2']);
   });
 
-  it('a file whose template can’t be rendered in any version goes back to the template it had', async () => {
+  it('a file whose template can’t be rendered in any version reverts to its previous template', async () => {
     await write('a.toml', at('/tmp/a'));
     const daemon = new Daemon();
     await daemon.read();
     await write('a.toml', at('/tmp/a').replace('a.hbs', 'typo.hbs'));
-    const faults = new Map([[join(root, 'templates/typo.hbs'), 'Missing template: typo.hbs']]);
-    expect(await daemon.read(faults)).toEqual(['a /tmp/a']);
+    const errors = new Map([[join(root, 'templates/typo.hbs'), 'Missing template: typo.hbs']]);
+    expect(await daemon.read(errors)).toEqual(['a /tmp/a']);
     expect(daemon.errors).toEqual(['a.toml:1: src = "typo.hbs": Missing template: typo.hbs']);
     const fresh = new Daemon();
-    expect(await fresh.read(faults)).toEqual(['a /tmp/a']);
+    expect(await fresh.read(errors)).toEqual(['a /tmp/a']);
     // It never was valid, so there is nothing to go back to.
     await write('a.toml', 'broken');
     expect(await fresh.read()).toEqual([]);
@@ -155,15 +155,15 @@ describe('which version of a file of conf.d is in force', () => {
     const daemon = new Daemon();
     await daemon.read();
     await rename(join(root, 'conf.d'), join(root, 'elsewhere'));
-    const keepsIts = async (one: Daemon): Promise<void> => {
-      expect(await one.read()).toEqual(['a /tmp/a']);
-      expect(one.errors).toEqual([expect.stringContaining('no files are left here')]);
+    const expectPreviousKept = async (instance: Daemon): Promise<void> => {
+      expect(await instance.read()).toEqual(['a /tmp/a']);
+      expect(instance.errors).toEqual([expect.stringContaining('no files are left here')]);
     };
-    await keepsIts(daemon);
-    await keepsIts(daemon.restarted());
+    await expectPreviousKept(daemon);
+    await expectPreviousKept(daemon.restarted());
     // The mount point of a volume that isn't mounted is an empty directory.
     await mkdir(join(root, 'conf.d'));
-    await keepsIts(daemon);
+    await expectPreviousKept(daemon);
     await write('none.toml', '# nothing to render');
     expect(await daemon.read()).toEqual([]);
     expect(daemon.errors).toEqual([]);
@@ -172,7 +172,7 @@ describe('which version of a file of conf.d is in force', () => {
     expect(daemon.errors).toEqual([]);
   });
 
-  it('a variable that is no longer set has its previous value; a destination that is reserved now is given up', async () => {
+  it('a variable that is no longer set has its previous value; a destination that is now reserved is dropped', async () => {
     await write('a.toml', at(`\${OUT}/a`));
     const daemon = new Daemon({ env: { OUT: join(root, 'data'), SECRET: 'not saved' } });
     await daemon.read();
@@ -180,7 +180,7 @@ describe('which version of a file of conf.d is in force', () => {
     expect(await daemon.restarted({ env: {}, dataDirectory: join(root, 'data') }).read()).toEqual([]);
   });
 
-  it('of two thousand files that all move on by one destination none can, if the last one can’t', async () => {
+  it('a conflict at the end of a chain of 2,000 changed destinations reverts the whole chain', async () => {
     const file = (index: number, dest: number) => {
       const name = `${index}.toml`;
       const resource = { name, dest: `/none/${dest}`, position: { file: `/c/${name}`, line: 1, column: 1 } };

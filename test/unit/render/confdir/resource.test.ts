@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { load } from '../../../../src/render/confdir/load.js';
-import { only, root, template, useDirectory, write } from './temporary-confdir.js';
+import { loadResource, root, template, useDirectory, write } from './temporary-confdir.js';
 
 useDirectory();
 
 describe('a resource', () => {
   it('reads every key', async () => {
-    const resource = await only(
+    const resource = await loadResource(
       template(
         'keys = ["/services", "config/"]',
         'prefix = "production"',
@@ -80,8 +80,8 @@ describe('a resource', () => {
     });
   });
 
-  it('has the defaults that leave things as they are', async () => {
-    const resource = await only(template('uid = -1'));
+  it('has defaults that keep the mode and owner of the file', async () => {
+    const resource = await loadResource(template('uid = -1'));
     expect(resource).toMatchObject({
       prefix: '',
       subtrees: [''],
@@ -107,7 +107,9 @@ describe('a resource', () => {
   ])(
     'joins prefix %s and keys %s under the global prefix %s',
     async (prefix, keys, global, expected, subtrees) => {
-      const resource = await only(template(`prefix = "${prefix}"`, `keys = ${keys}`), { prefix: global });
+      const resource = await loadResource(template(`prefix = "${prefix}"`, `keys = ${keys}`), {
+        prefix: global,
+      });
       expect([resource?.prefix, resource?.subtrees]).toEqual([expected, subtrees]);
     },
   );
@@ -115,20 +117,20 @@ describe('a resource', () => {
   it.each([
     [[], 1_000],
     [['min_reload_interval = "0s"'], 0],
-    // What could be put back is the file before the swap: its reload can't wait.
+    // A rollback restores the file from before one swap, so its reload can't be delayed.
     [['rollback_on_reload_failure = true'], 0],
-  ])('with %j reloads come no sooner than %i ms after one another', async (lines, expected) => {
-    expect((await only(template('reload_cmd = "r"', ...lines)))?.minReloadIntervalMs).toBe(expected);
+  ])('with %j has a minimum reload interval of %i ms', async (lines, expected) => {
+    expect((await loadResource(template('reload_cmd = "r"', ...lines)))?.minReloadIntervalMs).toBe(expected);
   });
 
-  it('resolves a relative destination against the process', async () => {
+  it('resolves a relative destination against the working directory', async () => {
     const content = template().replace('/tmp/a.conf', 'out/../a.conf');
-    expect((await only(content, { cwd: '/srv' }))?.dest).toBe('/srv/a.conf');
-    expect((await only(content))?.dest).toBe(join(process.cwd(), 'a.conf'));
+    expect((await loadResource(content, { cwd: '/srv' }))?.dest).toBe('/srv/a.conf');
+    expect((await loadResource(content))?.dest).toBe(join(process.cwd(), 'a.conf'));
   });
 
-  it('takes a wait that is a table of its own', async () => {
-    expect((await only(template('[template.wait]', 'min = "2s"')))?.wait).toEqual({
+  it('accepts wait as a table with a header', async () => {
+    expect((await loadResource(template('[template.wait]', 'min = "2s"')))?.wait).toEqual({
       minMs: 2000,
       maxMs: 8000,
     });
@@ -136,8 +138,8 @@ describe('a resource', () => {
 });
 
 describe('the keys of confd’s active fork', () => {
-  it('debounce is a wait, min_reload_interval a time, yml is yaml', async () => {
-    const found = await only(
+  it('debounce sets wait, min_reload_interval is a duration, and yml means yaml', async () => {
+    const found = await loadResource(
       template('debounce = "2s"', 'reload_cmd = "r"', 'min_reload_interval = "30s"', 'output_format = "yml"'),
     );
     expect(found).toMatchObject({
@@ -155,8 +157,8 @@ describe('the keys of confd’s active fork', () => {
     wait: { minMs: 5, maxMs: 5, together: true },
   };
 
-  it('the flags’ defaults are of resources that say nothing', async () => {
-    expect(await only(template(), { defaults })).toMatchObject({
+  it('flags set the defaults for keys that a resource doesn’t have', async () => {
+    expect(await loadResource(template(), { defaults })).toMatchObject({
       checkTimeoutMs: 3_000,
       verifyTimeoutMs: 3_000,
       reloadTimeoutMs: 4_000,
@@ -168,16 +170,16 @@ describe('the keys of confd’s active fork', () => {
     ['debounce = "1s"', { minMs: 1_000, maxMs: 4_000 }],
     ['wait = { min = "1s", max = "2s" }', { minMs: 1_000, maxMs: 2_000 }],
     ['debounce = 0', undefined],
-  ])('its own %s goes before a flag', async (line, wait) => {
+  ])('%s in the resource overrides the flag', async (line, wait) => {
     const timeouts = ['check_cmd_timeout = "7s"', 'reload_cmd_timeout = "8s"'];
-    expect(await only(template(line, ...timeouts), { defaults })).toMatchObject({
+    expect(await loadResource(template(line, ...timeouts), { defaults })).toMatchObject({
       wait,
       checkTimeoutMs: 7_000,
       reloadTimeoutMs: 8_000,
     });
   });
 
-  it('a group takes them for all of its files', async () => {
+  it('a group applies them to all of its files', async () => {
     await write(
       'g.toml',
       '[[group]]\ndebounce = "1s"\nreload_cmd = "r"\nmin_reload_interval = "9s"\n' +
@@ -193,13 +195,13 @@ describe('the keys of confd’s active fork', () => {
 });
 
 describe('the environment', () => {
-  it(`stands for \${NAME} in paths, keys and owners, never in commands`, async () => {
+  it(`is expanded for \${NAME} in paths, keys and owners, never in commands`, async () => {
     const content = template(
       `keys = ["/\${ENV}/a", "/b\${NO:-}"]`,
       `owner = "\${USER_OF}"`,
       `reload_cmd = "reload \${ENV} $\${X}"`,
     ).replace('/tmp/a.conf', () => `/tmp/\${ENV}/\${NO:-app}$\${X}.conf`);
-    const found = await only(content, { env: { ENV: 'prod', USER_OF: 'web', NO: undefined } });
+    const found = await loadResource(content, { env: { ENV: 'prod', USER_OF: 'web', NO: undefined } });
     expect(found).toMatchObject({
       dest: `/tmp/prod/app\${X}.conf`,
       subtrees: ['/prod/a', '/b'],
@@ -212,12 +214,12 @@ describe('the environment', () => {
     ['replace', 'prefix_mode = "replace"', undefined, '/g'],
     ['join', 'prefix_mode = "join"', undefined, '/g/p'],
     ['the default, confd’s', '', undefined, '/g'],
-    ['the daemon’s, where the resource says nothing', '', 'join', '/g/p'],
-    ['its own before the daemon’s', 'prefix_mode = "replace"', 'join', '/g'],
+    ['the daemon’s mode, if the resource has none', '', 'join', '/g/p'],
+    ['the resource’s mode overrides the daemon’s', 'prefix_mode = "replace"', 'join', '/g'],
   ] as const)(
-    'has a prefix that the global one meets as prefix_mode says: %s',
+    'prefix_mode combines the prefix with the global one: %s',
     async (_name, line, mode, prefix) => {
-      const found = await only(template('prefix = "p"', line), { prefix: 'g', prefixMode: mode });
+      const found = await loadResource(template('prefix = "p"', line), { prefix: 'g', prefixMode: mode });
       expect(found?.prefix).toBe(prefix);
     },
   );

@@ -16,7 +16,7 @@ export function useDirectory(): void {
   afterEach(() => rm(root, { recursive: true }));
 }
 
-/** A file of its conf.d. */
+/** Writes a file into conf.d, and returns its path. */
 export async function write(name: string, content: string | Buffer): Promise<string> {
   const path = join(root, 'conf.d', name);
   await mkdir(dirname(path), { recursive: true });
@@ -27,7 +27,7 @@ export async function write(name: string, content: string | Buffer): Promise<str
 export const template = (...lines: string[]) =>
   ['[template]', 'src = "a.hbs"', 'dest = "/tmp/a.conf"', ...lines, ''].join('\n');
 
-/** Problems as `line:column severity message`. */
+/** Loads a file with this content, and returns its problems as `line:column severity message`. */
 export async function problems(content: string | Buffer): Promise<string[]> {
   await write('a.toml', content);
   const found = await load(root);
@@ -36,7 +36,8 @@ export async function problems(content: string | Buffer): Promise<string[]> {
   );
 }
 
-export async function only(content: string, options?: LoadOptions) {
+/** Loads a file that must be valid and define exactly one resource, and returns that resource. */
+export async function loadResource(content: string, options?: LoadOptions) {
   await write('a.toml', content);
   const { resources, problems } = await load(root, options);
   expect(problems).toEqual([]);

@@ -6,8 +6,8 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { watchConfdir } from '../../../../src/render/confdir/watch.js';
 
-/** Makes the system refuse all watches, until the returned spy gets its real implementation back. */
-function refuseWatches() {
+/** Makes every fs.watch fail, until the returned spy gets its real implementation back. */
+function failWatches() {
   const watch = vi.spyOn(fs, 'watch').mockImplementation(() => {
     throw Object.assign(new Error('ENOSPC: System limit for number of file watchers reached'), {
       code: 'ENOSPC',
@@ -28,8 +28,8 @@ class QuickClock extends NodeClock {
   }
 }
 
-test('where the system refuses watches, configuration is read from time to time, and watches are asked for again', async () => {
-  const watch = refuseWatches();
+test('while watching fails, changes are reported periodically and watching is retried', async () => {
+  const watch = failWatches();
   const root = mkdtempSync(join(tmpdir(), 'watch-failure-'));
   for (const name of ['conf.d', 'templates']) mkdirSync(join(root, name));
   const errors: string[] = [];

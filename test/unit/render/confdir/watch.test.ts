@@ -23,7 +23,7 @@ afterEach(async () => {
   await rm(root, { recursive: true });
 });
 
-/** Looks and rests five times as often. */
+/** Runs timers five times as fast. */
 class QuickClock extends NodeClock {
   override schedule(delayMs: number, task: () => void) {
     return super.schedule(delayMs / 5, task);
@@ -44,7 +44,7 @@ async function start(clock: NodeClock = new NodeClock()): Promise<void> {
 }
 
 /** Resolves when the callback has been called after `change`. */
-async function told(change: () => Promise<unknown>): Promise<void> {
+async function expectReported(change: () => Promise<unknown>): Promise<void> {
   const before = calls;
   await change();
   while (calls === before) {
@@ -57,59 +57,59 @@ async function told(change: () => Promise<unknown>): Promise<void> {
 const at = (path: string) => join(root, path);
 
 describe('watching conf.d and templates', () => {
-  it('tells changed, new and removed files, at any depth, once a spell', async () => {
+  it('reports changed, new and removed files at any depth, once for each burst', async () => {
     await start();
-    await told(() => writeFile(at('conf.d/a.toml'), '2'));
+    await expectReported(() => writeFile(at('conf.d/a.toml'), '2'));
     expect(calls).toBe(1);
-    await told(() => writeFile(at('conf.d/deep/b.toml'), '1'));
-    await told(() => rm(at('conf.d/a.toml')));
-    await told(() => writeFile(at('templates/t.hbs'), '1'));
+    await expectReported(() => writeFile(at('conf.d/deep/b.toml'), '1'));
+    await expectReported(() => rm(at('conf.d/a.toml')));
+    await expectReported(() => writeFile(at('templates/t.hbs'), '1'));
     const before = calls;
-    await told(async () => {
+    await expectReported(async () => {
       for (let write = 0; write < 20; write++) await writeFile(at('templates/t.hbs'), `${write}`);
       for (let write = 0; write < 20; write++) await writeFile(at(`conf.d/n${write}.toml`), 'x');
     });
     expect(calls).toBe(before + 1);
   });
 
-  it('tells an editor’s save: a new file renamed over the old one', async () => {
+  it('reports an editor’s save: a new file renamed over the old one', async () => {
     await start();
     for (let save = 0; save < 3; save++) {
-      await told(async () => {
+      await expectReported(async () => {
         await writeFile(at('conf.d/.a.toml.swp'), `${save}`);
         await rename(at('conf.d/.a.toml.swp'), at('conf.d/a.toml'));
       });
     }
   });
 
-  it('goes on after a directory is removed and made again', async () => {
+  it('continues after a directory is removed and recreated', async () => {
     await start(new QuickClock());
-    await told(() => rm(at('conf.d'), { recursive: true }));
-    await told(async () => {
+    await expectReported(() => rm(at('conf.d'), { recursive: true }));
+    await expectReported(async () => {
       await mkdir(at('conf.d'));
       await writeFile(at('conf.d/a.toml'), '3');
     });
-    await told(() => writeFile(at('conf.d/a.toml'), '4'));
+    await expectReported(() => writeFile(at('conf.d/a.toml'), '4'));
   });
 
   it('waits for a directory that is not there yet', async () => {
     await rm(at('templates'), { recursive: true });
     await rm(at('conf.d'), { recursive: true });
     await start(new QuickClock());
-    await told(() => mkdir(at('templates')));
-    await told(() => writeFile(at('templates/t.hbs'), '1'));
+    await expectReported(() => mkdir(at('templates')));
+    await expectReported(() => writeFile(at('templates/t.hbs'), '1'));
   });
 
   it('sees a directory swapped for another one', async () => {
     await start(new QuickClock());
     await mkdir(at('next'));
     await writeFile(at('next/a.toml'), 'next');
-    await told(async () => {
+    await expectReported(async () => {
       await rename(at('conf.d'), at('old'));
       await rename(at('next'), at('conf.d'));
     });
-    // The watch must be on the new directory now; a late event of the swap may still be told first.
-    await told(() => writeFile(at('conf.d/a.toml'), 'again'));
+    // The watch must be on the new directory now; a late event of the swap may still be reported first.
+    await expectReported(() => writeFile(at('conf.d/a.toml'), 'again'));
   });
 
   it('follows links: to a file, and through a directory that is switched over, as Kubernetes does', async () => {
@@ -121,8 +121,8 @@ describe('watching conf.d and templates', () => {
     await symlink('..1', at('conf.d/..data'));
     await symlink('..data/y.toml', at('conf.d/y.toml'));
     await start();
-    await told(() => writeFile(at('elsewhere/x.toml'), '2'));
-    await told(async () => {
+    await expectReported(() => writeFile(at('elsewhere/x.toml'), '2'));
+    await expectReported(async () => {
       await mkdir(at('conf.d/..2'));
       await writeFile(at('conf.d/..2/y.toml'), '2');
       await symlink('..2', at('conf.d/..data_tmp'));
@@ -131,7 +131,7 @@ describe('watching conf.d and templates', () => {
     });
   });
 
-  it('tells nothing once closed', async () => {
+  it('reports nothing once closed', async () => {
     await start();
     await writeFile(at('conf.d/a.toml'), '2');
     await watching?.close();

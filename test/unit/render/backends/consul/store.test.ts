@@ -26,7 +26,7 @@ const open = (nodes: readonly string[], { token = '', basicAuth, watch = true }:
     ports,
   );
 
-/** As consul 1.17 answers: values in base64, null for an empty one. */
+/** A key as Consul 1.17 returns it: values in base64, null for an empty one. */
 const pair = (key: string, value: string | null, modifyIndex = 10) => ({
   LockIndex: 0,
   Key: key,
@@ -40,13 +40,13 @@ const list = (prefix: string, index: number, ...pairs: readonly object[]): Excha
   headers: { 'x-consul-index': String(index), 'content-type': 'application/json' },
   body: pairs,
 });
-const waits = (exchange: Exchange, index: number, after: Promise<void>): Exchange => ({
+const blocking = (exchange: Exchange, index: number, after: Promise<void>): Exchange => ({
   ...exchange,
   request: `${exchange.request}&index=${index}&wait=55s`,
   after,
 });
 
-test('keys have a slash in front, values are decoded, and what only begins alike is left out', async () => {
+test('keys get a leading slash, values are decoded, and keys that only share a text prefix are left out', async () => {
   const server = await replayServer([
     list(
       'app',
@@ -72,14 +72,14 @@ test('keys have a slash in front, values are decoded, and what only begins alike
   await source.close();
 });
 
-test('a prefix without keys is a 404, and no failure', async () => {
+test('a prefix without keys is a 404, which isn’t an error', async () => {
   const server = await replayServer([{ ...list('none', 7), status: 404 }]);
   const source = await open([server.node]);
   expect((await source.load(['/none'], signal)).pairs).toEqual([]);
   await source.close();
 });
 
-test('changes are learned of by a query that waits at the last index', async () => {
+test('changes are detected by a blocking query at the last index', async () => {
   let change = (): void => undefined;
   const changed = new Promise<void>((resolve) => {
     change = resolve;
@@ -87,12 +87,12 @@ test('changes are learned of by a query that waits at the last index', async () 
   const never = new Promise<void>(() => undefined);
   const first = list('app', 12, pair('app/a', '1'));
   const second = list('app', 15, pair('app/b', '2', 15));
-  const server = await replayServer([first, waits(second, 12, changed)]);
+  const server = await replayServer([first, blocking(second, 12, changed)]);
   const source = await open([server.node]);
   const recorder = new Recorder();
   const subscription = source.subscribe(['/app'], recorder);
   await recorder.until(() => recorder.state.get('/app/a') === '1');
-  server.play([second, waits(second, 12, changed), waits(second, 15, never)]);
+  server.play([second, blocking(second, 12, changed), blocking(second, 15, never)]);
   change();
   await recorder.until(() => recorder.state.get('/app/b') === '2');
   expect([...recorder.state.keys()]).toEqual(['/app/b']);
@@ -102,7 +102,7 @@ test('changes are learned of by a query that waits at the last index', async () 
   await source.close();
 });
 
-test('without --watch no query waits', async () => {
+test('without --watch there is no blocking query', async () => {
   const server = await replayServer([list('app', 12, pair('app/a', '1'))]);
   const source = await open([server.node], { watch: false });
   const recorder = new Recorder();
@@ -114,10 +114,10 @@ test('without --watch no query waits', async () => {
   await source.close();
 });
 
-test('a token and a login go along; where they are refused, the sentence says which flag', async () => {
+test('the token and basic auth are sent, and a 403 names the flag to set', async () => {
   const authorization = `Basic ${Buffer.from('ann:secret').toString('base64')}`;
   const server = await replayServer([
-    { ...list('app', 1, pair('app/a', '1')), needs: { 'x-consul-token': 'T', authorization } },
+    { ...list('app', 1, pair('app/a', '1')), requestHeaders: { 'x-consul-token': 'T', authorization } },
     { ...list('app', 1), status: 403, body: 'Permission denied' },
   ]);
   const source = await open([server.node], {
@@ -126,26 +126,26 @@ test('a token and a login go along; where they are refused, the sentence says wh
   });
   expect((await source.load(['/app'], signal)).pairs).toHaveLength(1);
   await source.close();
-  const stranger = await open([server.node]);
-  await expect(stranger.load(['/app'], signal)).rejects.toThrow(
+  const anonymous = await open([server.node]);
+  await expect(anonymous.load(['/app'], signal)).rejects.toThrow(
     /^consul \(127.*\): .* denies listing "app" .*--auth-token$/,
   );
-  await stranger.close();
+  await anonymous.close();
 });
 
-test('a node that is down is left for the next; without any, each is named', async () => {
+test('fails over to the next node, and names every node if all are down', async () => {
   const server = await replayServer([list('app', 1, pair('app/a', '1'))]);
   const source = await open(['127.0.0.1:1', server.node]);
   expect((await source.load(['/app'], signal)).pairs).toHaveLength(1);
   await source.close();
-  const nobody = await open(['127.0.0.1:1', '127.0.0.1:2']);
-  await expect(nobody.load(['/app'], signal)).rejects.toThrow(
+  const unreachable = await open(['127.0.0.1:1', '127.0.0.1:2']);
+  await expect(unreachable.load(['/app'], signal)).rejects.toThrow(
     'consul (127.0.0.1:1, 127.0.0.1:2): 127.0.0.1:1: nothing listens there; 127.0.0.1:2: nothing listens there',
   );
-  await nobody.close();
+  await unreachable.close();
 });
 
-test('what isn’t consul is told so', async () => {
+test('a response that isn’t from Consul is reported as such', async () => {
   const server = await replayServer([{ request: 'GET /v1/kv/app?recurse=true', body: { page: 'hello' } }]);
   const source = await open([server.node]);
   await expect(source.load(['/app'], signal)).rejects.toThrow('is it consul?');
@@ -158,8 +158,11 @@ const missing = (request: string, status: number, index: number): Exchange => ({
   headers: { 'x-consul-index': String(index) },
 });
 
-/** Follows `/app` and `/web`, which have one key each at index 12, until the server has answered with `then`. */
-async function followed(then: readonly Exchange[], between = (_server: ReplayServer): void => undefined) {
+/** Subscribes to `/app` and `/web`, which have one key each at index 12, until the server has responded with `then`. */
+async function subscribeUntilMissing(
+  then: readonly Exchange[],
+  between = (_server: ReplayServer): void => undefined,
+) {
   const web = list('web', 12, pair('web/a', '1'));
   const server = await replayServer([list('app', 12, pair('app/a', '1')), web]);
   const spec = { type: 'consul', nodes: [server.node], scheme: 'http', token: '', watch: false } as const;
@@ -177,27 +180,29 @@ async function followed(then: readonly Exchange[], between = (_server: ReplaySer
 test.each<[string, 'a change' | 'a snapshot', readonly Exchange[]]>([
   ['the index has advanced', 'a change', [missing('app?recurse=true', 404, 13)]],
   [
-    'only that of the store has',
+    'only the index of the whole store has advanced',
     'a change',
     [missing('app?recurse=true', 404, 9), missing('app/a', 404, 13)],
   ],
-  ['it went back', 'a snapshot', [missing('app?recurse=true', 404, 1), missing('app/a', 404, 1)]],
-  ['it has stayed', 'a snapshot', [missing('app?recurse=true', 404, 12)]],
+  ['the index went back', 'a snapshot', [missing('app?recurse=true', 404, 1), missing('app/a', 404, 1)]],
+  ['the index is unchanged', 'a snapshot', [missing('app?recurse=true', 404, 12)]],
   [
     'another subtree was still read from the old server',
     'a snapshot',
     [missing('app?recurse=true', 404, 1), list('web', 20, pair('web/a', '2'))],
   ],
 ])('missing keys, where %s, are delivered as %s', async (_when, how, then) => {
-  expect((await followed(then)).snapshots).toHaveLength(how === 'a change' ? 1 : 2);
+  expect((await subscribeUntilMissing(then)).snapshots).toHaveLength(how === 'a change' ? 1 : 2);
 });
 
-test('a restart that no request has noticed is no deletion, whatever the index', async () => {
-  const recorder = await followed([missing('app?recurse=true', 404, 99)], (server) => server.disconnect());
+test('after a restart between two requests, missing keys are not deletions, whatever the index', async () => {
+  const recorder = await subscribeUntilMissing([missing('app?recurse=true', 404, 99)], (server) =>
+    server.disconnect(),
+  );
   expect(recorder.snapshots).toHaveLength(2);
 });
 
-test('a 404 that says that it was filtered is no empty prefix', async () => {
+test('a 404 that is filtered by ACLs is not an empty prefix', async () => {
   const headers = { 'x-consul-results-filtered-by-acls': 'true' };
   const server = await replayServer([{ request: 'GET /v1/kv/app?recurse=true', status: 404, headers }]);
   const source = await open([server.node]);

@@ -1,7 +1,7 @@
 import { ConfetdError } from '../../../../../src/lib/errors.js';
 import type { EmbeddedFeed, FeedBatch, FeedSink } from '../../../../../src/render/backends/embedded/feed.js';
 
-/** A member with history, as its feed shows it. */
+/** A member with history, behind the interface of its feed. */
 export class FeedStore implements EmbeddedFeed {
   readonly origin = 'abc';
   revision = 0;
@@ -9,7 +9,7 @@ export class FeedStore implements EmbeddedFeed {
   readonly #history: FeedBatch[] = [];
   readonly #watchers = new Set<{ sink: FeedSink; next: number; open: boolean }>();
   pages = 0;
-  /** Runs before each page is answered. */
+  /** Runs before each page is returned. */
   beforePage = (): void => {};
   broken = '';
   leaderKnown = true;
@@ -37,7 +37,7 @@ export class FeedStore implements EmbeddedFeed {
     this.#drain();
   }
 
-  /** The state of the leader is installed: so many revisions further, and none before it can be told. */
+  /** Installs a snapshot from the leader that is `revisions` ahead. All earlier history is compacted. */
   install(revisions: number, keys: Readonly<Record<string, string | null>>): void {
     for (let count = 0; count < revisions; count++) this.#commit(keys);
     this.compacted = this.revision;

@@ -11,7 +11,7 @@ import { Mirror } from '../../../../../src/render/backends/mirror.js';
 import type { ChangeBatch, Snapshot } from '../../../../../src/render/backends/source.js';
 import { FeedStore } from './feed-store.js';
 
-/** Looks at the leader come when a test says so, everything else in the next turn. */
+/** The leader is polled when a test advances the time; all other timers fire in the next iteration of the event loop. */
 let poll = (): void => {};
 let nowMs = 0;
 const clock: Clock = {
@@ -31,37 +31,37 @@ const clock: Clock = {
     }),
 };
 
-async function turns(count = 20): Promise<void> {
-  for (let turn = 0; turn < count; turn++) await clock.yield();
+async function runEventLoop(count = 20): Promise<void> {
+  for (let iteration = 0; iteration < count; iteration++) await clock.yield();
 }
 
-async function pass(ms: number): Promise<void> {
+async function advance(ms: number): Promise<void> {
   for (const until = nowMs + ms; nowMs < until; ) {
     nowMs += LEADER_POLL_INTERVAL_MS;
     poll();
   }
-  await turns();
+  await runEventLoop();
 }
 
-/** A server and a source with a wire between them that can be held. */
-class Wire {
+/** A server and a source with a channel between them that can be paused. */
+class Channel {
   readonly store = new FeedStore();
   readonly messages: FeedMessage[] = [];
   readonly #toSource: FeedMessage[] = [];
-  held = false;
+  paused = false;
   readonly server: FeedServer;
   readonly source: EmbeddedSource;
   readonly mirror = new Mirror();
   readonly snapshots: Snapshot[] = [];
   readonly batches: ChangeBatch[] = [];
-  /** What it was told of the source's state. */
-  readonly lost: string[] = [];
+  /** The reported changes of the connection. */
+  readonly connectionEvents: string[] = [];
 
   constructor() {
     const post = (message: FeedMessage): void => {
       this.messages.push(structuredClone(message));
       this.#toSource.push(message);
-      if (!this.held) setImmediate(() => this.pass());
+      if (!this.paused) setImmediate(() => this.flush());
     };
     this.server = new FeedServer(this.store, { post, clock });
     this.source = new EmbeddedSource({
@@ -69,12 +69,12 @@ class Wire {
     });
   }
 
-  /** Delivers what is on the wire. */
-  pass(): void {
+  /** Delivers the messages in flight. */
+  flush(): void {
     for (const message of this.#toSource.splice(0)) this.source.receive(message);
   }
 
-  follow(...subtrees: string[]) {
+  subscribe(...subtrees: string[]) {
     return this.source.subscribe(subtrees, {
       snapshot: (snapshot) => {
         this.snapshots.push(snapshot);
@@ -84,12 +84,13 @@ class Wire {
         this.batches.push(batch);
         this.mirror.apply(batch);
       },
-      connected: () => this.lost.push('found'),
-      disconnected: (reason, sinceMs = 0) => this.lost.push(`${reason} since ${sinceMs - 1_000_000}`),
+      connected: () => this.connectionEvents.push('connected'),
+      disconnected: (reason, sinceMs = 0) =>
+        this.connectionEvents.push(`${reason} since ${sinceMs - 1_000_000}`),
     });
   }
 
-  /** What the mirror should hold. */
+  /** The pairs that the mirror should contain. */
   expected(prefix: string): [string, string][] {
     return [...this.store.at(this.store.revision)]
       .map(([key, value]) => [Buffer.from(key, 'latin1').toString(), value.toString()] as [string, string])
@@ -97,266 +98,270 @@ class Wire {
       .sort(([a], [b]) => (a < b ? -1 : 1));
   }
 
-  have(prefix: string): [string, string][] {
+  actual(prefix: string): [string, string][] {
     return this.mirror.withPrefix(prefix).map(({ key, value }) => [key, value]);
   }
 }
 
 describe('the embedded source', () => {
-  it('tells the newest revision of the cluster once a leader answers', async () => {
-    const wire = new Wire();
-    wire.store.put({ '/a': '1' });
-    wire.store.leaderKnown = false;
-    const newest = (): unknown[] => wire.messages.filter(({ type }) => type === 'newest');
-    wire.follow('');
-    await turns();
-    expect(wire.snapshots).toHaveLength(1);
+  it('reports the newest revision of the cluster once a leader responds', async () => {
+    const channel = new Channel();
+    channel.store.put({ '/a': '1' });
+    channel.store.leaderKnown = false;
+    const newest = (): unknown[] => channel.messages.filter(({ type }) => type === 'newest');
+    channel.subscribe('');
+    await runEventLoop();
+    expect(channel.snapshots).toHaveLength(1);
     expect(newest()).toEqual([]);
-    wire.store.leaderKnown = true;
-    wire.store.put({ '/a': '2' });
-    await turns();
+    channel.store.leaderKnown = true;
+    channel.store.put({ '/a': '2' });
+    await runEventLoop();
     expect(newest()).toEqual([{ type: 'newest', id: 1, revision: 2 }]);
   });
 
-  it('tells a snapshot at one revision, in pieces, and then every change, text as text', async () => {
-    const wire = new Wire();
+  it('delivers a snapshot at one revision in pages, and then every change, decoded as UTF-8', async () => {
+    const channel = new Channel();
     const many = Object.fromEntries(Array.from({ length: 2500 }, (_, at) => [`/s/${at}`, `v${at}`]));
-    wire.store.put(many);
-    wire.store.put({ '/other': 'x', '/s': 'own', '/s/ä': 'ö' });
+    channel.store.put(many);
+    channel.store.put({ '/other': 'x', '/s': 'own', '/s/ä': 'ö' });
     let once = true;
-    wire.store.beforePage = () => {
-      // In the middle of the snapshot: it must not show.
-      if (wire.store.pages === 3 && once) {
+    channel.store.beforePage = () => {
+      // This write happens in the middle of the snapshot, which must not include it.
+      if (channel.store.pages === 3 && once) {
         once = false;
-        wire.store.put({ '/s/0': 'later', '/s/zz': 'later' });
+        channel.store.put({ '/s/0': 'later', '/s/zz': 'later' });
       }
     };
-    wire.follow('/s');
-    await turns(40);
-    expect(wire.snapshots).toHaveLength(1);
-    expect(wire.snapshots[0]).toMatchObject({ origin: 'abc', revision: 2 });
-    expect(wire.snapshots[0]?.pairs).toHaveLength(2502);
-    expect(wire.snapshots[0]?.pairs.find(({ key }) => key === '/s/0')?.value).toBe('v0');
-    expect(Math.max(...wire.messages.map((one) => (one.type === 'pairs' ? one.pairs.length : 0)))).toBe(1000);
-    wire.store.put({ '/s/1': null, '/s/ö': 'ü' });
-    await turns();
-    expect(wire.have('/s')).toEqual(wire.expected('/s'));
-    expect(wire.mirror.revision).toBe(4);
+    channel.subscribe('/s');
+    await runEventLoop(40);
+    expect(channel.snapshots).toHaveLength(1);
+    expect(channel.snapshots[0]).toMatchObject({ origin: 'abc', revision: 2 });
+    expect(channel.snapshots[0]?.pairs).toHaveLength(2502);
+    expect(channel.snapshots[0]?.pairs.find(({ key }) => key === '/s/0')?.value).toBe('v0');
+    expect(
+      Math.max(...channel.messages.map((message) => (message.type === 'pairs' ? message.pairs.length : 0))),
+    ).toBe(1000);
+    channel.store.put({ '/s/1': null, '/s/ö': 'ü' });
+    await runEventLoop();
+    expect(channel.actual('/s')).toEqual(channel.expected('/s'));
+    expect(channel.mirror.revision).toBe(4);
   });
 
   it('loads an earlier revision, unless it is compacted', async () => {
-    const wire = new Wire();
-    wire.store.put({ '/s/a': '1' });
-    wire.store.put({ '/s/a': '2' });
-    const load = (revision: number) => wire.source.load(['/s'], new AbortController().signal, revision);
+    const channel = new Channel();
+    channel.store.put({ '/s/a': '1' });
+    channel.store.put({ '/s/a': '2' });
+    const load = (revision: number) => channel.source.load(['/s'], new AbortController().signal, revision);
     expect(await load(1)).toMatchObject({ revision: 1, pairs: [{ key: '/s/a', value: '1' }] });
-    wire.store.install(1, {});
+    channel.store.install(1, {});
     await expect(load(1)).rejects.toThrow('embedded: compacted');
   });
 
-  it('goes on with revisions that change nothing of it, one message at a time', async () => {
-    const wire = new Wire();
-    wire.follow('/s');
-    await turns();
-    wire.held = true;
+  it('delivers revisions outside its subtrees with only one message in flight', async () => {
+    const channel = new Channel();
+    channel.subscribe('/s');
+    await runEventLoop();
+    channel.paused = true;
     for (let count = 0; count < 1000; count++) {
-      wire.store.put({ '/other': 'x' });
+      channel.store.put({ '/other': 'x' });
       await Promise.resolve();
     }
-    const told = wire.messages.filter(({ type }) => type === 'changes').length;
-    expect(told).toBe(1);
-    wire.held = false;
-    wire.pass();
-    await turns();
-    expect(wire.mirror.revision).toBe(1000);
-    expect(wire.batches).toHaveLength(2);
+    const sent = channel.messages.filter(({ type }) => type === 'changes').length;
+    expect(sent).toBe(1);
+    channel.paused = false;
+    channel.flush();
+    await runEventLoop();
+    expect(channel.mirror.revision).toBe(1000);
+    expect(channel.batches).toHaveLength(2);
   });
 
-  it('merges what comes past 64 unacknowledged batches, whole revisions in order', async () => {
-    const wire = new Wire();
-    wire.follow('/s');
-    await turns();
-    wire.held = true;
+  it('merges changes beyond 64 unacknowledged batches, keeping whole revisions in order', async () => {
+    const channel = new Channel();
+    channel.subscribe('/s');
+    await runEventLoop();
+    channel.paused = true;
     for (let count = 0; count < 500; count++) {
-      wire.store.put({ '/s/a': `${count}`, '/s/b': `${count}` });
+      channel.store.put({ '/s/a': `${count}`, '/s/b': `${count}` });
       await Promise.resolve();
     }
-    expect(wire.messages.filter(({ type }) => type === 'changes')).toHaveLength(64);
-    wire.held = false;
-    wire.pass();
-    await turns(100);
-    expect(wire.batches).toHaveLength(65);
-    expect(wire.batches.map(({ changes }) => changes.length % 2)).toEqual(wire.batches.map(() => 0));
-    expect(wire.have('/s')).toEqual(wire.expected('/s'));
-    expect(wire.mirror.revision).toBe(500);
+    expect(channel.messages.filter(({ type }) => type === 'changes')).toHaveLength(64);
+    channel.paused = false;
+    channel.flush();
+    await runEventLoop(100);
+    expect(channel.batches).toHaveLength(65);
+    expect(channel.batches.map(({ changes }) => changes.length % 2)).toEqual(channel.batches.map(() => 0));
+    expect(channel.actual('/s')).toEqual(channel.expected('/s'));
+    expect(channel.mirror.revision).toBe(500);
   });
 
-  it('holds 8 MB at most for a worker that does not answer, and loses nothing', async () => {
-    const wire = new Wire();
-    wire.follow('/s');
-    await turns();
-    wire.held = true;
+  it('buffers at most 8 MiB for a worker that doesn’t acknowledge, and loses nothing', async () => {
+    const channel = new Channel();
+    channel.subscribe('/s');
+    await runEventLoop();
+    channel.paused = true;
     const value = 'x'.repeat(1024 * 1024);
     for (let count = 0; count < 40; count++) {
-      wire.store.put({ [`/s/${count}`]: value });
+      channel.store.put({ [`/s/${count}`]: value });
       await Promise.resolve();
     }
-    expect(wire.messages.filter(({ type }) => type === 'changes').length).toBeLessThanOrEqual(9);
-    wire.held = false;
-    wire.pass();
-    await turns(200);
-    expect(wire.have('/s')).toHaveLength(40);
-    expect(wire.mirror.revision).toBe(40);
+    expect(channel.messages.filter(({ type }) => type === 'changes').length).toBeLessThanOrEqual(9);
+    channel.paused = false;
+    channel.flush();
+    await runEventLoop(200);
+    expect(channel.actual('/s')).toHaveLength(40);
+    expect(channel.mirror.revision).toBe(40);
   });
 
-  it('starts over where history is compacted before it could be told', async () => {
-    const wire = new Wire();
-    wire.follow('/s');
-    await turns();
-    wire.held = true;
+  it('starts over if history is compacted before it is delivered', async () => {
+    const channel = new Channel();
+    channel.subscribe('/s');
+    await runEventLoop();
+    channel.paused = true;
     const value = 'x'.repeat(1024 * 1024);
     for (let count = 0; count < 20; count++) {
-      wire.store.put({ [`/s/${count}`]: value, '/s/last': `${count}` });
+      channel.store.put({ [`/s/${count}`]: value, '/s/last': `${count}` });
       await Promise.resolve();
     }
-    wire.store.compacted = 20;
-    wire.held = false;
-    wire.pass();
-    await turns(200);
-    expect(wire.snapshots.length).toBe(2);
-    expect(wire.have('/s')).toEqual(wire.expected('/s'));
-    expect(wire.mirror.revision).toBe(20);
+    channel.store.compacted = 20;
+    channel.paused = false;
+    channel.flush();
+    await runEventLoop(200);
+    expect(channel.snapshots.length).toBe(2);
+    expect(channel.actual('/s')).toEqual(channel.expected('/s'));
+    expect(channel.mirror.revision).toBe(20);
   });
 
-  it('starts over where the member takes a snapshot whose history begins later; what waited to be told is in it', async () => {
-    const wire = new Wire();
-    wire.follow('/s');
-    await turns();
-    wire.held = true;
-    wire.store.put({ '/s/a': '1' });
+  it('starts over if the member installs a snapshot, which includes the undelivered revisions', async () => {
+    const channel = new Channel();
+    channel.subscribe('/s');
+    await runEventLoop();
+    channel.paused = true;
+    channel.store.put({ '/s/a': '1' });
     await Promise.resolve();
-    // Waits behind the one before, as a revision that changes nothing of it.
-    wire.store.put({ '/other': '1' });
+    // This revision is outside the subtree, so it waits until the previous one is acknowledged.
+    channel.store.put({ '/other': '1' });
     await Promise.resolve();
-    wire.store.install(10, { '/s/a': '2', '/s/b': '2' });
-    await turns();
-    wire.held = false;
-    wire.pass();
-    await turns(40);
-    expect(wire.snapshots.map(({ revision }) => revision)).toEqual([0, 12]);
-    expect(wire.batches.map(({ revision }) => revision)).toEqual([1]);
-    wire.store.put({ '/s/b': '3' });
-    await turns();
-    expect(wire.have('/s')).toEqual(wire.expected('/s'));
-    expect([wire.mirror.revision, wire.lost]).toEqual([13, ['found']]);
+    channel.store.install(10, { '/s/a': '2', '/s/b': '2' });
+    await runEventLoop();
+    channel.paused = false;
+    channel.flush();
+    await runEventLoop(40);
+    expect(channel.snapshots.map(({ revision }) => revision)).toEqual([0, 12]);
+    expect(channel.batches.map(({ revision }) => revision)).toEqual([1]);
+    channel.store.put({ '/s/b': '3' });
+    await runEventLoop();
+    expect(channel.actual('/s')).toEqual(channel.expected('/s'));
+    expect([channel.mirror.revision, channel.connectionEvents]).toEqual([13, ['connected']]);
   });
 
-  it('starts a snapshot over that was compacted while it was read', async () => {
-    const wire = new Wire();
-    wire.store.put(Object.fromEntries(Array.from({ length: 3000 }, (_, at) => [`/s/${at}`, 'v'])));
+  it('restarts a snapshot that was compacted while it was read', async () => {
+    const channel = new Channel();
+    channel.store.put(Object.fromEntries(Array.from({ length: 3000 }, (_, at) => [`/s/${at}`, 'v'])));
     let once = true;
-    wire.store.beforePage = () => {
-      if (wire.store.pages !== 3 || !once) return;
+    channel.store.beforePage = () => {
+      if (channel.store.pages !== 3 || !once) return;
       once = false;
-      wire.store.put({ '/s/0': 'w' });
-      wire.store.compacted = 2;
+      channel.store.put({ '/s/0': 'w' });
+      channel.store.compacted = 2;
     };
-    wire.follow('/s');
-    await turns(60);
-    expect(wire.snapshots.map(({ revision, pairs }) => [revision, pairs.length])).toEqual([[2, 3000]]);
-    expect(wire.lost).toEqual(['found']);
+    channel.subscribe('/s');
+    await runEventLoop(60);
+    expect(channel.snapshots.map(({ revision, pairs }) => [revision, pairs.length])).toEqual([[2, 3000]]);
+    expect(channel.connectionEvents).toEqual(['connected']);
   });
 
-  it('says once what is wrong, and goes on when it is not any more', async () => {
-    const wire = new Wire();
-    wire.store.broken = 'no leader';
-    wire.follow('/s');
-    await turns(30);
-    expect(wire.lost).toEqual([`no leader since ${nowMs}`]);
-    wire.store.broken = '';
-    await turns(30);
-    expect(wire.snapshots).toHaveLength(1);
-    expect(wire.lost.slice(1)).toEqual(['found']);
+  it('reports a failure once, and recovers', async () => {
+    const channel = new Channel();
+    channel.store.broken = 'no leader';
+    channel.subscribe('/s');
+    await runEventLoop(30);
+    expect(channel.connectionEvents).toEqual([`no leader since ${nowMs}`]);
+    channel.store.broken = '';
+    await runEventLoop(30);
+    expect(channel.snapshots).toHaveLength(1);
+    expect(channel.connectionEvents.slice(1)).toEqual(['connected']);
   });
 
-  it('boot: a member that never caught up is not rendered before it has, and says why', async () => {
-    const wire = new Wire();
-    wire.store.put({ '/s/a': 'stale' });
-    wire.store.unready = 'etcdserver: request timed out';
-    wire.follow('/s');
-    await turns(30);
-    expect([wire.snapshots, wire.store.pages]).toEqual([[], 0]);
-    expect(wire.lost).toHaveLength(1);
-    expect(wire.lost[0]).toContain('until this member has caught up with its cluster: etcdserver: request');
-    wire.store.put({ '/s/a': 'new' });
-    wire.store.unready = '';
-    await turns(30);
-    expect(wire.snapshots).toMatchObject([{ revision: 2, pairs: [{ value: 'new' }] }]);
+  it('delivers nothing before a new member has caught up, and reports why', async () => {
+    const channel = new Channel();
+    channel.store.put({ '/s/a': 'stale' });
+    channel.store.unready = 'etcdserver: request timed out';
+    channel.subscribe('/s');
+    await runEventLoop(30);
+    expect([channel.snapshots, channel.store.pages]).toEqual([[], 0]);
+    expect(channel.connectionEvents).toHaveLength(1);
+    expect(channel.connectionEvents[0]).toContain(
+      'until this member has caught up with its cluster: etcdserver: request',
+    );
+    channel.store.put({ '/s/a': 'new' });
+    channel.store.unready = '';
+    await runEventLoop(30);
+    expect(channel.snapshots).toMatchObject([{ revision: 2, pairs: [{ value: 'new' }] }]);
   });
 
-  it('cut off: what is there is told at once, a missing leader once and since when, and its return', async () => {
-    const wire = new Wire();
-    wire.store.put({ '/s/a': '1' });
-    wire.store.leaderKnown = false;
+  it('without a leader, delivers the local state at once, and reports the outage, its start and its end', async () => {
+    const channel = new Channel();
+    channel.store.put({ '/s/a': '1' });
+    channel.store.leaderKnown = false;
     const bootMs = nowMs;
-    wire.follow('/s');
-    await turns();
-    expect(wire.snapshots).toHaveLength(1);
-    // Neither here nor there: it may be an election.
-    expect(wire.lost).toEqual([]);
-    await pass(PARTITIONED_AFTER_MS + 10_000);
-    expect(wire.lost).toEqual([`cut off from the leader since ${bootMs}`]);
-    wire.store.leaderKnown = true;
-    await pass(LEADER_POLL_INTERVAL_MS);
-    expect(wire.lost.slice(1)).toEqual(['found']);
-    // An election is no news.
-    wire.store.leaderKnown = false;
-    await pass(PARTITIONED_AFTER_MS - LEADER_POLL_INTERVAL_MS);
-    wire.store.leaderKnown = true;
-    await pass(LEADER_POLL_INTERVAL_MS);
-    expect(wire.lost).toHaveLength(2);
+    channel.subscribe('/s');
+    await runEventLoop();
+    expect(channel.snapshots).toHaveLength(1);
+    // Nothing is reported yet, because this may be an election.
+    expect(channel.connectionEvents).toEqual([]);
+    await advance(PARTITIONED_AFTER_MS + 10_000);
+    expect(channel.connectionEvents).toEqual([`cut off from the leader since ${bootMs}`]);
+    channel.store.leaderKnown = true;
+    await advance(LEADER_POLL_INTERVAL_MS);
+    expect(channel.connectionEvents.slice(1)).toEqual(['connected']);
+    // An election isn't reported.
+    channel.store.leaderKnown = false;
+    await advance(PARTITIONED_AFTER_MS - LEADER_POLL_INTERVAL_MS);
+    channel.store.leaderKnown = true;
+    await advance(LEADER_POLL_INTERVAL_MS);
+    expect(channel.connectionEvents).toHaveLength(2);
     const cutMs = nowMs + LEADER_POLL_INTERVAL_MS;
-    wire.store.leaderKnown = false;
-    await pass(PARTITIONED_AFTER_MS + LEADER_POLL_INTERVAL_MS);
-    expect(wire.lost.slice(2)).toEqual([`cut off from the leader since ${cutMs}`]);
-    // What it still applies is told, and says nothing of the leader.
-    wire.store.put({ '/s/a': '2' });
-    await turns();
-    expect([wire.have('/s'), wire.lost.length]).toEqual([[['/s/a', '2']], 3]);
+    channel.store.leaderKnown = false;
+    await advance(PARTITIONED_AFTER_MS + LEADER_POLL_INTERVAL_MS);
+    expect(channel.connectionEvents.slice(2)).toEqual([`cut off from the leader since ${cutMs}`]);
+    // Entries that the member still applies are delivered, but don't end the outage.
+    channel.store.put({ '/s/a': '2' });
+    await runEventLoop();
+    expect([channel.actual('/s'), channel.connectionEvents.length]).toEqual([[['/s/a', '2']], 3]);
   });
 
-  it('tells when a change was committed', async () => {
-    const wire = new Wire();
-    wire.follow('/s');
-    await turns();
-    wire.store.put({ '/s/a': '1' });
-    await turns();
-    expect(wire.batches[0]?.committedAtMs).toBe(101);
+  it('reports when a change was committed', async () => {
+    const channel = new Channel();
+    channel.subscribe('/s');
+    await runEventLoop();
+    channel.store.put({ '/s/a': '1' });
+    await runEventLoop();
+    expect(channel.batches[0]?.committedAtMs).toBe(101);
   });
 
-  it('tells nothing after it was closed, and the server forgets it', async () => {
-    const wire = new Wire();
-    const subscription = wire.follow('/s');
-    await turns();
+  it('delivers nothing after the subscription is closed, on either side', async () => {
+    const channel = new Channel();
+    const subscription = channel.subscribe('/s');
+    await runEventLoop();
     await subscription.close();
-    await turns();
-    const before = wire.messages.length;
-    wire.store.put({ '/s/a': '1' });
-    await turns();
-    expect([wire.messages.length, wire.batches]).toEqual([before, []]);
+    await runEventLoop();
+    const before = channel.messages.length;
+    channel.store.put({ '/s/a': '1' });
+    await runEventLoop();
+    expect([channel.messages.length, channel.batches]).toEqual([before, []]);
   });
 
-  it('loads once, or fails with what it knows when time is up', async () => {
-    const wire = new Wire();
-    wire.store.put({ '/s/a': '1' });
-    expect(await wire.source.load(['/s'], new AbortController().signal)).toMatchObject({
+  it('loads one snapshot, or fails with the last reason when the signal aborts', async () => {
+    const channel = new Channel();
+    channel.store.put({ '/s/a': '1' });
+    expect(await channel.source.load(['/s'], new AbortController().signal)).toMatchObject({
       revision: 1,
       pairs: [{ key: '/s/a', value: '1' }],
     });
-    wire.store.broken = 'no leader';
+    channel.store.broken = 'no leader';
     const abort = new AbortController();
-    const loading = wire.source.load(['/s'], abort.signal);
-    await turns();
+    const loading = channel.source.load(['/s'], abort.signal);
+    await runEventLoop();
     abort.abort();
     await expect(loading).rejects.toThrow('embedded: no leader');
   });

@@ -15,7 +15,7 @@ const source: Source = new EnvSource({
 const load = async (...subtrees: string[]) =>
   Object.fromEntries((await source.load(subtrees, signal)).pairs.map(({ key, value }) => [key, value]));
 
-describe('the environment', () => {
+describe('the env backend', () => {
   it('reads A_B as /a/b', async () => {
     expect(await load('')).toEqual({
       '/services/web/a': '10.0.0.1:80',
@@ -27,12 +27,12 @@ describe('the environment', () => {
     });
   });
 
-  it('gives a subtree its own keys only', async () => {
+  it('loads only the keys of the requested subtrees', async () => {
     expect(await load('/services')).toEqual({ '/services': 'x', '/services/web/a': '10.0.0.1:80' });
     expect(await load('/services/w//', '/none')).toEqual({ '/services/web/a': '10.0.0.1:80' });
   });
 
-  it('is followed by one snapshot, in order, and nothing after closing', async () => {
+  it('delivers one sorted snapshot to a subscriber, and nothing after it has unsubscribed', async () => {
     const snapshots: Snapshot[] = [];
     const places: string[] = [];
     const listener = {
@@ -52,7 +52,7 @@ describe('the environment', () => {
     expect(snapshots[0]).toMatchObject({ origin: 'env', revision: 1 });
   });
 
-  it('is this process’s own by default', async () => {
+  it('reads the environment of the process by default', async () => {
     process.env.CONFETD_TEST_OF_ENV = 'here';
     const own: Source = new EnvSource();
     const { pairs } = await own.load(['/confetd/test'], signal);

@@ -1,9 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type KeyRange, prefixEnd, utf8ToByteString } from '../../../../../src/lib/bytes.js';
 import { RangeResponse } from '../../../../../src/proto/generated/etcd_rpc.js';
 import { decodePage } from '../../../../../src/render/backends/etcdv3/decode.js';
-import { inKeyRanges, keyRanges, spanningRange } from '../../../../../src/render/backends/subtree.js';
 import { anyText } from '../../../../support/any-text.js';
 
 const int64 = fc.nat({ max: Number.MAX_SAFE_INTEGER });
@@ -29,7 +27,7 @@ const response = fc.record({
   count: int64,
 });
 
-describe('the decoder of pairs', () => {
+describe('decodePage', () => {
   test('reads what the generated encoder writes', () => {
     fc.assert(
       fc.property(response, (message) => {
@@ -48,7 +46,7 @@ describe('the decoder of pairs', () => {
     );
   });
 
-  test('bytes of any kind are decoded or refused, never with a TypeError', () => {
+  test('arbitrary bytes are decoded or rejected, never with a TypeError', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         try {
@@ -58,43 +56,5 @@ describe('the decoder of pairs', () => {
         }
       }),
     );
-  });
-});
-
-describe('ranges of subtrees', () => {
-  const segment = fc.constantFrom('a', 'b', 'a-b', 'ü', '0', 'a.');
-  const path = fc
-    .array(segment, { maxLength: 4 })
-    .map((segments) => segments.map((each) => `/${each}`).join(''));
-  const key = fc.oneof(
-    path,
-    path.map((each) => `${each}/`),
-    path.map((each) => each.slice(1)),
-    text,
-  );
-  const holds = ({ key: from, end }: KeyRange, wanted: string): boolean =>
-    end === '' ? wanted === from : end === '\0' ? wanted >= from : wanted >= from && wanted < end;
-
-  test('exactly the keys that the subtrees select, once each, all of them in the hull', () => {
-    fc.assert(
-      fc.property(fc.array(path, { minLength: 1, maxLength: 5 }), key, (subtrees, wanted) => {
-        // etcd has no empty key.
-        fc.pre(wanted !== '');
-        const bytes = utf8ToByteString(wanted);
-        const found = keyRanges(subtrees).filter((range) => holds(range, bytes)).length;
-        expect(found).toBe(inKeyRanges(subtrees, wanted) ? 1 : 0);
-        if (found > 0) expect(holds(spanningRange(subtrees), bytes)).toBe(true);
-      }),
-      { numRuns: 500 },
-    );
-  });
-
-  test('a path is the key and its directory, not its neighbours', () => {
-    expect(keyRanges(['/a'])).toEqual([
-      { key: '/a', end: '' },
-      { key: '/a/', end: prefixEnd('/a/') },
-    ]);
-    expect(keyRanges(['/a/b', '/a', '/a-b'])).toHaveLength(4);
-    expect(keyRanges(['', '/a'])).toEqual([{ key: '\0', end: '\0' }]);
   });
 });

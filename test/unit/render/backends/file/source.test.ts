@@ -19,14 +19,14 @@ const never: WatchPaths = () => Promise.resolve({ close: () => Promise.resolve()
 const signal = new AbortController().signal;
 
 /** Keys and values of files with these contents. */
-async function keysOf(files: Record<string, string | Buffer>): Promise<Record<string, string>> {
+async function loadKeys(files: Record<string, string | Buffer>): Promise<Record<string, string>> {
   for (const [name, content] of Object.entries(files)) await writeFile(at(name), content);
   const { pairs } = await new FileSource(Object.keys(files).map(at), never).load([''], signal);
   return Object.fromEntries(pairs.map(({ key, value }) => [key, value]));
 }
 
 const failure = (files: Record<string, string | Buffer>) =>
-  keysOf(files).then(
+  loadKeys(files).then(
     () => 'no failure',
     (error: Error & { code?: string }) => `${error.code} ${error.message.replaceAll(directory, '')}`,
   );
@@ -52,7 +52,7 @@ describe('keys of files', () => {
     expect(keys).toHaveLength(21);
   });
 
-  it('are the same from YAML and from JSON: lists by index, numbers without exponents, no absent values', async () => {
+  it('are the same from YAML and from JSON: lists by index, numbers without exponents, and no nulls', async () => {
     const expected = {
       '/list/0': 'a',
       '/list/1/x': '1',
@@ -70,9 +70,9 @@ describe('keys of files', () => {
       '{"list":["a",{"x":1},true,null],"n":{"int":1000000,"huge":12345678901234567890,"float":1.50,"exp":1e21,"tiny":1e-7},"text":"007","7":"seven","none":null,"empty":{},"a//b/":{"c":"d"}}';
     const yaml =
       'list: [a, {x: 1}, true, ~]\nn: {int: 1000000, huge: 12345678901234567890, float: 1.50, exp: 1e21, tiny: 1e-7}\ntext: "007"\n7: seven\nnone:\nempty: {}\na//b/: {c: d}\n';
-    expect(await keysOf({ 'a.json': json })).toEqual(expected);
-    expect(await keysOf({ 'a.yaml': yaml })).toEqual(expected);
-    expect(await keysOf({ 'b.json': '{"a": 1, "b": {"c": [false]}}' })).toEqual({
+    expect(await loadKeys({ 'a.json': json })).toEqual(expected);
+    expect(await loadKeys({ 'a.yaml': yaml })).toEqual(expected);
+    expect(await loadKeys({ 'b.json': '{"a": 1, "b": {"c": [false]}}' })).toEqual({
       '/a': '1',
       '/b/c/0': 'false',
     });
@@ -85,10 +85,10 @@ describe('keys of files', () => {
     );
     const expected = JSON.parse(scalars) as Record<string, string | null>;
     const texts = Object.keys(expected);
-    const keys = await keysOf({ 'a.yaml': texts.map((text, at) => `k${at}: ${text}\n`).join('') });
+    const keys = await loadKeys({ 'a.yaml': texts.map((text, at) => `k${at}: ${text}\n`).join('') });
     expect(Object.fromEntries(texts.map((text, at) => [text, keys[`/k${at}`] ?? null]))).toEqual(expected);
     const tagged = `a: "yes"\nb: '0777'\nc: !!str 010\nd: |-\n  on\ne: [yes, &x off, *x]\nf: 1\nf: 2\n---\ng: other\n`;
-    expect(await keysOf({ 'b.yaml': tagged })).toEqual({
+    expect(await loadKeys({ 'b.yaml': tagged })).toEqual({
       '/a': 'yes',
       '/b': '0777',
       '/c': '010',
@@ -102,7 +102,7 @@ describe('keys of files', () => {
 
   it('have names as they are written', async () => {
     const yaml = 'yes: no\nport: 22:22\nday: 2001-12-14\nbase: &b {x: 1}\nuse: {<<: *b, y: 2}\n0777: 1\n';
-    expect(await keysOf({ 'a.yml': yaml })).toEqual({
+    expect(await loadKeys({ 'a.yml': yaml })).toEqual({
       '/yes': 'false',
       '/0777': '1',
       '/port': '22:22',
@@ -113,7 +113,7 @@ describe('keys of files', () => {
     });
   });
 
-  it('come from several files and directories, the last one counting', async () => {
+  it('come from several files and directories, of which the last one wins', async () => {
     await mkdir(at('d/deep'), { recursive: true });
     await writeFile(at('d/deep/1.yml'), 'a: deep\nc: 3');
     await writeFile(at('d/own.conf'), 'd: 4');
@@ -157,7 +157,7 @@ describe('keys of files', () => {
 });
 
 describe('a broken file', () => {
-  it('is named with line and column', async () => {
+  it('is reported with line and column', async () => {
     expect(await failure({ 'a.yaml': 'a: 1\nb: [1, 2\nc: 3\n' })).toMatch(/^source \/a\.yaml:[23]:\d+: \S/);
     const json = (text: string) => failure({ 'a.json': text });
     expect(await json('{\n  "a": 1,\n  "b": }\n')).toMatch(
@@ -178,7 +178,7 @@ describe('a broken file', () => {
     expect(await failure({ 'a.yaml': bomb })).toMatch(/^source \/a\.yaml/);
   });
 
-  it('of a directory can be left out', async () => {
+  it('in a directory is reported with the hint to use --filter', async () => {
     await mkdir(at('d'));
     await writeFile(at('d/README'), 'Keys\n');
     await expect(new FileSource([at('d')], never).load([''], signal)).rejects.toThrow(
@@ -186,22 +186,22 @@ describe('a broken file', () => {
     );
   });
 
-  it('that is missing says so', async () => {
+  it('that is missing is reported', async () => {
     const source = new FileSource([at('none.yaml')], never);
     await expect(source.load([''], signal)).rejects.toThrow(`${at('none.yaml')}: no such file`);
   });
 
   it('may be empty', async () => {
-    expect(await keysOf({ 'a.yaml': '# nothing\n', 'b.json': 'null' })).toEqual({});
+    expect(await loadKeys({ 'a.yaml': '# nothing\n', 'b.json': 'null' })).toEqual({});
   });
 });
 
-/** A watch that tells when told to. */
+/** A watcher that reports a change when the test calls `change`. */
 function manualWatch() {
   let change = (): void => {};
   let closed = 0;
-  const watch: WatchPaths = (_paths, tell) => {
-    change = tell.onChange;
+  const watch: WatchPaths = (_paths, listener) => {
+    change = listener.onChange;
     return Promise.resolve({
       close: () => {
         closed++;
@@ -212,10 +212,10 @@ function manualWatch() {
   return { watch, change: () => change(), closed: () => closed };
 }
 
-/** What a listener was told, in order, and a way to wait for it. */
-class Told implements SourceListener {
+/** Records the events of a subscription in order, and lets a test wait for them. */
+class EventLog implements SourceListener {
   readonly events: (Snapshot | ChangeBatch | string)[] = [];
-  /** How often it was said that all is well. */
+  /** The number of `connected` events. */
   connections = 0;
   #wake = (): void => {};
   connected = (): void => {
@@ -232,7 +232,7 @@ class Told implements SourceListener {
       });
     }
   }
-  async untilFound(count: number): Promise<void> {
+  async untilConnected(count: number): Promise<void> {
     while (this.connections < count) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
@@ -245,13 +245,13 @@ class Told implements SourceListener {
   }
 }
 
-describe('following files', () => {
-  it('tells a snapshot, then each change as a revision of its own, to each follower its part', async () => {
+describe('a subscription to files', () => {
+  it('gets a snapshot and then one revision for each change, restricted to its subtrees', async () => {
     const { watch, change, closed } = manualWatch();
     await writeFile(at('a.yaml'), 'a: 1\nb: 2\n');
     const source = new FileSource([at('a.yaml')], watch);
-    const [all, some] = [new Told(), new Told()];
-    const subscription = [source.subscribe([''], all), source.subscribe(['/a'], some)];
+    const [all, some] = [new EventLog(), new EventLog()];
+    const subscriptions = [source.subscribe([''], all), source.subscribe(['/a'], some)];
     await all.until(1);
     await some.until(1);
     expect(some.events[0]).toMatchObject({ revision: 1, pairs: [{ key: '/a', value: '1', modRevision: 1 }] });
@@ -278,7 +278,7 @@ describe('following files', () => {
     });
     expect((await source.load([''], signal)).revision).toBe(3);
 
-    for (const one of subscription) await one.close();
+    for (const subscription of subscriptions) await subscription.close();
     expect(closed()).toBe(1);
     await writeFile(at('a.yaml'), 'b: 5\n');
     await source.load([''], signal);
@@ -286,40 +286,57 @@ describe('following files', () => {
     await source.close();
   });
 
-  it('keeps the last good state of a broken file, says so once, and says when all is well', async () => {
+  it('keeps the last valid state of a broken file, and reports the error once and then the recovery', async () => {
     const { watch, change } = manualWatch();
     await writeFile(at('a.yaml'), 'a: 1\n');
     const source = new FileSource([at('a.yaml')], watch);
-    const told = new Told();
-    source.subscribe([''], told);
-    await told.until(1);
+    const log = new EventLog();
+    source.subscribe([''], log);
+    await log.until(1);
     await writeFile(at('a.yaml'), 'a: [\n');
     change();
-    await told.until(2);
-    expect(told.events[1]).toMatch(/a\.yaml:\d+:\d+: /);
+    await log.until(2);
+    expect(log.events[1]).toMatch(/a\.yaml:\d+:\d+: /);
     await rm(at('a.yaml'));
     change();
     await expect(source.load([''], signal)).rejects.toThrow('no such file');
-    expect(told.events).toHaveLength(2);
+    expect(log.events).toHaveLength(2);
     await writeFile(at('a.yaml'), 'a: 1\n');
     change();
-    await told.untilFound(2);
-    expect(told.events).toHaveLength(2);
+    await log.untilConnected(2);
+    expect(log.events).toHaveLength(2);
     await source.close();
   });
 
-  it('starts with trouble, and gets its snapshot when there is one', async () => {
+  it('to a missing file gets its snapshot once the file exists', async () => {
     const { watch, change } = manualWatch();
     const source = new FileSource([at('a.yaml')], watch);
-    const told = new Told();
-    source.subscribe([''], told);
-    await told.until(1);
-    expect(told.events[0]).toContain('no such file');
-    expect(told.connections).toBe(0);
+    const log = new EventLog();
+    source.subscribe([''], log);
+    await log.until(1);
+    expect(log.events[0]).toContain('no such file');
+    expect(log.connections).toBe(0);
     await writeFile(at('a.yaml'), 'a: 1\n');
     change();
-    await told.until(2);
-    expect(told.events[1]).toMatchObject({ revision: 1, pairs: [{ key: '/a' }] });
+    await log.until(2);
+    expect(log.events[1]).toMatchObject({ revision: 1, pairs: [{ key: '/a' }] });
     await source.close();
+  });
+});
+
+describe('--filter', () => {
+  it('selects files by name in a directory and its subdirectories', async () => {
+    await mkdir(at('sub'));
+    await writeFile(at('app-1.yaml'), 'a: 1');
+    await writeFile(at('sub/app-2.yaml'), 'b: 2');
+    await writeFile(at('other.yaml'), 'c: 3');
+    const { pairs } = await new FileSource([directory], never, 'app-?.yaml').load([''], signal);
+    expect(pairs.map(({ key }) => key)).toEqual(['/a', '/b']);
+  });
+
+  it.each(['[a', 'a\\', '[]'])('%s is rejected', (pattern) => {
+    expect(() => new FileSource(['keys.yaml'], never, pattern)).toThrow(
+      `--filter ${JSON.stringify(pattern)}`,
+    );
   });
 });

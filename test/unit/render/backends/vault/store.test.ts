@@ -7,12 +7,12 @@ import { type Exchange, replayServer } from '../replay-server.js';
 
 const { signal } = new AbortController();
 const TOKEN: VaultLogin = { type: 'token', token: 's.T' };
-const needs = { 'x-vault-token': 's.T' };
+const requestHeaders = { 'x-vault-token': 's.T' };
 
 const open = (node: string, login: VaultLogin = TOKEN, intervalMs = 600_000) =>
   openSource({ type: 'vault', nodes: [`http://${node}`], login, watch: true, intervalMs }, ports);
 
-/** As vault 1.15 answers. */
+/** A response as Vault 1.15 sends it. */
 const secret = (data: unknown) => ({
   request_id: 'f0e1',
   lease_id: '',
@@ -25,35 +25,40 @@ const secret = (data: unknown) => ({
 });
 const mount = (requests: string, path: string, version: '1' | '2'): Exchange => ({
   request: `GET /v1/sys/internal/ui/mounts/${requests}`,
-  needs,
+  requestHeaders,
   body: secret({ type: 'kv', path: `${path}/`, options: { version }, description: '' }),
 });
-const nothing = (request: string): Exchange => ({ request, needs, status: 404, body: { errors: [] } });
+const notFound = (request: string): Exchange => ({
+  request,
+  requestHeaders,
+  status: 404,
+  body: { errors: [] },
+});
 const version = (data: unknown) =>
   secret({ data, metadata: { version: 3, destroyed: false, deletion_time: '', custom_metadata: null } });
 
 const KV2: readonly Exchange[] = [
   mount('secret/app', 'secret', '2'),
-  nothing('GET /v1/secret/data/app'),
+  notFound('GET /v1/secret/data/app'),
   {
     request: 'GET /v1/secret/metadata/app/?list=true',
-    needs,
+    requestHeaders,
     body: secret({ keys: ['db', 'deep/', 'gone', 'token'] }),
   },
   {
     request: 'GET /v1/secret/data/app/db',
-    needs,
+    requestHeaders,
     body: version({ user: 'ann', port: 5432, tls: { ca: 'PEM' } }),
   },
-  { request: 'GET /v1/secret/metadata/app/deep/?list=true', needs, body: secret({ keys: ['x'] }) },
-  { request: 'GET /v1/secret/data/app/deep/x', needs, body: version({ a: 'b' }) },
+  { request: 'GET /v1/secret/metadata/app/deep/?list=true', requestHeaders, body: secret({ keys: ['x'] }) },
+  { request: 'GET /v1/secret/data/app/deep/x', requestHeaders, body: version({ a: 'b' }) },
   {
     request: 'GET /v1/secret/data/app/gone',
-    needs,
+    requestHeaders,
     status: 404,
     body: secret({ data: null, metadata: { deletion_time: '2026-01-01T00:00:00Z' } }),
   },
-  { request: 'GET /v1/secret/data/app/token', needs, body: version({ value: 'only' }) },
+  { request: 'GET /v1/secret/data/app/token', requestHeaders, body: version({ value: 'only' }) },
 ];
 
 async function keys(node: string, subtrees: readonly string[], login?: VaultLogin) {
@@ -66,7 +71,7 @@ async function keys(node: string, subtrees: readonly string[], login?: VaultLogi
   }
 }
 
-test('version 2: directories are walked, fields are keys, a secret its JSON or its one value', async () => {
+test('version 2: directories are walked, fields are keys, and a secret is its JSON or its only value', async () => {
   const server = await replayServer(KV2);
   expect(await keys(server.node, ['/secret/app'])).toEqual({
     '/secret/app/db': '{"user":"ann","port":5432,"tls":{"ca":"PEM"}}',
@@ -80,12 +85,12 @@ test('version 2: directories are walked, fields are keys, a secret its JSON or i
   });
 });
 
-test('version 2, with the path that confd needs: what the HTTP API responds is the secret', async () => {
+test('version 2, with data/ in the path as for confd: a secret includes its metadata', async () => {
   const server = await replayServer([
     mount('secret/data/app', 'secret', '2'),
-    nothing('GET /v1/secret/data/app'),
-    { request: 'GET /v1/secret/metadata/app/?list=true', needs, body: secret({ keys: ['db'] }) },
-    { request: 'GET /v1/secret/data/app/db', needs, body: version({ user: 'ann' }) },
+    notFound('GET /v1/secret/data/app'),
+    { request: 'GET /v1/secret/metadata/app/?list=true', requestHeaders, body: secret({ keys: ['db'] }) },
+    { request: 'GET /v1/secret/data/app/db', requestHeaders, body: version({ user: 'ann' }) },
   ]);
   expect(await keys(server.node, ['/secret/data/app'])).toMatchObject({
     '/secret/data/app/db': expect.stringMatching(/^\{"data":\{"user":"ann"\},"metadata":\{/),
@@ -97,9 +102,9 @@ test('version 2, with the path that confd needs: what the HTTP API responds is t
 test('version 1: no data/ and metadata/ in its paths; a key may name one field', async () => {
   const server = await replayServer([
     mount('kv/app/user', 'kv', '1'),
-    nothing('GET /v1/kv/app/user'),
-    nothing('GET /v1/kv/app/user/?list=true'),
-    { request: 'GET /v1/kv/app', needs, body: secret({ user: 'ann', password: 'x' }) },
+    notFound('GET /v1/kv/app/user'),
+    notFound('GET /v1/kv/app/user/?list=true'),
+    { request: 'GET /v1/kv/app', requestHeaders, body: secret({ user: 'ann', password: 'x' }) },
   ]);
   expect(await keys(server.node, ['/kv/app/user'])).toEqual({ '/kv/app/user': 'ann' });
 });
@@ -122,16 +127,16 @@ test.each<[VaultLogin, string, unknown]>([
     { password: 'p' },
   ],
   [{ type: 'cert', path: 'cert' }, 'POST /v1/auth/cert/login', {}],
-])('the login of %j', async (login, request, carries) => {
+])('logs in with %j', async (login, request, requestBody) => {
   const server = await replayServer([
-    { request, carries, body: { ...secret(null), auth: { client_token: 's.T', lease_duration: 3600 } } },
+    { request, requestBody, body: { ...secret(null), auth: { client_token: 's.T', lease_duration: 3600 } } },
     ...KV2,
   ]);
   expect(await keys(server.node, ['/secret/app'], login)).toHaveProperty('/secret/app/token', 'only');
   expect(server.requests[0]).toBe(request);
 });
 
-test('a token that has run out is replaced by a new login', async () => {
+test('an expired token is replaced by a new login', async () => {
   const login = { type: 'app-role', path: 'approle', roleId: 'r', secretId: 's' } as const;
   const logins = (token: string): Exchange => ({
     request: 'POST /v1/auth/approle/login',
@@ -140,18 +145,18 @@ test('a token that has run out is replaced by a new login', async () => {
   const server = await replayServer([logins('s.T'), ...KV2]);
   const source = await open(server.node, login);
   await source.load(['/secret/app'], signal);
-  const refused = KV2.map(({ request }) => ({
+  const forbidden = KV2.map(({ request }) => ({
     request,
     status: 403,
     body: { errors: ['permission denied'] },
   }));
-  const renewed = KV2.map((exchange) => ({ ...exchange, needs: { 'x-vault-token': 's.U' } }));
-  server.play([logins('s.U'), ...renewed, ...refused]);
+  const renewed = KV2.map((exchange) => ({ ...exchange, requestHeaders: { 'x-vault-token': 's.U' } }));
+  server.play([logins('s.U'), ...renewed, ...forbidden]);
   expect((await source.load(['/secret/app'], signal)).pairs).toHaveLength(8);
   await source.close();
 });
 
-test('what goes wrong is told with vault’s words, never with a secret', async () => {
+test('errors quote Vault’s message, but never a secret', async () => {
   const server = await replayServer([
     {
       request: 'POST /v1/auth/userpass/login/ann',
@@ -175,7 +180,7 @@ test('what goes wrong is told with vault’s words, never with a secret', async 
   await expect(keys(server.node, [''])).rejects.toThrow('write keys, or a prefix');
 });
 
-test('vault tells nobody of changes: it is read every interval', async () => {
+test('Vault reports no changes, so it is polled', async () => {
   const server = await replayServer(KV2);
   const source = await open(server.node, TOKEN, 30);
   const recorder = new Recorder();
@@ -202,7 +207,7 @@ test.each([
   expect(await keys(server.node, [`/${name}`])).toHaveProperty([`/${name}/user`], 'ann');
 });
 
-test('a directory that may no longer be listed is an error, although the secret of its name is read', async () => {
+test('a directory that may no longer be listed is an error, even if the secret with its name can be read', async () => {
   const own = { request: 'GET /v1/secret/data/app', body: version({ a: 'b' }) };
   const server = await replayServer([own, ...KV2]);
   const source = await open(server.node);

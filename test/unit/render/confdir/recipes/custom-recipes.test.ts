@@ -22,14 +22,14 @@ async function read(previous: readonly ConfdFile[] = []): Promise<Generation> {
   return resolveGeneration(await readFiles(root, options, previous), { reserved, previous });
 }
 
-/** As after a restart: from copies of the files that were in effect. */
+/** Simulates a restart, which starts from copies of the files that were in effect. */
 function restored({ files = [] }: Generation): readonly ConfdFile[] {
   const copies = files.map(({ name, text, env }) => ({ name, text, env }));
   return readCopies(copies, root, options);
 }
 
 const reloads = ({ resources }: Generation) => resources.map(({ service }) => service?.reload);
-const told = ({ problems }: Generation) =>
+const messages = ({ problems }: Generation) =>
   problems.map(({ file, line, message }) => `${file.slice(root.length + 1)}:${line}: ${message}`);
 
 describe('a recipe in CONFDIR/services', () => {
@@ -39,7 +39,7 @@ describe('a recipe in CONFDIR/services', () => {
     await write('a.toml', template('service = "nginx"'));
     await write('b.toml', template('service = "billing"').replace('a.conf', 'b.conf'));
     const now = await read();
-    expect(told(now)).toEqual([]);
+    expect(messages(now)).toEqual([]);
     expect(reloads(now)).toEqual([{ command: 'service nginx reload' }, { signal: 'SIGUSR1' }]);
     expect(now.resources[0]?.service).toMatchObject({ proof: { type: 'workers' }, unit: 'nginx.service' });
   });
@@ -53,13 +53,13 @@ describe('a recipe in CONFDIR/services', () => {
     const error = 'services/billing.toml:2: unknown key prof: did you mean proof?';
     for (const previous of [first.files, restored(first)]) {
       const now = await read(previous);
-      expect(told(now)).toContain(error);
+      expect(messages(now)).toContain(error);
       expect(reloads(now)).toEqual([{ command: 'one' }, { command: 'one' }]);
       expect(reloads(await read(restored(now)))).toEqual(reloads(now));
     }
     await recipe('billing', 'reload_cmd = "two"', 'proof = { exit = true }');
     const last = await read(first.files);
-    expect([told(last), reloads(last)]).toEqual([[], [{ command: 'two' }, { command: 'two' }]]);
+    expect([messages(last), reloads(last)]).toEqual([[], [{ command: 'two' }, { command: 'two' }]]);
   });
 
   it('without a valid version keeps the resources as they were, and says why', async () => {
@@ -67,20 +67,22 @@ describe('a recipe in CONFDIR/services', () => {
     const first = await read();
     await recipe('nginx', 'reload_signal = 1');
     const now = await read(first.files);
-    expect(told(now)).toEqual([
+    expect(messages(now)).toEqual([
       expect.stringMatching(/^services\/nginx\.toml:1: reload_signal is 1: expected text/),
       'conf.d/a.toml:4: the recipe services/nginx.toml has an error: correct it first',
     ]);
     expect(reloads(now)).toEqual([{ signal: 'SIGHUP' }]);
   });
 
-  it('is remembered while a previous version of a resource needs it, even if it is gone', async () => {
+  it('is remembered while a previous version of a resource needs it, even if its file is removed', async () => {
     await recipe('billing', 'reload_cmd = "one"', 'proof = { exit = true }');
     await write('a.toml', template('service = "billing"'));
     const first = await read();
     await rename(join(root, 'services'), join(root, 'moved'));
     const second = await read(first.files);
-    expect(told(second)).toEqual([expect.stringContaining('there is no recipe for the service "billing"')]);
+    expect(messages(second)).toEqual([
+      expect.stringContaining('there is no recipe for the service "billing"'),
+    ]);
     expect(reloads(await read(restored(second)))).toEqual([{ command: 'one' }]);
     await rm(join(root, 'conf.d/a.toml'));
     await write('b.toml', '# nothing');

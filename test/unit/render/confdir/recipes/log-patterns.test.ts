@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { shippedRecipes } from '../../../../../src/render/confdir/recipes/recipes.js';
 
-/** Real lines. What others write into the log, such as a name that a client has sent, decides nothing. */
+/** Lines from real logs. Text that others control, such as a name that a client has sent, must not match. */
 const LINES: Readonly<Record<string, { loaded: string[]; refused?: string[]; others: string[] }>> = {
   'dnsmasq-hosts': {
     loaded: [
@@ -83,10 +83,10 @@ const LINES: Readonly<Record<string, { loaded: string[]; refused?: string[]; oth
 };
 
 describe('a proof by the log', () => {
-  const names = shippedRecipes.names.filter((name) => proofOf(name) !== undefined);
+  const names = shippedRecipes.names.filter((name) => logProof(name) !== undefined);
 
   it.each(names)('of %s counts only what the service says about its files', (name) => {
-    const proof = proofOf(name);
+    const proof = logProof(name);
     const lines = LINES[name];
     const matching = (pattern: string | undefined) =>
       Object.values(lines ?? {})
@@ -97,7 +97,7 @@ describe('a proof by the log', () => {
   });
 });
 
-function proofOf(name: string) {
+function logProof(name: string) {
   const recipe = shippedRecipes.read(name);
   return 'proof' in recipe && recipe.proof.type === 'log' ? recipe.proof : undefined;
 }

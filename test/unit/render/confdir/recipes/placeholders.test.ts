@@ -12,7 +12,7 @@ const values = new Map([
 ]);
 
 describe('the settings in a command', () => {
-  it('are one word each, or inserted as written; the file of a pass is filled in later', () => {
+  it('are one word each, or inserted as written; src and dest are filled in later', () => {
     expect(fillCommand('web {{{options}}} -t {{ config }} {{src}} x={{.config}} {{ .dest }}', values)).toBe(
       `web -p '/srv/x y' -q -t '/srv/my site/$a.conf' {{src|quoted}} x='/srv/my site/$a.conf' {{dest|quoted}}`,
     );

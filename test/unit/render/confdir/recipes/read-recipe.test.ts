@@ -159,7 +159,7 @@ describe('an error in a recipe', () => {
     [[EXIT, '[settings]', 'port = { defalt = "80" }'], /^3:10 unknown key defalt: did you mean default\?/],
     [['a = '], /^1:5 not valid TOML/],
     [[''], /^1:1 the file is empty/],
-  ])('names its place and what to write: %j', (lines, expected) => {
+  ])('names its position and what to write: %j', (lines, expected) => {
     const { recipe, problems } = read(lines);
     expect(recipe).toBeUndefined();
     expect(problems.map(({ line, column, message }) => `${line}:${column} ${message}`)).toEqual([

@@ -1,19 +1,19 @@
 import { describe, expect, it } from 'vitest';
 import { load } from '../../../../../src/render/confdir/load.js';
-import { only, problems, root, template, useDirectory, write } from '../temporary-confdir.js';
+import { loadResource, problems, root, template, useDirectory, write } from '../temporary-confdir.js';
 
 useDirectory();
 
 const MAIN = ['[template]', 'src = "nginx.hbs"', 'dest = "/etc/nginx/nginx.conf"'];
 
 async function resource(...lines: readonly string[]) {
-  const found = await only([...lines, ''].join('\n'), { cwd: '/srv', env: { PORT: '81' } });
+  const found = await loadResource([...lines, ''].join('\n'), { cwd: '/srv', env: { PORT: '81' } });
   if (found === undefined) throw new Error('no resource');
   return found;
 }
 
 describe('service', () => {
-  it('takes the commands, the reload and the proof from its recipe', async () => {
+  it('gets the commands, the reload and the proof from its recipe', async () => {
     const found = await resource(...MAIN, 'service = "nginx"', 'reload_cmd_timeout = "9s"');
     expect(found).toMatchObject({
       checkCmd: 'nginx -t -c {{src|quoted}}',
@@ -44,13 +44,13 @@ describe('service', () => {
     });
   });
 
-  it('is an instance of its own if the main file is elsewhere, and its files are next to that', async () => {
+  it('is a separate instance if the main file is elsewhere, with its other files next to it', async () => {
     const found = await resource(...MAIN.slice(0, 2), 'dest = "x/nginx.conf"', 'service = "nginx"');
     expect(found).toMatchObject({
       checkCmd: 'nginx -p /srv/x -t -c {{src|quoted}}',
       verifyCmd: undefined,
       partHint:
-        '/srv/x/nginx.conf is taken for the main file of nginx. If /etc/nginx/nginx.conf includes it, write service = { name = "nginx", config = "/etc/nginx/nginx.conf" }',
+        '/srv/x/nginx.conf is assumed to be the main file of nginx. If /etc/nginx/nginx.conf includes it, write service = { name = "nginx", config = "/etc/nginx/nginx.conf" }',
       service: {
         id: 'nginx config=/srv/x/nginx.conf pid_file=/srv/x/nginx.pid log_file=/srv/x/error.log unit= options=-p /srv/x',
         pidFile: '/srv/x/nginx.pid',
@@ -70,14 +70,14 @@ describe('service', () => {
   });
 
   it.each([
-    ['below the usual directory', 'dest = "/etc/nginx/sites/nginx.conf"', 'service = "nginx"'],
+    ['below the default directory', 'dest = "/etc/nginx/sites/nginx.conf"', 'service = "nginx"'],
     [
       'with a config of its own',
       'dest = "/srv/nginx.conf"',
       'service = { name = "nginx", config = "/etc/nginx/nginx.conf" }',
     ],
     ['for each item', 'dest = "/srv/{{name}}/nginx.conf"', 'for_each = "/sites/*"\nservice = "nginx"'],
-  ])('is the usual instance for a file with the name of the main file %s', async (_where, ...lines) => {
+  ])('is the default instance for a file with the name of the main file %s', async (_where, ...lines) => {
     const found = await resource(...MAIN.slice(0, 2), ...lines);
     expect(found).toMatchObject({ verifyCmd: 'nginx -t -c /etc/nginx/nginx.conf', service: { id: 'nginx' } });
   });
@@ -117,7 +117,7 @@ describe('service', () => {
     });
   });
 
-  it('leaves the last word to the commands of the resource', async () => {
+  it('has its commands overridden by those of the resource', async () => {
     const own = ['check_cmd = "c"', 'verify_cmd = "v"', 'reload_cmd = "r"'];
     const found = await resource(...MAIN, 'service = "nginx"', ...own);
     expect(found).toMatchObject({ checkCmd: 'c', verifyCmd: 'v', reloadCmd: 'r' });
@@ -187,7 +187,7 @@ describe('a problem with a service', () => {
       '4:11 error systemd needs a unit: write service = { name = "systemd", unit = "…" }',
     ],
     ['probe = { tcp = "a:1" }', /^4:9 error probe requires a service: write service = "nginx"/],
-    ['service = "nginx"\nprobe = {}', /^5:9 error probe asks for nothing: write http = "…"/],
+    ['service = "nginx"\nprobe = {}', /^5:9 error probe is empty: write http = "…"/],
     ['service = "nginx"\nprobe = { http = "a/b" }', /^5:18 error http is "a\/b": expected a URL such as/],
     ['service = "nginx"\nprobe = { tcp = "a:0" }', /^5:17 error tcp is "a:0": expected HOST:PORT/],
     [

@@ -1,0 +1,64 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { type KeyRange, prefixEnd, utf8ToByteString } from '../../../../src/lib/bytes.js';
+import {
+  inKeyRanges,
+  inSubtree,
+  keyRanges,
+  outermost,
+  spanningRange,
+} from '../../../../src/render/backends/subtree.js';
+import { anyText } from '../../../support/any-text.js';
+
+describe('subtrees', () => {
+  it('contain the key itself and the keys below it, but not its siblings', () => {
+    expect(inSubtree('/a', '/a')).toBe(true);
+    expect(inSubtree('/a', '/a/b')).toBe(true);
+    expect(inSubtree('/a', '/a//b')).toBe(true);
+    expect(inSubtree('/a', '/ab')).toBe(false);
+    expect(inSubtree('', 'anything')).toBe(true);
+  });
+
+  it('are dropped by outermost if another one contains them', () => {
+    expect(outermost(['/a/c', '/a-b', '/a', '/a'])).toEqual(['/a', '/a-b']);
+    expect(outermost(['/x', ''])).toEqual(['']);
+  });
+});
+
+describe('ranges of subtrees', () => {
+  const segment = fc.constantFrom('a', 'b', 'a-b', 'ü', '0', 'a.');
+  const path = fc
+    .array(segment, { maxLength: 4 })
+    .map((segments) => segments.map((text) => `/${text}`).join(''));
+  const key = fc.oneof(
+    path,
+    path.map((text) => `${text}/`),
+    path.map((text) => text.slice(1)),
+    anyText(),
+  );
+  const inRange = ({ key: from, end }: KeyRange, wanted: string): boolean =>
+    end === '' ? wanted === from : end === '\0' ? wanted >= from : wanted >= from && wanted < end;
+
+  it('contain each selected key exactly once, and lie inside the spanning range', () => {
+    fc.assert(
+      fc.property(fc.array(path, { minLength: 1, maxLength: 5 }), key, (subtrees, wanted) => {
+        // etcd has no empty key.
+        fc.pre(wanted !== '');
+        const bytes = utf8ToByteString(wanted);
+        const found = keyRanges(subtrees).filter((range) => inRange(range, bytes)).length;
+        expect(found).toBe(inKeyRanges(subtrees, wanted) ? 1 : 0);
+        if (found > 0) expect(inRange(spanningRange(subtrees), bytes)).toBe(true);
+      }),
+      { numRuns: 500 },
+    );
+  });
+
+  it('are the key and its directory, without its siblings', () => {
+    expect(keyRanges(['/a'])).toEqual([
+      { key: '/a', end: '' },
+      { key: '/a/', end: prefixEnd('/a/') },
+    ]);
+    expect(keyRanges(['/a/b', '/a', '/a-b'])).toHaveLength(4);
+    expect(keyRanges(['', '/a'])).toEqual([{ key: '\0', end: '\0' }]);
+  });
+});
