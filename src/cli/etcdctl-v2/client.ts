@@ -1,8 +1,9 @@
 import type { TlsOptions } from '../../client/index.js';
 import type { Clock, HttpResponse } from '../../lib/io/index.js';
+import type { HttpTransport } from '../../lib/node/index.js';
 import { goQuote } from '../output/text.js';
 import { badArguments, RequestError } from './errors.js';
-import { sendHttp } from './http.js';
+import { createTransport, sendHttp } from './http.js';
 
 const MAX_REDIRECTS = 10;
 
@@ -45,10 +46,12 @@ interface Endpoint {
 /** A client for etcd's v2 HTTP API. It tries its endpoints in order, starting with the one that responded last. */
 export class V2Client {
   readonly #options: ClientOptions;
+  readonly #transport: HttpTransport;
   #endpoints: readonly Endpoint[];
 
   constructor(options: ClientOptions) {
     this.#options = options;
+    this.#transport = createTransport(options.tls);
     const hasCertificates = options.tls?.ca !== undefined || options.tls?.cert !== undefined;
     this.#endpoints = options.endpoints.map((text) => parseEndpoint(text.trim(), hasCertificates));
   }
@@ -88,7 +91,12 @@ export class V2Client {
   /** Reads a URL that isn't part of the API, such as a member's `/health`. */
   async read(url: string): Promise<string> {
     const { clock, tls, totalTimeoutMs: total } = this.#options;
-    const response = await sendHttp(new URL(url), { clock, tls, timeouts: { total } });
+    const response = await sendHttp(new URL(url), {
+      transport: this.#transport,
+      clock,
+      tls,
+      timeouts: { total },
+    });
     return response.text;
   }
 
@@ -111,7 +119,16 @@ export class V2Client {
         signal === undefined
           ? { total, ...(timeoutMs > 0 ? { headers: timeoutMs } : {}) }
           : { connect: totalTimeoutMs };
-      const response = await sendHttp(url, { method, headers, body, clock, tls, timeouts, signal });
+      const response = await sendHttp(url, {
+        method,
+        headers,
+        body,
+        transport: this.#transport,
+        clock,
+        tls,
+        timeouts,
+        signal,
+      });
       if (response.status >= 500) throw serverError(endpoint, response.status);
       if (response.status < 300 || response.status >= 400) return response;
       const { location } = response.headers;

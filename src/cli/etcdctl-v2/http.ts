@@ -1,11 +1,12 @@
 import { diagnoseTlsFailure, type TlsOptions } from '../../client/index.js';
 import { messageOf, systemCode } from '../../lib/index.js';
 import type { Clock, HttpResponse } from '../../lib/io/index.js';
-import { exchange } from '../../lib/node/index.js';
-import { type FailureInfo, RequestError } from './errors.js';
+import { HttpTimeoutError, HttpTransport } from '../../lib/node/index.js';
+import { RequestError } from './errors.js';
 
 /** Maximum size of a response; a longer one doesn't fit into a string. */
 const MAX_RESPONSE_BYTES = 256 * 1024 * 1024;
+const IDLE_TIMEOUT_MS = 5_000;
 
 /** Timeouts in milliseconds; an omitted one doesn't apply. */
 export interface Timeouts {
@@ -20,52 +21,55 @@ export interface HttpRequest {
   readonly method?: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
+  /** From {@link createTransport}, with the same `tls`. */
+  readonly transport: HttpTransport;
   readonly clock: Clock;
   readonly tls: TlsOptions | undefined;
   readonly timeouts: Timeouts;
   readonly signal?: AbortSignal | undefined;
 }
 
+export function createTransport(tls: TlsOptions | undefined): HttpTransport {
+  const { ca, cert, key, skipVerify = false } = tls ?? {};
+  return new HttpTransport({
+    tls: async () => ({
+      ...(ca && { ca }),
+      ...(cert && { cert }),
+      ...(key && { key }),
+      rejectUnauthorized: !skipVerify,
+    }),
+    idleTimeoutMs: IDLE_TIMEOUT_MS,
+    maxResponseBytes: MAX_RESPONSE_BYTES,
+  });
+}
+
 /** Sends a request and reads its response, of any status. Rejects with a {@link RequestError}. */
 export async function sendHttp(url: URL, options: HttpRequest): Promise<HttpResponse> {
-  const { method = 'GET', headers = {}, clock, tls, timeouts, signal } = options;
-  const { request } = url.protocol === 'https:' ? await import('node:https') : await import('node:http');
-  const { ca, cert, key, skipVerify = false } = tls ?? {};
-  const call = request(url, { method, headers, ca, cert, key, rejectUnauthorized: !skipVerify, signal });
-  // Destroying a request in the middle of its response raises other errors, so the timeout is remembered.
-  let timeoutError: RequestError | undefined;
-  const startTimer = (ms: number | undefined, message: string, info?: FailureInfo) =>
-    ms === undefined
-      ? undefined
-      : clock.schedule(ms, () => {
-          timeoutError = new RequestError(message, info);
-          call.destroy(timeoutError);
-        });
-  const connectTimer = startTimer(timeouts.connect, `dial tcp ${url.host}: i/o timeout`, {
-    unreachable: true,
-  });
-  const headersTimer = startTimer(timeouts.headers, `client: endpoint ${url.origin} exceeded header timeout`);
-  const totalTimer = startTimer(timeouts.total, 'context deadline exceeded', {
-    unreachable: true,
-    isFinal: true,
-  });
-  call.once('socket', (socket) => {
-    if (socket.connecting) socket.once('connect', () => connectTimer?.cancel());
-    else connectTimer?.cancel();
-  });
-  call.once('response', () => headersTimer?.cancel());
+  const { method = 'GET', headers = {}, body, transport, clock, tls, timeouts, signal } = options;
+  const deadline = new AbortController();
+  const timer =
+    timeouts.total === undefined ? undefined : clock.schedule(timeouts.total, () => deadline.abort());
   try {
-    return await exchange(call, options.body, MAX_RESPONSE_BYTES);
+    return await transport.roundTrip(
+      { method, url, headers, body, connectTimeoutMs: timeouts.connect, headersTimeoutMs: timeouts.headers },
+      signal === undefined ? deadline.signal : AbortSignal.any([signal, deadline.signal]),
+    );
   } catch (error) {
     if (signal?.aborted === true) throw new RequestError('interrupted', { isFinal: true });
-    if (timeoutError !== undefined) throw timeoutError;
+    if (deadline.signal.aborted)
+      throw new RequestError('context deadline exceeded', { unreachable: true, isFinal: true });
+    if (error instanceof HttpTimeoutError) {
+      throw error.phase === 'connect'
+        ? new RequestError(`dial tcp ${url.host}: i/o timeout`, { unreachable: true })
+        : new RequestError(`client: endpoint ${url.origin} exceeded header timeout`);
+    }
     const address = { host: url.hostname.replace(/^\[|\]$/g, ''), port: Number(url.port || 443) };
     const diagnosis =
       url.protocol === 'https:' ? await diagnoseTlsFailure(address, tls ?? {}, clock) : undefined;
     if (diagnosis === undefined) throw requestError(error, url);
     throw new RequestError(`${url.origin}: ${diagnosis}`, { unreachable: true });
   } finally {
-    for (const timer of [connectTimer, headersTimer, totalTimer]) timer?.cancel();
+    timer?.cancel();
   }
 }
 

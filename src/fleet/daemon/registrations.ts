@@ -1,6 +1,6 @@
 import type { Log } from '../../lib/io/index.js';
 import type { RegistrationStatus } from '../../proto/generated/render.js';
-import type { Register } from '../../render/confdir/index.js';
+import type { RegistrationSpec } from '../../render/confdir/index.js';
 import { checks } from '../registration/probe-check.js';
 import { RegistrationSet } from '../registration/registration-set.js';
 import { describeRegistration } from '../registration/state.js';
@@ -19,7 +19,7 @@ export interface RegistrationsOptions {
  */
 export class Registrations {
   readonly #options: RegistrationsOptions;
-  #wanted: readonly Register[] = [];
+  #wanted: readonly RegistrationSpec[] = [];
   #opening: Promise<void> | undefined;
   #running: RegistrationSet | undefined;
   #closed = false;
@@ -29,7 +29,7 @@ export class Registrations {
   }
 
   /** Applies the `[[register]]`s of conf.d. */
-  set(registers: readonly Register[]): void {
+  set(registers: readonly RegistrationSpec[]): void {
     if (registers.length === 0 && this.#opening === undefined) return;
     this.#wanted = registers;
     this.#opening ??= this.#open();

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Mutex, messageOf } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
-import type { Register } from '../../render/confdir/index.js';
+import type { RegistrationSpec } from '../../render/confdir/index.js';
 import type { Probe } from '../../render/service/index.js';
 import type { HealthCheck } from './health.js';
 import { Registration, type RegistrationPorts } from './registration.js';
@@ -14,7 +14,7 @@ export interface RegistrationSetPorts extends Omit<RegistrationPorts, 'onChange'
 }
 
 interface ActiveRegistration {
-  readonly register: Register;
+  readonly register: RegistrationSpec;
   readonly registration: Registration;
 }
 
@@ -37,13 +37,13 @@ export class RegistrationSet {
    * Replaces the registrations. Unchanged ones keep running, and a key whose value has changed is updated without a
    * gap.
    */
-  set(registers: readonly Register[]): void {
+  set(registers: readonly RegistrationSpec[]): void {
     this.#mutex
       .run(() => this.#replace(registers))
       .catch((error) => this.#ports.log.error({}, `registrations: ${messageOf(error)}`));
   }
 
-  states(): readonly (RegistrationState & Pick<Register, 'key'>)[] {
+  states(): readonly (RegistrationState & Pick<RegistrationSpec, 'key'>)[] {
     return [...this.#active].map(([key, { registration }]) => ({ key, ...registration.state }));
   }
 
@@ -70,7 +70,7 @@ export class RegistrationSet {
     else log.warn({ key }, describeFailedRemoval(registration.state));
   }
 
-  async #replace(registers: readonly Register[]): Promise<void> {
+  async #replace(registers: readonly RegistrationSpec[]): Promise<void> {
     const wanted = new Map(registers.map((register) => [register.key, register]));
     await Promise.all(
       [...this.#active].map(async ([key, { register, registration }]) => {
@@ -86,7 +86,7 @@ export class RegistrationSet {
     }
   }
 
-  #start({ key, value, ttl, probe, checkIntervalMs }: Register): Registration {
+  #start({ key, value, ttl, probe, checkIntervalMs }: RegistrationSpec): Registration {
     const { log, check } = this.#ports;
     const onChange = (state: RegistrationState): void => {
       log[state.status === 'registered' ? 'info' : 'warn']({ key }, describeRegistration(state));
@@ -98,9 +98,9 @@ export class RegistrationSet {
   }
 }
 
-/** Compares two tables, ignoring their names and positions in conf.d. */
-function haveSameSettings(a: Register, b: Register): boolean {
-  const { name: _a, position: _b, ...settingsOfA } = a;
-  const { name: _c, position: _d, ...settingsOfB } = b;
-  return isDeepStrictEqual(settingsOfA, settingsOfB);
+function haveSameSettings(a: RegistrationSpec, b: RegistrationSpec): boolean {
+  return isDeepStrictEqual(
+    [a.key, a.value, a.ttl, a.probe, a.checkIntervalMs],
+    [b.key, b.value, b.ttl, b.probe, b.checkIntervalMs],
+  );
 }

@@ -34,7 +34,8 @@ export function readConfigFile(path: string, flags: FlagSet): ConfigFile | undef
   const names = flagNames(flags);
   // These flags locate the file or make the process exit, so they can't be set in it.
   for (const name of ['config-file', 'version']) names.delete(name);
-  for (const { key, value, where, prefix = '' } of found) {
+  for (const entry of found) {
+    const { key, value, prefix = '' } = entry;
     const flag = names.get(key.replaceAll('_', '-'));
     if (flag === undefined) {
       const written = key.slice(prefix.length);
@@ -43,9 +44,9 @@ export function readConfigFile(path: string, flags: FlagSet): ConfigFile | undef
         written.replaceAll('_', '-'),
         known.map((name) => name.slice(prefix.length)),
       );
-      warnings.push(`${where}: unknown key ${JSON.stringify(written)}; it is ignored${hint}`);
+      warnings.push(`${entry.where}: unknown key ${JSON.stringify(written)}; it is ignored${hint}`);
     } else if (Object.hasOwn(entries, flag)) {
-      warnings.push(`${where}: ${key} sets --${flag} a second time; the first value is used`);
+      warnings.push(`${entry.where}: ${key} sets --${flag} a second time; the first value is used`);
     } else entries[flag] = value;
   }
   return { path, text, table, entries, warnings };
@@ -75,10 +76,15 @@ function parse(
   const entries = Object.entries(table)
     // [exec] is a section, not a flag.
     .filter(([key]) => key !== 'exec')
-    .map(([key, value]) => {
-      const place = positions.key([key]);
-      return { key, value, where: place === undefined ? path : `${path}:${place.line}:${place.column}` };
-    });
+    .map(([key, value]) => ({
+      key,
+      value,
+      // A getter, because looking up a position loads a second parser, which only a warning needs.
+      get where() {
+        const position = positions.key([key]);
+        return position === undefined ? path : `${path}:${position.line}:${position.column}`;
+      },
+    }));
   return { table, entries };
 }
 

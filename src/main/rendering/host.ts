@@ -2,7 +2,7 @@ import { ConfetdError } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
 import type { EmbeddedFeed } from '../../render/backends/index.js';
 import { FeedServer } from '../../render/backends/index.js';
-import type { Register } from '../../render/confdir/index.js';
+import type { RegistrationSpec } from '../../render/confdir/index.js';
 import type { RenderEvent, RolloutSlots } from '../../render/index.js';
 import { Calls, type Port } from './calls.js';
 import type { MainCalls, WorkerCalls } from './messages.js';
@@ -16,7 +16,7 @@ export interface RenderHostOptions {
   /** Without them, no rollout waits for other hosts. */
   readonly turns?: RolloutSlots | undefined;
   /** Called whenever conf.d was read. */
-  readonly onRegisters?: (registers: readonly Register[]) => void;
+  readonly onRegisters?: (registers: readonly RegistrationSpec[]) => void;
   /** Called when a template has left the quarantine. */
   readonly onReleased?: (template: string) => void;
 }

@@ -1,6 +1,6 @@
 import type { Log, LogLevel } from '../../lib/io/index.js';
 import type { FeedMessage, FeedRequest, SourceSpec } from '../../render/backends/index.js';
-import type { LoadOptions, Problem, Register } from '../../render/confdir/index.js';
+import type { LoadOptions, Problem, RegistrationSpec } from '../../render/confdir/index.js';
 import type { PassOptions, RenderEvent, RolloutSlots } from '../../render/index.js';
 import type { QuarantineData } from '../../render/template/index.js';
 import type { RenderControl } from '../../server/index.js';
@@ -37,7 +37,7 @@ export interface MainCalls extends Pick<RolloutSlots, 'acquire' | 'release'> {
   feed(request: FeedRequest): void;
   event(event: RenderEvent): void;
   /** What conf.d registers now. */
-  registers(registers: readonly Register[]): void;
+  registers(registers: readonly RegistrationSpec[]): void;
   /** A template has left the quarantine. */
   released(template: string): void;
   log(level: keyof Log, fields: object, message: string): void;

@@ -192,7 +192,11 @@ class Running {
     this.#hooks
       .setHooks(this.#current.hooks)
       .catch((error) => this.#ports.log.error({}, `hooks: ${messageOf(error)}`));
-    this.#main.tell('registers', this.#current.registers);
+    // Copying the positions to the main thread would load the parser that looks them up.
+    this.#main.tell(
+      'registers',
+      this.#current.registers.map(({ position: _position, ...spec }) => spec),
+    );
     await this.renderer.setGeneration(this.#current);
   }
 

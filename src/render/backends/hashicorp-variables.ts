@@ -6,47 +6,53 @@ import type { SourceTiming } from './source.js';
 import type { TlsFiles } from './tls.js';
 
 // The environment variables of HashiCorp's Go clients (packages consul/api and vault/api), which confd uses. Each is
-// honoured or refused, because without a token or a namespace the store would show other keys. An empty one is unset.
+// honoured or rejected, because without a token or a namespace the store would show other keys. An empty one is unset.
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Fails with `usage`, naming the variable. `flags` are the TLS settings of the command line, which take precedence. */
+/**
+ * Reads the CONSUL_* variables. `flags` are the TLS settings of the command line, which take precedence.
+ * @throws `usage`, naming the variable, if one is invalid.
+ */
 export function consulVariables(env: Environment, flags: TlsFiles | undefined) {
   const { CONSUL_HTTP_TOKEN_FILE: tokenFile, CONSUL_NAMESPACE: namespace, CONSUL_PARTITION: partition } = env;
   return {
-    address: addressOf(env, 'CONSUL_HTTP_ADDR'),
-    usesTls: booleanOf(env, 'CONSUL_HTTP_SSL') === true,
+    address: readAddress(env, 'CONSUL_HTTP_ADDR'),
+    usesTls: readBoolean(env, 'CONSUL_HTTP_SSL') === true,
     token: { token: env.CONSUL_HTTP_TOKEN ?? '', ...(tokenFile && { tokenFile: resolve(tokenFile) }) },
-    basicAuth: loginOf(env.CONSUL_HTTP_AUTH),
+    basicAuth: parseLogin(env.CONSUL_HTTP_AUTH),
     scope: { ...(namespace && { namespace }), ...(partition && { partition }) },
-    tls: tlsOf(env, 'CONSUL', booleanOf(env, 'CONSUL_HTTP_SSL_VERIFY') === false, flags),
+    tls: readTlsSettings(env, 'CONSUL', readBoolean(env, 'CONSUL_HTTP_SSL_VERIFY') === false, flags),
   };
 }
 
-/** Fails with `usage`, naming the variable. `flags` are the TLS settings of the command line, which take precedence. */
+/**
+ * Reads the VAULT_* variables. `flags` are the TLS settings of the command line, which take precedence.
+ * @throws `usage`, naming the variable, if one is invalid or unsupported.
+ */
 export function vaultVariables(env: Environment, flags: TlsFiles | undefined) {
   for (const [name, advice] of Object.entries(UNSUPPORTED)) if (env[name]) throw unsupported(name, advice);
-  if (booleanOf(env, 'VAULT_SRV_LOOKUP') === true)
+  if (readBoolean(env, 'VAULT_SRV_LOOKUP') === true)
     throw unsupported('VAULT_SRV_LOOKUP', 'name the record with --srv-record');
-  if (booleanOf(env, 'VAULT_DISABLE_REDIRECTS') === false)
+  if (readBoolean(env, 'VAULT_DISABLE_REDIRECTS') === false)
     throw unsupported('VAULT_DISABLE_REDIRECTS=false', 'name the active node with --node');
-  const agent = addressOf(env, 'VAULT_AGENT_ADDR');
+  const agent = readAddress(env, 'VAULT_AGENT_ADDR');
   return {
-    address: agent ?? addressOf(env, 'VAULT_ADDR'),
+    address: agent ?? readAddress(env, 'VAULT_ADDR'),
     hasAgent: agent !== undefined,
     token: env.VAULT_TOKEN ?? '',
     headers: {
-      ...headersOf(env.VAULT_HEADERS),
+      ...parseHeaders(env.VAULT_HEADERS),
       ...(env.VAULT_NAMESPACE && { 'x-vault-namespace': env.VAULT_NAMESPACE }),
     },
     timing: vaultTiming(env),
-    tls: tlsOf(env, 'VAULT', booleanOf(env, 'VAULT_SKIP_VERIFY') === true, flags),
+    tls: readTlsSettings(env, 'VAULT', readBoolean(env, 'VAULT_SKIP_VERIFY') === true, flags),
   };
 }
 
 const THROUGH_AGENT = 'connect through a Vault Agent with VAULT_AGENT_ADDR';
 
-/** Variables of Vault's client that are refused, and what to do instead. */
+/** Variables of Vault's client that aren't supported, and what to do instead. */
 const UNSUPPORTED = {
   VAULT_HTTP_PROXY: THROUGH_AGENT,
   VAULT_PROXY_ADDR: THROUGH_AGENT,
@@ -69,15 +75,15 @@ function vaultTiming({
   };
 }
 
-function tlsOf(
+function readTlsSettings(
   env: Environment,
   product: 'CONSUL' | 'VAULT',
   skipVerify: boolean,
   flags: TlsFiles = {},
 ): { readonly tls?: TlsFiles } {
   const serverName = env[`${product}_TLS_SERVER_NAME`];
-  const ca = flags.caFile === undefined ? authorityOf(env, product) : {};
-  const client = flags.certFile === undefined ? certificateOf(env, product) : {};
+  const ca = flags.caFile === undefined ? readCa(env, product) : {};
+  const client = flags.certFile === undefined ? readClientCertificate(env, product) : {};
   const variables = { ...ca.variables, ...client.variables };
   const tls = {
     ...ca,
@@ -90,8 +96,8 @@ function tlsOf(
   return Object.keys(tls).length === 0 ? {} : { tls };
 }
 
-/** The first one that is set counts, in the order of HashiCorp's clients. */
-function authorityOf(env: Environment, product: string): TlsFiles {
+/** Of several CA variables, the first one that is set wins, in the same order as in HashiCorp's clients. */
+function readCa(env: Environment, product: string): TlsFiles {
   const [file, directory] = [`${product}_CACERT`, `${product}_CAPATH`];
   if (env[file]) return { caFile: env[file], variables: { ca: file } };
   if (product === 'VAULT' && env.VAULT_CACERT_BYTES)
@@ -99,7 +105,7 @@ function authorityOf(env: Environment, product: string): TlsFiles {
   return env[directory] ? { caDirectory: env[directory], variables: { ca: directory } } : {};
 }
 
-function certificateOf(env: Environment, product: string): TlsFiles {
+function readClientCertificate(env: Environment, product: string): TlsFiles {
   const [cert, key] = [`${product}_CLIENT_CERT`, `${product}_CLIENT_KEY`];
   const [certFile, keyFile] = [env[cert], env[key]];
   if (certFile && keyFile) return { certFile, keyFile, variables: { cert, key } };
@@ -107,7 +113,7 @@ function certificateOf(env: Environment, product: string): TlsFiles {
   return {};
 }
 
-function addressOf(env: Environment, name: string): string | undefined {
+function readAddress(env: Environment, name: string): string | undefined {
   const address = env[name];
   if (!address) return undefined;
   const url = address.includes('://') ? address : `http://${address}`;
@@ -115,14 +121,14 @@ function addressOf(env: Environment, name: string): string | undefined {
   throw invalid(name, 'HOST:PORT, or a URL with http:// or https://; Unix sockets are not supported');
 }
 
-/** `USER` or `USER:PASSWORD` */
-function loginOf(text: string | undefined): Login | undefined {
+/** Parses `USER` or `USER:PASSWORD`. */
+function parseLogin(text: string | undefined): Login | undefined {
   if (!text) return undefined;
   const [username = '', ...rest] = text.split(':');
   return { username, password: rest.join(':') };
 }
 
-function headersOf(text: string | undefined): Readonly<Record<string, string>> {
+function parseHeaders(text: string | undefined): Readonly<Record<string, string>> {
   if (!text) return {};
   const json = parseJson(text);
   const isHeader = ([name, value]: [string, unknown]): boolean =>
@@ -137,7 +143,7 @@ function headersOf(text: string | undefined): Readonly<Record<string, string>> {
   return json as Record<string, string>;
 }
 
-function booleanOf(env: Environment, name: string): boolean | undefined {
+function readBoolean(env: Environment, name: string): boolean | undefined {
   const text = env[name];
   if (!text) return undefined;
   const value = parseBool(text);

@@ -35,7 +35,7 @@ export function readForEach(
   if (literal === glob) {
     return fields.error(
       'for_each',
-      `for_each = ${JSON.stringify(written)} matches one key index most: write a glob such as "/sites/*"`,
+      `for_each = ${JSON.stringify(written)} matches one key at most: write a glob such as "/sites/*"`,
     );
   }
   if (dest !== undefined && dest.search(PLACEHOLDER) < 0) {
@@ -63,7 +63,7 @@ export function itemNameError(
     .filter((part) => part.search(PLACEHOLDER) >= 0)
     .flatMap((part) => fill(part, key).split('/'));
   if ([...names, ...fileNames].some((name) => Buffer.byteLength(name) > MAX_NAME_BYTES))
-    return `give it a shorter name, so that its file name has index most ${MAX_NAME_BYTES} bytes`;
+    return `give it a shorter name, so that its file name has at most ${MAX_NAME_BYTES} bytes`;
   return undefined;
 }
 

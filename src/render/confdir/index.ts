@@ -44,7 +44,7 @@ export {
   NOTHING_DEFINED,
   type OutputFormat,
   type Problem,
-  type Register,
+  type RegistrationSpec,
   type Resource,
   type Rollout,
   type Wait,

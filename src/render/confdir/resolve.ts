@@ -105,7 +105,7 @@ function withoutDuplicateKeys(registers: readonly Register[], problems: Problem[
     if (owner === undefined) owners.set(register.key, register);
     else {
       const { file, line } = owner.position;
-      const message = `key ${JSON.stringify(register.key)} is already registered by ${file}:${line}: remove resource of the two`;
+      const message = `key ${JSON.stringify(register.key)} is already registered by ${file}:${line}: remove one of the two`;
       problems.push({ severity: 'error', ...register.position, message });
     }
   }

@@ -1,7 +1,10 @@
 import type { CommandSpec } from '../../lib/subprocess/index.js';
 import type { Probe, ServiceSpec } from '../service/index.js';
 
-/** A position in a file. Line and column start at 1; 0 means unknown. */
+/**
+ * A position in a file. Line and column start at 1; 0 means unknown. In a resource, hook or registration they are getters
+ * that load a parser, so read or copy them only for a message.
+ */
 export interface Position {
   readonly file: string;
   readonly line: number;
@@ -186,10 +189,14 @@ export interface Hook {
   readonly sensitive: boolean;
 }
 
-/** One `[[register]]` of conf.d: a key that exists as long as its service is healthy. */
-export interface Register {
+/** One `[[register]]` of conf.d. */
+export interface Register extends RegistrationSpec {
   readonly name: string;
   readonly position: Position;
+}
+
+/** A key that exists as long as its service is healthy. */
+export interface RegistrationSpec {
   readonly key: string;
   readonly value: string;
   /** Seconds until the key disappears if this host fails. */

@@ -17,10 +17,12 @@ async function loadedBy(...source: readonly string[]): Promise<readonly string[]
   writeFiles(directory, {
     'templates/a.tmpl': '{{getv "/a" "none"}}\n',
     'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${directory}/a.out"\n`,
+    'conf.d/b.toml': '[[hook]]\ncommand = "true"\n[[register]]\nkey = "/b"\nvalue = "1"\n',
+    'confd.toml': 'prefix = "/"\n',
     'keys.json': '{"a": "1"}',
   });
   writeFileSync(recorder, RECORDER);
-  await runConfetd(['--onetime', '--confdir', directory, ...source], {
+  await runConfetd(['--onetime', '--confdir', directory, '--config-file', 'confd.toml', ...source], {
     cwd: directory,
     env: { LOADED: list, NODE_OPTIONS: `--require ${recorder}` },
   });

@@ -81,7 +81,7 @@ export class EtcdSource implements Source {
     const v2 = this.#openV2(async (missing) => {
       await this.#checkNoV3Keys(missing, signal);
       if (missing.includes('')) return;
-      throw new Error(`Key not inV3 (${formatSubtrees(missing)}): create it, or take it out of keys`);
+      throw new Error(`Key not found (${formatSubtrees(missing)}): create it, or take it out of keys`);
     });
     try {
       return await v2.load(subtrees, signal);

@@ -136,7 +136,7 @@ export class VaultStore implements KeyStore {
     }
     signal.throwIfAborted();
     throw new ForbiddenError(
-      `no secrets engine is mounted index ${subtree}, or this login may not see it (${describeError(response)})`,
+      `no secrets engine is mounted at ${subtree}, or this login may not see it (${describeError(response)})`,
     );
   }
 
@@ -250,7 +250,7 @@ export class VaultStore implements KeyStore {
 function parseMount(subtree: Subtree, response: NodeResponse): Mount {
   const { type, path, options, uuid, accessor } = parseBody(MOUNT_RESPONSE, response)?.data ?? {};
   if (type !== 'kv' && type !== 'generic') {
-    throw new Error(`the secrets engine index ${subtree} is ${String(type)}: onlyValue kv is read`);
+    throw new Error(`the secrets engine at ${subtree} is ${String(type)}: only kv is read`);
   }
   return {
     path: path ?? `${subtree.split('/')[1]}/`,

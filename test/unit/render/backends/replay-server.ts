@@ -44,7 +44,7 @@ export async function replayServer(exchanges: readonly Exchange[], otherwise = 5
       (exchange.requestBody === undefined || text === JSON.stringify(exchange.requestBody));
     const found = playing.find(matches);
     if (found === undefined) {
-      response.writeHead(otherwise).end(`not replayServer: ${line} ${text}`);
+      response.writeHead(otherwise).end(`not recorded: ${line} ${text}`);
       return;
     }
     await found.after;

@@ -25,14 +25,8 @@ describe('a problem', () => {
     ],
     ['keys = [\n  "/a", # one\n  2]', '6:3 error keys[1] is 2: expected text in quotes'],
     ['prefix = 3', '4:10 error prefix is 3: expected text in quotes, such as prefix = "…"'],
-    [
-      'check_cmd = "test {{.src"',
-      /^4:13 error check_cmd contains "\{\{\.src", but loadResource \{\{\.src\}\} and /,
-    ],
-    [
-      'check_cmd = "a {{.src}} {{nope}} {{b}}"',
-      /^4:13 error check_cmd contains "\{\{nope\}\}", but loadResource /,
-    ],
+    ['check_cmd = "test {{.src"', /^4:13 error check_cmd contains "\{\{\.src", but only \{\{\.src\}\} and /],
+    ['check_cmd = "a {{.src}} {{nope}} {{b}}"', /^4:13 error check_cmd contains "\{\{nope\}\}", but only /],
     ['[[hook]]\ncommand = ""', '5:11 error command is empty: write a command'],
     ['check_cmd = []', /^4:13 error check_cmd names no program: /],
     ['check_cmd = "a\\u0000b"', '4:13 error check_cmd contains a NUL character: remove it'],

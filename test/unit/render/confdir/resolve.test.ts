@@ -91,7 +91,7 @@ describe('which version of a file of conf.d is in effect', () => {
       expect(instance.errors).toEqual(
         ['a', 'z'].map(
           (name) =>
-            `${name}.toml:1: dest /tmp/x belongs to /conf.d/m.toml:1: choose another instance, or remove instance of the two`,
+            `${name}.toml:1: dest /tmp/x belongs to /conf.d/m.toml:1: choose another one, or remove one of the two`,
         ),
       );
     }

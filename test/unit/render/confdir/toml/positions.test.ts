@@ -101,7 +101,7 @@ describe('Positions', () => {
   });
 
   it.each([
-    ['a float without a fraction', 'x = 1.'],
+    ['a float without a fraction', 'x = [1., 2]'],
     ['a day that the month lacks', 'x = 1979-02-30'],
     ['a dotted key that extends a table with a header', 'b.x = 1'],
   ])('finds the other keys in a text that only @iarna/toml accepts: %s', (_name, line) => {
@@ -114,9 +114,9 @@ describe('Positions', () => {
   });
 
   it('finds a value that only @iarna/toml accepts, and gives up if there are many', () => {
-    const lenient = new Positions('x = 1.');
-    expect([lenient.value(['x']), lenient.raw(['x'])]).toEqual([{ line: 1, column: 5 }, '1.']);
-    const many = lines(...Array.from({ length: 20 }, (_, index) => `x${index} = 1.`));
+    const lenient = new Positions('x = 1979-02-30');
+    expect([lenient.value(['x']), lenient.raw(['x'])]).toEqual([{ line: 1, column: 5 }, '1979-02-30']);
+    const many = lines(...Array.from({ length: 20 }, (_, index) => `x${index} = 1979-02-30`));
     expect(new Positions(many).key(['x0'])).toBeUndefined();
   });
 
