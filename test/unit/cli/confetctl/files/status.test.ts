@@ -49,7 +49,7 @@ test('shows the source, the age of its revision, and since when it is lost', asy
     /^source etcdv3 at revision 57, seen 1m3\ds ago: connected to h1:2379\n/,
   );
   expect(await printed(cutOff, '-w', 'table')).toMatch(
-    /^source etcdv3 at revision 57, seen 1m3\ds ago: lost since \d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ \(3\ds\): breakStream off; from the leader\n/,
+    /^source etcdv3 at revision 57, seen 1m3\ds ago: lost since \d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ \(3\ds\): cut off; from the leader\n/,
   );
   expect(
     await printed({ sourceState: 'connecting', sourceRevision: 0, sourceRevisionAt: 0 }, '-w', 'table'),
