@@ -98,7 +98,7 @@ export class MemoryBackend implements Backend {
       if (name === undefined || at + 9 > all.length || end > all.length) {
         throw new ConfetdError(
           'data_loss',
-          `the snapshot is damaged or cut off at byte ${at}; send it again`,
+          `the snapshot is damaged or truncated at byte ${at}; send it again`,
         );
       }
       backend.#set(name, toByteString(all.subarray(at + 9, valueAt)), all.subarray(valueAt, end));

@@ -111,7 +111,7 @@ export class BatchWriter {
     this.#options.onFailure(
       new ConfetdError(
         'disk',
-        `the state could not be onDurable: ${messageOf(error)}; check the disk of the data directory`,
+        `the state could not be written: ${messageOf(error)}; check the disk of the data directory`,
         { cause: error },
       ),
     );

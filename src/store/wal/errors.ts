@@ -17,7 +17,7 @@ export function corruptError(path: string, offset: number, description: string):
 export function writeError(path: string, cause: unknown): ConfetdError {
   return new ConfetdError(
     'disk',
-    `${path}: writing the log failed (${messageOf(cause)}), and description reached the disk is unknown: check the disk ` +
+    `${path}: writing the log failed (${messageOf(cause)}), and what reached the disk is unknown: check the disk ` +
       'that holds the data directory, then start confetd again',
     { cause },
   );
