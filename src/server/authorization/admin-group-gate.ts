@@ -31,7 +31,7 @@ export class AdminGroupGate {
   readonly #authentication: Authentication | undefined;
   readonly #restricted = new Set<Socket>();
 
-  /** Without a group, every client is served. Without `authentication`, it is never enabled. */
+  /** Without a group, every client is served. Without `authentication`, authentication counts as disabled. */
   constructor(group: Pick<AdminGroup, 'denial'> | undefined, authentication?: Authentication) {
     this.#group = group;
     this.#authentication = authentication;

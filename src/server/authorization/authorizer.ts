@@ -35,8 +35,8 @@ export class Authorizer {
   }
 
   /**
-   * Returns the authorized user. The result is a promise only if a password must be verified, or if the local
-   * permissions deny the request and may be stale.
+   * Returns the authorized user. The result is a promise only if authentication must wait, for example to verify a
+   * password, or if the local permissions deny the request and may be stale.
    * @throws etcd's errors for missing or invalid credentials, and `permission_denied`.
    */
   authorize<Request>(access: AccessRequest<Request>): Author | Promise<Author> {

@@ -25,7 +25,7 @@ export interface ServedMethod {
   readonly counts: MethodCounts | undefined;
 }
 
-/** Unsent responses above which no more requests of the call are read. */
+/** The size of unsent responses above which no more requests of the call are read. */
 const MAX_UNSENT_BYTES = 64 * 1024;
 const DEADLINE_EXCEEDED: GrpcStatus = {
   code: Status.DEADLINE_EXCEEDED,
@@ -128,7 +128,7 @@ export class IncomingCall implements StreamReceiver, StreamCall<unknown> {
     this.#read();
   }
 
-  get #isBackpressured(): boolean {
+  get #isReadBlocked(): boolean {
     return (
       this.#isPaused ||
       this.#isUnzipping ||
@@ -137,11 +137,11 @@ export class IncomingCall implements StreamReceiver, StreamCall<unknown> {
     );
   }
 
-  /** Passes the buffered messages to the handler until there is backpressure. */
+  /** Passes the buffered messages to the handler until reading is blocked. */
   #read(): void {
     const stream = this.#stream;
     try {
-      while (!this.#isBackpressured && !this.#isEnded) {
+      while (!this.#isReadBlocked && !this.#isEnded) {
         const message = this.#reader.next();
         if (message === undefined) {
           this.#checkHalfClose();
@@ -155,7 +155,7 @@ export class IncomingCall implements StreamReceiver, StreamCall<unknown> {
     }
     this.#reader.detach();
     stream.setRetainedBytes(this.#reader.bufferedBytes);
-    stream.setPaused(this.#isBackpressured);
+    stream.setPaused(this.#isReadBlocked);
   }
 
   #checkHalfClose(): void {

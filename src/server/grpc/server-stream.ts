@@ -29,9 +29,9 @@ export function serverStream<Request, Response>(
       };
       const stream = method(call.caller, {
         end,
-        *reauthorize(pace) {
+        *reauthorize(slice) {
           checkPermission();
-          if (pace.consume(1)) yield;
+          if (slice.consume(1)) yield;
         },
       });
       try {

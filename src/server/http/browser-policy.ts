@@ -6,7 +6,7 @@ import type { TLSSocket } from 'node:tls';
 import { GRPC_STATUS } from '../../lib/index.js';
 import { hasBody } from './body.js';
 import { isMonitoring } from './public-paths.js';
-import { json, presetHeader, type Reply, send, text } from './response.js';
+import { addPresetHeaders, json, type Reply, send, text } from './response.js';
 
 /** Limits the requests that a browser may send on behalf of the web sites that its user visits. */
 export interface BrowserPolicy {
@@ -37,8 +37,8 @@ export function enforceBrowserPolicy(
   return (request, response) => {
     const { origin = '' } = request.headers;
     const isAllowed = allowsAll || origins.includes(origin);
-    if (!allowsAll && origins.length > 0) presetHeader(response, 'Vary', 'Origin');
-    if (isAllowed) presetHeader(response, ...CORS, allowsAll ? '*' : origin);
+    if (!allowsAll && origins.length > 0) addPresetHeaders(response, 'Vary', 'Origin');
+    if (isAllowed) addPresetHeaders(response, ...CORS, allowsAll ? '*' : origin);
     const host = disallowedHost(request, hosts);
     if (host !== undefined && !isMonitoring(request)) respond(request, response, misdirected(host));
     else if (origins.length > 0 && request.method === 'OPTIONS')
@@ -100,7 +100,7 @@ export function listedHosts(hosts: readonly string[]): HostRule {
  * to this server (DNS rebinding), and browsers then let its scripts use the API. That doesn't work over TLS, because
  * the certificate is for another name.
  */
-export function disallowedHost(
+function disallowedHost(
   { socket, headers, url = '' }: IncomingMessage,
   allows: HostRule,
 ): string | undefined {
@@ -111,7 +111,7 @@ export function disallowedHost(
   return allows(host) ? undefined : host;
 }
 
-/** This host's name, and those that /etc/hosts lists beside it, such as the fully qualified one. DNS isn't asked. */
+/** This host's name, and those that /etc/hosts lists beside it, such as the fully qualified one. DNS isn't queried. */
 export async function readHostNames(): Promise<readonly string[]> {
   const name = hostname();
   const lines = (await readFile('/etc/hosts', 'utf8').catch(() => '')).split('\n');

@@ -23,6 +23,6 @@ async function readAll(): Promise<PageFiles> {
 
 async function read(name: string): Promise<PageFile> {
   const content = await readFile(join(DIRECTORY, name));
-  const tag = `"${createHash('sha256').update(content).digest('base64url')}"`;
-  return { content, packed: await promisify(gzip)(content), tag };
+  const etag = `"${createHash('sha256').update(content).digest('base64url')}"`;
+  return { content, gzipped: await promisify(gzip)(content), etag };
 }

@@ -32,11 +32,11 @@ const PRESET = Symbol('preset headers');
 type PresetResponse = ServerResponse & { [PRESET]?: readonly string[] };
 
 /** Adds alternating names and values to the headers that {@link writeHead} will send. */
-export function presetHeader(response: PresetResponse, ...headers: readonly string[]): void {
+export function addPresetHeaders(response: PresetResponse, ...headers: readonly string[]): void {
   response[PRESET] = [...presetHeaders(response), ...headers];
 }
 
-/** The names and values from {@link presetHeader}. */
+/** The names and values from {@link addPresetHeaders}. */
 export function presetHeaders(response: PresetResponse): readonly string[] {
   return response[PRESET] ?? [];
 }

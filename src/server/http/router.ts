@@ -8,6 +8,33 @@ import { cleanPath, escapePath, parseTarget } from './request-target.js';
 import type { Reply } from './response.js';
 import { json, NOT_FOUND, send, text } from './response.js';
 
+export type Verb = 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE';
+
+export interface HttpRequest {
+  readonly verb: Verb;
+  /** Normalized, and without percent-encoding. */
+  readonly path: ByteString;
+  /** As sent, without the question mark. */
+  readonly query: string;
+  readonly headers: IncomingHttpHeaders;
+  /** Must be called synchronously when the request arrives. Rejects if the body is too long or incomplete. */
+  readonly body: () => Promise<Buffer>;
+  /** For routes that respond themselves. */
+  readonly response: ServerResponse;
+}
+
+/** The handler of a path. */
+export interface Route {
+  /** With a '/' at the end, the route serves the directory and everything below; a single '/' only itself. */
+  readonly path: string;
+  /** Other verbs get status 405, with this list in the header Allow. GET includes HEAD. */
+  readonly verbs: readonly Verb[];
+  /** Must be set by routes that read the body. */
+  readonly maxBodyBytes?: number;
+  /** Returns the response, or undefined if the route responds itself. */
+  readonly serve: (request: HttpRequest) => Promise<Reply | undefined>;
+}
+
 export interface RouterOptions {
   /** The limit for routes that don't read the body. */
   readonly maxBodyBytes: number;
@@ -82,31 +109,4 @@ function sendError(response: ServerResponse, error: unknown, path: string, log: 
   }
   log.error({ err: error, path }, 'unexpected error in an HTTP request');
   send(response, json(500, { error: "internal error; see the daemon's log for details" }));
-}
-
-export type Verb = 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE';
-
-export interface HttpRequest {
-  readonly verb: Verb;
-  /** Normalized, and without percent-encoding. */
-  readonly path: ByteString;
-  /** As sent, without the question mark. */
-  readonly query: string;
-  readonly headers: IncomingHttpHeaders;
-  /** Must be called synchronously when the request arrives. Rejects if the body is too long or incomplete. */
-  readonly body: () => Promise<Buffer>;
-  /** For routes that respond themselves. */
-  readonly response: ServerResponse;
-}
-
-/** The handler of a path. */
-export interface Route {
-  /** With a '/' at the end, the route serves the directory and everything below; a single '/' only itself. */
-  readonly path: string;
-  /** Other verbs get status 405, with this list in the header Allow. GET includes HEAD. */
-  readonly verbs: readonly Verb[];
-  /** Must be set by routes that read the body. */
-  readonly maxBodyBytes?: number;
-  /** Returns the response, or undefined if the route responds itself. */
-  readonly serve: (request: HttpRequest) => Promise<Reply | undefined>;
 }

@@ -3,10 +3,8 @@ import type { HttpRequest, Route } from './router.js';
 
 export interface PageFile {
   readonly content: Buffer;
-  /** The content, compressed with gzip. */
-  readonly packed: Buffer;
-  /** The ETag. */
-  readonly tag: string;
+  readonly gzipped: Buffer;
+  readonly etag: string;
 }
 
 /** The files of the web page, by their names. */
@@ -37,8 +35,8 @@ export function pageRoutes(files: () => Promise<PageFiles>): Route[] {
   const serveFile = async (name: string, { headers: requestHeaders }: HttpRequest): Promise<Reply> => {
     const file = (await files()).get(name);
     if (file === undefined) return NOT_FOUND;
-    const headers = { ...HEADERS, ETag: file.tag };
-    if (requestHeaders['if-none-match'] === file.tag) return { status: 304, headers, body: '' };
+    const headers = { ...HEADERS, ETag: file.etag };
+    if (requestHeaders['if-none-match'] === file.etag) return { status: 304, headers, body: '' };
     const contentType = CONTENT_TYPES[name.replace(/^.*\./, '')] ?? '';
     if (!/\bgzip\b/.test(String(requestHeaders['accept-encoding'])))
       return { status: 200, contentType, headers, body: file.content };
@@ -46,7 +44,7 @@ export function pageRoutes(files: () => Promise<PageFiles>): Route[] {
       status: 200,
       contentType,
       headers: { ...headers, 'Content-Encoding': 'gzip' },
-      body: file.packed,
+      body: file.gzipped,
     };
   };
   return [

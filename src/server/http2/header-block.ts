@@ -7,7 +7,7 @@ const PRIORITY_BYTES = 5;
 /** The headers or trailers of a request, which may continue in further frames. */
 export class HeaderBlock {
   readonly stream: number;
-  /** Whether the request ends with them. */
+  /** Whether the HEADERS frame has END_STREAM. */
   readonly isEnd: boolean;
   isComplete: boolean;
   bytes: Buffer;

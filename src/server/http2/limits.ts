@@ -5,7 +5,7 @@ import { MAX_FRAME_BYTES } from './frames.js';
 
 /** The limits of an HTTP/2 server. */
 export interface Http2Limits {
-  /** Per connection. */
+  /** SETTINGS_MAX_CONCURRENT_STREAMS, for each connection. */
   readonly maxConcurrentStreams: number;
   /** SETTINGS_MAX_FRAME_SIZE: the longest payload that is accepted. */
   readonly maxFrameBytes: number;
@@ -28,7 +28,7 @@ export const CONNECTION_WINDOW = 4 * 1024 * 1024;
 /** The memory of the host, or of the container if that has less. */
 const MEMORY_BYTES = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
 
-/** The intervals are etcd's. */
+/** The keep-alive interval and timeout are etcd's defaults. */
 export const DEFAULT_HTTP2_LIMITS: Http2Limits = {
   maxConcurrentStreams: 16_384,
   maxFrameBytes: MAX_FRAME_BYTES,

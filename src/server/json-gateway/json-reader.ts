@@ -128,8 +128,8 @@ export class JsonReader {
   /** `prefix` is the shortest text that puts a parser into the current state, so that it reports the same error. */
   #throwSyntaxError(prefix: string): never {
     const rest = this.#text.slice(this.#at, this.#at + ERROR_WINDOW);
-    const { message: sentence, at } = findJsonSyntaxError(prefix + rest);
-    if (at !== undefined) throw invalidJson(sentence);
+    const { message, at } = findJsonSyntaxError(prefix + rest);
+    if (at !== undefined) throw invalidJson(message);
     throw invalidJson(rest.length < ERROR_WINDOW ? 'unexpected EOF' : 'invalid string or numeric literal');
   }
 }

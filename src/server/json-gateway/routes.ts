@@ -66,15 +66,15 @@ export function gatewayRoutes(
     const { definition, handlers } = services[service as keyof typeof PATHS] ?? {};
     if (definition === undefined || handlers === undefined) continue;
     for (const [name, paths] of Object.entries(PATHS[service as keyof typeof PATHS])) {
-      const method = definition[name] as Definition;
-      const call: GatewayMethod = {
-        definition: method,
+      const methodDefinition = definition[name] as Definition;
+      const method: GatewayMethod = {
+        definition: methodDefinition,
         handler: handlers[name] as GatewayMethod['handler'],
-        counts: counts?.of(method),
-        messages: METHODS[method.path] as GatewayMethod['messages'],
+        counts: counts?.of(methodDefinition),
+        messages: METHODS[methodDefinition.path] as GatewayMethod['messages'],
       };
       for (const prefix of PREFIXES)
-        for (const path of paths) routes.push(methodRoute(`${prefix}${path}`, call, gateway));
+        for (const path of paths) routes.push(methodRoute(`${prefix}${path}`, method, gateway));
     }
   }
   for (const prefix of PREFIXES)
@@ -82,31 +82,31 @@ export function gatewayRoutes(
   return routes;
 }
 
-function methodRoute(path: string, call: GatewayMethod, gateway: Gateway): Route {
-  const serve = isStreaming(call.definition) ? serveStream : serveUnary;
+function methodRoute(path: string, method: GatewayMethod, gateway: Gateway): Route {
+  const serve = isStreaming(method.definition) ? serveStream : serveUnary;
   return {
     path,
     verbs: VERBS,
     maxBodyBytes: JSON_EXPANSION * maxReceiveBytes(gateway.context.limits),
     serve: async (request) =>
-      request.verb === 'POST' ? await serve(request, call, gateway) : gateway.errors.notAllowed,
+      request.verb === 'POST' ? await serve(request, method, gateway) : gateway.errors.notAllowed,
   };
 }
 
 async function serveUnary(
   http: HttpRequest,
-  call: GatewayMethod,
+  method: GatewayMethod,
   { context, errors }: Gateway,
 ): Promise<Reply | undefined> {
-  const { definition, handler, messages, counts } = call;
+  const { definition, handler, messages, counts } = method;
   let startMs: number | undefined;
   let encoded: Buffer;
   try {
     // Like etcd, ignores what follows the first value.
-    const request = decode(call, jsonReader(await http.body(), context).next() ?? null, context);
+    const request = decode(method, jsonReader(await http.body(), context).next() ?? null, context);
     startMs = counts?.begin();
-    const method = handler as UnaryHandler<unknown, unknown>;
-    encoded = definition.responseSerialize(await method(request, new GatewayCaller(http)));
+    const unaryHandler = handler as UnaryHandler<unknown, unknown>;
+    encoded = definition.responseSerialize(await unaryHandler(request, new GatewayCaller(http)));
   } catch (error) {
     const status = toGrpcStatus(error, context.log);
     if (startMs !== undefined) counts?.ended(status.code, startMs);
@@ -120,18 +120,18 @@ async function serveUnary(
 
 async function serveStream(
   http: HttpRequest,
-  call: GatewayMethod,
+  method: GatewayMethod,
   { context, batcher, errors }: Gateway,
 ): Promise<Reply | undefined> {
-  const { definition, handler, messages, counts } = call;
+  const { definition, handler, messages, counts } = method;
   const { response } = http;
   const requests: unknown[] = [];
   try {
     const reader = jsonReader(await http.body(), context);
-    if (!definition.requestStream) requests.push(decode(call, reader.next() ?? null, context));
+    if (!definition.requestStream) requests.push(decode(method, reader.next() ?? null, context));
     else
       for (let json = reader.next(); json !== undefined; json = reader.next())
-        requests.push(decode(call, json, context));
+        requests.push(decode(method, json, context));
   } catch (error) {
     return errors.reply(toGrpcStatus(error, context.log));
   }

@@ -1,10 +1,10 @@
 import { isLoopback } from '../../lib/index.js';
 import { hostPort } from './listen-url.js';
 
-/** What anyone who can connect to a port without authentication is able to do. */
+/** For each service, what anyone who can connect without authentication is able to do. */
 const RISKS = {
   clients: 'read and change all keys, and so the files made from them',
-  /** It doesn't know whether its cluster has users. */
+  /** A proxy doesn't know whether its cluster has users. */
   proxy: 'reach the cluster, and read and change all keys unless it has authentication enabled',
   /** A daemon without a member. */
   render: 'see what is rendered',
@@ -13,8 +13,8 @@ const RISKS = {
 
 type Service = keyof typeof RISKS;
 
-const LOCAL = ', or listen on this machine only: --listen-client-urls http://127.0.0.1:2379';
-const PROTECTED = 'if a firewall protects this port, --insecure-listen ends this warning';
+const LOOPBACK_HINT = ', or listen on this machine only: --listen-client-urls http://127.0.0.1:2379';
+const FIREWALL_HINT = 'if a firewall protects this port, --insecure-listen ends this warning';
 
 interface Port {
   readonly service: Service;
@@ -35,34 +35,34 @@ export interface ExposureOptions {
 /** The ports of this daemon that other machines can reach, and whether they are protected. */
 export class Exposure {
   readonly #options: ExposureOptions;
-  readonly #deps: Port[] = [];
+  readonly #ports: Port[] = [];
 
   constructor(options: ExposureOptions) {
     this.#options = options;
   }
 
-  /** `url` is the one that was asked for. */
+  /** Records a port. `url` is the configured URL, and `bound` is the address that it was bound to. */
   add(service: Service, url: string, bound: { host: string; port: number }): void {
     if (isLoopback(bound.host)) return;
-    this.#deps.push({ service, address: hostPort(bound), encrypted: url.startsWith('https://') });
+    this.#ports.push({ service, address: hostPort(bound), encrypted: url.startsWith('https://') });
   }
 
-  /** What the operator should change; nothing under --insecure-listen. */
+  /** Returns a warning, with a remedy, for each group of unprotected ports; none with --insecure-listen. */
   readonly warnings = (): string[] => {
     if (this.#options.insecureListen) return [];
     const services = Object.keys(RISKS) as Service[];
     return services.flatMap((service) => {
-      const ports = this.#deps.filter((port) => port.service === service);
+      const ports = this.#ports.filter((port) => port.service === service);
       const open = ports.filter((port) => !this.#authenticates(port));
-      const readable = ports.filter((port) => this.#authenticates(port) && !port.encrypted);
-      const remedy = `run \`confetctl certs init\` for TLS with certificates${service === 'peers' ? '' : LOCAL}; ${PROTECTED}`;
+      const unencrypted = ports.filter((port) => this.#authenticates(port) && !port.encrypted);
+      const remedy = `run \`confetctl certs init\` for TLS with certificates${service === 'peers' ? '' : LOOPBACK_HINT}; ${FIREWALL_HINT}`;
       return [
-        ...about(
+        ...formatWarning(
           open,
           `open to the network without ${service === 'proxy' ? 'TLS with client certificates' : 'authentication'}: whoever connects can ${RISKS[service]}; ${remedy}`,
         ),
-        ...about(
-          readable,
+        ...formatWarning(
+          unencrypted,
           `not encrypted: whoever can read the network traffic sees keys and passwords; ${remedy}`,
         ),
       ];
@@ -76,6 +76,6 @@ export class Exposure {
   }
 }
 
-function about(ports: readonly Port[], sentence: string): string[] {
-  return ports.length === 0 ? [] : [`${ports.map(({ address }) => address).join(', ')}: ${sentence}`];
+function formatWarning(ports: readonly Port[], warning: string): string[] {
+  return ports.length === 0 ? [] : [`${ports.map(({ address }) => address).join(', ')}: ${warning}`];
 }

@@ -43,7 +43,7 @@ const LINGER_MS = 2_000;
  * So only the sending side is closed at first, and what arrives is discarded.
  */
 export function lingerIfIncomplete(request: IncomingMessage, response: ServerResponse, clock: Clock): void {
-  // Before the server's own listener, which closes the connection.
+  // This must run before the server's own listener, which closes the connection.
   response.prependOnceListener('finish', () => {
     const { socket } = request;
     if (request.complete) return;

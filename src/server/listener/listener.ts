@@ -299,7 +299,7 @@ function listenError(error: Error, address: ListenAddress, suggestion: string): 
 }
 
 /** Sums the traffic of any number of sockets, open or closed. */
-export class SocketByteCounter {
+class SocketByteCounter {
   readonly #open = new Set<Socket>();
   #received = 0;
   #sent = 0;

@@ -56,7 +56,7 @@ async function decodeBase64(text: Buffer, clock: Pick<Clock, 'yield'>): Promise<
 async function addSerials(bytes: Buffer, serials: Set<string>, clock: Pick<Clock, 'yield'>): Promise<void> {
   const list = new DerReader(new DerReader(bytes).next(SEQUENCE)).next(SEQUENCE);
   const fields = new DerReader(list);
-  // Version, signature algorithm, issuer, date, date of the next list.
+  // Skips the fields version, signature, issuer, thisUpdate and nextUpdate.
   if (fields.tag === INTEGER) fields.next(INTEGER);
   fields.next(SEQUENCE);
   fields.next(SEQUENCE);

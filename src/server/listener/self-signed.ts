@@ -12,14 +12,14 @@ import { DAY_MS, EXPIRES_SOON_MS, type TlsFiles } from './tls-files.js';
  * with `usage` if they can't be written.
  */
 export async function selfSignedCertificate(
-  whose: 'client' | 'peer',
+  kind: 'client' | 'peer',
   dataDirectory: string,
   hosts: readonly string[],
   validityYears: number,
   clock: Clock,
 ): Promise<TlsFiles> {
-  const directory = join(dataDirectory, 'fixtures', whose);
-  const flag = whose === 'client' ? '--auto-tls' : '--peer-auto-tls';
+  const directory = join(dataDirectory, 'fixtures', kind);
+  const flag = kind === 'client' ? '--auto-tls' : '--peer-auto-tls';
   const files = {
     certFile: join(directory, 'cert.pem'),
     keyFile: join(directory, 'key.pem'),

@@ -36,7 +36,7 @@ export interface AllowedNames {
 /** TLS versions and cipher suites, as Node.js names them. */
 export type TlsProtocol = Pick<SecureContextOptions, 'minVersion' | 'maxVersion' | 'ciphers'>;
 
-/** The validated contents of those files, for listeners and for this member's own connections. */
+/** The validated contents of the {@link TlsFiles}, for listeners and for this member's own connections. */
 export interface ListenerTls {
   readonly cert: Buffer;
   readonly key: Buffer;

@@ -5,10 +5,12 @@ import { type Clock, sleep } from '../../lib/io/index.js';
 import { type ConfiguredAddress, hostPort, unavailableAddressReason } from './listen-url.js';
 
 const POLL_MS = 500;
-/** Not for ever: systemd holds back the rest of the boot while a unit is starting. It restarts one that has failed. */
+/**
+ * The wait is bounded, because systemd delays the rest of the boot while a unit is starting, but restarts a failed one.
+ */
 const MAX_WAIT_MS = 120_000;
 
-export interface AddressPorts {
+export interface AddressWaitDeps {
   readonly clock: Clock;
   readonly log: Log;
   /** Resolves with the system's error code if nothing can listen on this host; see {@link probeAddress}. */
@@ -21,22 +23,22 @@ export interface AddressPorts {
  */
 export async function waitForAddresses(
   addresses: readonly ConfiguredAddress[],
-  { clock, log, probe }: AddressPorts,
+  { clock, log, probe }: AddressWaitDeps,
   signal: AbortSignal,
 ): Promise<void> {
   const deadlineMs = clock.monotonicMs() + MAX_WAIT_MS;
-  for (const wanted of addresses) {
+  for (const configured of addresses) {
     // All interfaces, or the default: these need no network.
-    if (['', '0.0.0.0', '127.0.0.1'].includes(wanted.host)) continue;
-    const address = hostPort(wanted);
+    if (['', '0.0.0.0', '127.0.0.1'].includes(configured.host)) continue;
+    const address = hostPort(configured);
     for (let attempt = 0; !signal.aborted; attempt++) {
-      const reason = unavailableAddressReason(await probe(wanted.host));
+      const reason = unavailableAddressReason(await probe(configured.host));
       if (reason === undefined) {
         if (attempt > 0) log.info({ address }, 'the address to listen on is available now');
         break;
       }
       const problem = `can't listen on ${address}: ${reason}`;
-      const remedy = `if it is not an address of this host, correct ${wanted.flag}`;
+      const remedy = `if it is not an address of this host, correct ${configured.flag}`;
       if (clock.monotonicMs() >= deadlineMs)
         throw new ConfetdError('unavailable', `${problem}, even after ${MAX_WAIT_MS / 1000} s; ${remedy}`);
       if (attempt === 0)

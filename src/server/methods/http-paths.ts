@@ -31,8 +31,8 @@ export interface PathResults {
 }
 
 /** Each port serves some of the paths. The methods receive the query. */
-export type PathMethods<Answers = PathResults> = {
-  readonly [Path in keyof Answers]?: Method<URLSearchParams, Answers[Path]>;
+export type PathMethods<Results = PathResults> = {
+  readonly [Path in keyof Results]?: Method<URLSearchParams, Results[Path]>;
 };
 
 interface MemberPathDeps {
@@ -62,7 +62,8 @@ export function peerPaths(versions: ApiVersions, member: () => MemberService | u
       run: async () => {
         const list = await member()?.memberList({ linearizable: false });
         if (list === undefined) throw new ConfetdError('unavailable', 'the member is starting');
-        // Whoever first connects with the ID of a member that hasn't started becomes that member.
+        // The ID of a member that hasn't started is hidden, because the first peer to connect with it becomes that
+        // member.
         return {
           ...list,
           members: list.members.map((listed) => (listed.name === '' ? { ...listed, ID: 0n } : listed)),

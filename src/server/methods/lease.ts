@@ -23,7 +23,7 @@ interface LeaseDeps {
   readonly clock: Clock;
 }
 
-/** The Lease service. A lease belongs to those who may access its keys. */
+/** The Lease service. Access to a lease requires permission for its keys. */
 export function leaseMethods({
   member,
   gate,
@@ -77,10 +77,10 @@ export function leaseMethods({
 
   function* requireAll<T>(permission: AccessPolicy<T>, requests: readonly T[], user: string): Sliced<void> {
     if (!rules.isEnabled) return;
-    const pace = new SliceBudget(CHECKS_PER_SLICE);
+    const slice = new SliceBudget(CHECKS_PER_SLICE);
     for (const request of requests) {
       requirePermission(rules, user, permission, request);
-      if (pace.consume(1)) yield;
+      if (slice.consume(1)) yield;
     }
   }
 }

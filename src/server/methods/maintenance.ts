@@ -1,4 +1,4 @@
-import { ConfetdError, etcdError } from '../../lib/index.js';
+import { ConfetdError, etcdError, etcdMessage } from '../../lib/index.js';
 import type { SnapshotResponse } from '../../proto/generated/etcd_rpc.js';
 import {
   DowngradeRequest_DowngradeAction as Action,
@@ -100,7 +100,7 @@ function statusResponse(
 ): StatusResponse {
   const status = member.status();
   const targetVersion = member.downgradeTarget;
-  const leaderless = etcdError('noLeader').message;
+  const leaderless = etcdMessage('noLeader');
   const errors = [...status.errors];
   if (status.leader === 0n && !errors.includes(leaderless)) errors.unshift(leaderless);
   return {
@@ -139,7 +139,7 @@ export async function downgrade(
   } else {
     const target = /^(\d+)\.(\d+)(?:\.\d+)?$/.exec(version);
     if (target === null) throw etcdError('badDowngradeVersion');
-    // Only one step is possible, also in etcd.
+    // As in etcd, the target must be exactly one minor version lower.
     if (Number(target[1]) !== major || Number(target[2]) !== minor - 1)
       throw etcdError('invalidDowngradeTarget');
     if (inProgress) throw etcdError('downgradeInProgress');

@@ -89,7 +89,7 @@ export interface StreamEvents {
    * Users or roles have changed: the stream must cancel every request for which {@link AuthorizedStream.denial} now
    * returns an error.
    */
-  reauthorize?(pace: SliceBudget): Sliced<void>;
+  reauthorize?(slice: SliceBudget): Sliced<void>;
 }
 
 export interface AuthorizedStream<Request, Handler> {
@@ -225,11 +225,11 @@ export class MemberGate {
       };
       const remove = this.#streams.add({
         end: () => events.end(etcdError('stopped')),
-        *reauthorize(pace) {
+        *reauthorize(slice) {
           const user = currentUser();
           const isValid = rules.allows(user, []) && rules.passwordTag(user) === passwordTag;
           if (user !== '' && !isValid) events.end(etcdError('invalidAuthToken'));
-          else if (events.reauthorize !== undefined) yield* events.reauthorize(pace);
+          else if (events.reauthorize !== undefined) yield* events.reauthorize(slice);
         },
       });
       const checkedHandler = (): Handler => {

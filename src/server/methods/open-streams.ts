@@ -7,7 +7,7 @@ const CHECKS_PER_SLICE = 1_000;
 export interface TrackedStream {
   end(): void;
   /** Cancels the requests that are no longer permitted. */
-  reauthorize(pace: SliceBudget): Sliced<void>;
+  reauthorize(slice: SliceBudget): Sliced<void>;
 }
 
 /** Tracks streams that would otherwise never end, so that a shutdown or a change of permissions can end them. */
@@ -58,10 +58,10 @@ export class OpenStreams {
   }
 
   *#reauthorizeAll(): Sliced<void> {
-    const pace = new SliceBudget(CHECKS_PER_SLICE);
+    const slice = new SliceBudget(CHECKS_PER_SLICE);
     for (const stream of this.#streams) {
-      yield* stream.reauthorize(pace);
-      if (pace.consume(1)) yield;
+      yield* stream.reauthorize(slice);
+      if (slice.consume(1)) yield;
     }
   }
 }

@@ -11,7 +11,7 @@ export interface RenderControl {
   status(): Promise<RenderStatusResponse>;
   /**
    * Explains what a file is rendered from, selected by its path or else by its resource. Each list has at most `limit`
-   * entries. `reveal` includes what is sensitive.
+   * entries. With `reveal`, sensitive values aren't redacted.
    */
   why(dest: string, resource: string, limit: number, reveal?: boolean): Promise<RenderWhyResponse>;
   /** Pauses a file, or all files for '', for `forMs` milliseconds; 0 pauses until it is resumed. */

@@ -36,7 +36,10 @@ export function renderMethods(render: RenderControl, authorizer: RenderAuthorize
   const canRead = (author: Author, { subtrees }: Pick<ResourceStatus, 'subtrees'>): boolean =>
     authorizer.allows(author, subtrees, 'read');
   const canReadAll = (author: Author): boolean => authorizer.allows(author, [''], 'read');
-  /** Root's account isn't enough: a program of root may pass on the requests of a user with few permissions. */
+  /**
+   * The root account alone isn't enough: a program that runs as root may forward the requests of a user with few
+   * permissions.
+   */
   const mayReveal = async (author: Author, caller: Caller): Promise<boolean> =>
     canReadAll(author) && (await isRootOrOwnAccount(caller));
   const readable = <File extends Pick<ResourceStatus, 'subtrees'>>(

@@ -24,7 +24,7 @@ export interface V2Methods {
   /** Whether a member with this ID was removed from the cluster. */
   readonly isRemoved: Method<bigint, boolean>;
   readonly statistics: Method<void, MemberStatistics>;
-  readonly outcomes: Method<void, V2ActionCounts>;
+  readonly actionCounts: Method<void, V2ActionCounts>;
 }
 
 export function v2Methods(member: MemberService, gate: MemberGate): V2Methods {
@@ -71,6 +71,6 @@ export function v2Methods(member: MemberService, gate: MemberGate): V2Methods {
     }),
     isRemoved: gate.method({ ...unrestricted, run: async (id) => member.isRemoved(id) }),
     statistics: gate.method({ ...unrestricted, run: async () => member.statistics() }),
-    outcomes: gate.method({ ...unrestricted, run: async () => keys.counts }),
+    actionCounts: gate.method({ ...unrestricted, run: async () => keys.counts }),
   };
 }

@@ -29,7 +29,7 @@ export interface AdmittedPeer {
 /** Checks the hello of a peer and the member ID that it wants to reach. */
 export type Admit = (hello: Hello | undefined, to: bigint) => Promise<AdmittedPeer | Refusal>;
 
-/** Is notified when the stream of an admitted peer opens or closes. */
+/** A listener for the streams of admitted peers. */
 export interface StreamTracker {
   onStreamOpened(stream: IncomingMessages, hello: Hello): void;
   onStreamClosed(stream: IncomingMessages, hello: Hello): void;

@@ -20,7 +20,7 @@ export class IncomingSnapshot implements StreamHandler<SnapshotPart> {
    */
   readonly #parts = new Readable({ objectMode: true, highWaterMark: 1, read: () => this.#resume() });
   #stallTimer: Timer | undefined;
-  #counts: PeerStats | undefined;
+  #stats: PeerStats | undefined;
 
   /** `begin` resolves when this transfer may replace an earlier one. */
   constructor(
@@ -40,7 +40,7 @@ export class IncomingSnapshot implements StreamHandler<SnapshotPart> {
     this.#stallTimer?.cancel();
     this.#call.pause();
     this.#parts.push(part);
-    if (this.#counts !== undefined) this.#counts.receivedBytes += part.data.length;
+    if (this.#stats !== undefined) this.#stats.receivedBytes += part.data.length;
   }
 
   onHalfClose(): void {
@@ -85,7 +85,7 @@ export class IncomingSnapshot implements StreamHandler<SnapshotPart> {
         if (message?.type !== MessageType.SNAP || message.from !== from || message.to !== to)
           throw new ConfetdError('invalid_argument', 'a snapshot without its SNAP message');
         await begin(this);
-        this.#counts = this.#deps.traffic.forPeer(from);
+        this.#stats = this.#deps.traffic.forPeer(from);
         await admitted.host.receiveSnapshot(message, snapshotChunks(parts));
       }
       this.#call.send({ refusal: typeof admitted === 'object' ? Refusal.ADMITTED : admitted });

@@ -44,7 +44,7 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
   /** The streams without a direct connection, by their tickets. */
   readonly #tickets = new Map<string, IncomingMessages>();
   #host: PeerHost | undefined;
-  #meetings: IncomingPeerListener | undefined;
+  #peerListener: IncomingPeerListener | undefined;
   /** The newest snapshot transfer to this member. */
   #transfer: IncomingSnapshot | undefined;
 
@@ -78,9 +78,9 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
   }
 
   /** Sets the host that handles requests. Until then, peers get the response that the member is starting. */
-  connect(host: PeerHost, meetings: IncomingPeerListener): void {
+  connect(host: PeerHost, peerListener: IncomingPeerListener): void {
     this.#host = host;
-    this.#meetings = meetings;
+    this.#peerListener = peerListener;
   }
 
   accept(socket: Duplex): void {
@@ -123,14 +123,14 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
     this.#tickets.set(stream.ticket, stream);
     // Whatever is still in flight on the previous stream is older than anything on the new one.
     previous?.end();
-    this.#meetings?.onPeerConnected(hello);
+    this.#peerListener?.onPeerConnected(hello);
   }
 
   onStreamClosed(stream: IncomingMessages, { memberId: id }: Hello): void {
     this.#tickets.delete(stream.ticket);
     if (this.#streams.get(id) !== stream) return;
     this.#streams.delete(id);
-    this.#meetings?.onPeerDisconnected(id);
+    this.#peerListener?.onPeerDisconnected(id);
   }
 
   readonly #admit: Admit = async (hello, to) => {

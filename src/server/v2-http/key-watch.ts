@@ -56,10 +56,10 @@ export class KeyWatch implements V2WatchSink, Flushable {
     const keyWatch = new KeyWatch(response, deps, stream);
     const authorized = deps.methods.watch(caller, {
       end: () => keyWatch.#finish('shutdown'),
-      *reauthorize(pace) {
+      *reauthorize(slice) {
         // The client will reconnect, and then gets status 401.
         if (authorized.denial(spec) !== undefined) keyWatch.#finish('shutdown');
-        if (pace.consume(1)) yield;
+        if (slice.consume(1)) yield;
       },
     });
     try {

@@ -2,7 +2,7 @@ import type { Clock } from '../../lib/io/index.js';
 import type { V2Event } from '../../store/v2/index.js';
 import { HttpCaller } from '../http/caller.js';
 import { cleanPath } from '../http/request-target.js';
-import { presetHeader, type Reply, sendChunked } from '../http/response.js';
+import { addPresetHeaders, type Reply, sendChunked } from '../http/response.js';
 import type { HttpRequest, Route } from '../http/router.js';
 import type { V2Methods } from '../methods/v2.js';
 import { catchAsReply, keyErrorReply } from './errors.js';
@@ -28,7 +28,7 @@ export function keysRoute(deps: KeysRouteDeps): Route {
     maxBodyBytes: FORM_EXPANSION * deps.maxRequestBytes,
     verbs: ['HEAD', 'GET', 'PUT', 'POST', 'DELETE'],
     serve: (request) => {
-      presetHeader(request.response, 'X-Etcd-Cluster-Id', deps.headers.clusterId);
+      addPresetHeaders(request.response, 'X-Etcd-Cluster-Id', deps.headers.clusterId);
       return serve(request, deps).catch(catchAsReply(keyErrorReply));
     },
   };

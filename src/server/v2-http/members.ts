@@ -4,7 +4,7 @@ import type { GoJson } from '../../lib/text/index.js';
 import { findJsonSyntaxError, isRecord, jsonKind, parseJson } from '../../lib/text/index.js';
 import type { Member } from '../../proto/generated/etcd_rpc.js';
 import { HttpCaller } from '../http/caller.js';
-import { jsonLine, presetHeader, type Reply, text } from '../http/response.js';
+import { addPresetHeaders, jsonLine, type Reply, text } from '../http/response.js';
 import type { HttpRequest, Route } from '../http/router.js';
 import type { MethodTable } from '../methods/table.js';
 import type { V2Methods } from '../methods/v2.js';
@@ -39,7 +39,7 @@ export function membersRoute(methods: MemberMethods): Route {
     verbs: ['GET', 'POST', 'DELETE', 'PUT'],
     maxBodyBytes: MAX_BODY_BYTES,
     serve: async (request) => {
-      presetHeader(request.response, 'X-Etcd-Cluster-Id', methods.clusterId);
+      addPresetHeaders(request.response, 'X-Etcd-Cluster-Id', methods.clusterId);
       const name = request.path.slice(PREFIX.length + 1);
       return await HANDLERS[request.verb](methods, name, request).catch(catchAsReply(errorReply));
     },

@@ -24,7 +24,7 @@ export function statsRoutes(
     route('self', async () => json(200, selfStats(await methods.statistics(), clock.wallMs()))),
     route('leader', async () => leaderStats(await methods.statistics())),
     route('store', async () =>
-      json(200, { ...storeStats(await methods.outcomes()), watchers: waiting.clients }),
+      json(200, { ...storeStats(await methods.actionCounts()), watchers: waiting.clients }),
     ),
   ];
 }
@@ -79,12 +79,12 @@ const COUNTERS = [
   ['compareAndDelete', 'compareAndDeleteSuccess', 'compareAndDeleteFail'],
 ] as const;
 
-function storeStats(outcomes: V2ActionCounts): GoJsonObject {
+function storeStats(actionCounts: V2ActionCounts): GoJsonObject {
   const stats: Record<string, number> = {};
   for (const [action, success, fail] of COUNTERS) {
-    stats[success] = outcomes.get(action)?.succeeded ?? 0;
-    stats[fail] = outcomes.get(action)?.failed ?? 0;
+    stats[success] = actionCounts.get(action)?.succeeded ?? 0;
+    stats[fail] = actionCounts.get(action)?.failed ?? 0;
   }
-  stats.expireCount = outcomes.get('expire')?.succeeded ?? 0;
+  stats.expireCount = actionCounts.get('expire')?.succeeded ?? 0;
   return stats;
 }

@@ -55,11 +55,11 @@ export class HeaderDecoder<Headers> {
       } else {
         if (first >= 0x20 && first < 0x40)
           throw ConnectionError.compression('a dynamic table size update within a header block');
-        const isIndexed = first >= 0x40;
-        const index = this.#integer(isIndexed ? 6 : 4);
+        const addsToTable = first >= 0x40;
+        const index = this.#integer(addsToTable ? 6 : 4);
         name = index === 0 ? this.#string() : this.#entry(index).name;
         value = this.#string();
-        if (isIndexed) {
+        if (addsToTable) {
           this.#table.add(name, value);
           isSameTable = false;
         }

@@ -172,7 +172,7 @@ test('only status methods are available without credentials', () => {
     ),
   );
   expect(open).toEqual([
-    ...['isRemoved', 'statistics', 'outcomes'].map((name) => `V2 ${name}`),
+    ...['isRemoved', 'statistics', 'actionCounts'].map((name) => `V2 ${name}`),
     ...Object.keys(paths).map((path) => `paths ${path}`),
   ]);
 });

@@ -2,7 +2,7 @@ import type { WatchBatch, Watcher, WatchSink, WatchSpec } from '../../../../stor
 import type { StreamCall } from '../../call.js';
 import { type EventCache, encodeWatchId, joinResponse } from './encoding.js';
 
-/** Size of merged events above which they are sent. */
+/** Merged events are sent when they reach this size. */
 const MERGE_BYTES = 64 * 1024;
 
 /** The options of one watcher. */

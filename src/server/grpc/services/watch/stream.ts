@@ -90,7 +90,7 @@ class WatchStream implements ChannelOwner, StreamHandler<WatchRequest> {
     try {
       this.#authorized = method(call.caller, {
         end: (reason) => this.#fail(reason),
-        reauthorize: (pace) => this.#reauthorize(pace),
+        reauthorize: (slice) => this.#reauthorize(slice),
       });
     } catch (error) {
       this.#fail(error);
@@ -133,7 +133,7 @@ class WatchStream implements ChannelOwner, StreamHandler<WatchRequest> {
   }
 
   /** Cancels the watchers that the client isn't permitted to have any more. */
-  *#reauthorize(pace: SliceBudget): Sliced<void> {
+  *#reauthorize(slice: SliceBudget): Sliced<void> {
     for (const channel of this.#channels.values()) {
       const denial = this.#authorized?.denial(channel.spec.watch);
       if (denial !== undefined) {
@@ -141,7 +141,7 @@ class WatchStream implements ChannelOwner, StreamHandler<WatchRequest> {
         this.#remove(channel);
         this.#respond({ watchId: channel.spec.id, canceled: true, cancelReason: cancelReason(denial) });
       }
-      if (pace.consume(1)) yield;
+      if (slice.consume(1)) yield;
     }
   }
 
