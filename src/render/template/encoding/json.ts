@@ -50,9 +50,9 @@ export function unmarshalJson(text: string, context: ParseContext, kind?: 'objec
 }
 
 /** Converts a byte offset to a position such as ` at line 1, column 6`, which counts characters from 1. */
-function describePosition(text: string, at: number | undefined): string {
-  if (at === undefined) return ': unexpected end of input';
-  const before = byteText(bytesOf(text).subarray(0, at)).split('\n');
+function describePosition(text: string, offset: number | undefined): string {
+  if (offset === undefined) return ': unexpected end of input';
+  const before = byteText(bytesOf(text).subarray(0, offset)).split('\n');
   return ` at line ${before.length}, column ${Array.from(before.at(-1) ?? '').length + 1}`;
 }
 
@@ -112,17 +112,17 @@ function write(value: Value, indent: string, newline: string, count: (text: stri
   const inner = newline + indent;
   if (isList(value)) {
     const items = value.map((item) => count(write(item, indent, inner, count)));
-    return wrap('[', ']', items, indent, newline);
+    return formatContainer('[', ']', items, indent, newline);
   }
   const isStruct = value instanceof KeyValue || value instanceof ServiceRecord;
   const entries = (isStruct ? structFields(value) : sortedEntries(value)).map(
     ([key, item]) =>
       `${goJsonString(key)}:${indent === '' ? '' : ' '}${count(write(item, indent, inner, count))}`,
   );
-  return wrap('{', '}', entries, indent, newline);
+  return formatContainer('{', '}', entries, indent, newline);
 }
 
-function wrap(
+function formatContainer(
   open: string,
   close: string,
   items: readonly string[],

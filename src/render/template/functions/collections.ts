@@ -96,10 +96,7 @@ function indexOnce(value: Value, key: Value): Value {
   return elements[position];
 }
 
-/**
- * Sorts by length in bytes, as Go counts it; the sort is stable. In Go templates, the given list is sorted as well, as in
- * confd.
- */
+/** Sorts stably by length in bytes, as Go counts it. As in confd, a Go template's list is also sorted in place. */
 function sortByLength(
   { language }: FunctionContext,
   list: readonly Value[],

@@ -58,7 +58,7 @@ describe.each<[string, readonly string[], readonly string[]]>([
     expect([...accepted, ...rejected].filter((value) => check(value) === undefined)).toEqual(accepted);
   });
 
-  test('refuses anything before or after a value', () => {
+  test('rejects anything before or after a value', () => {
     const padded = accepted.flatMap((value) =>
       Array.from('\n\r\0 \t;#"{$\u2028').flatMap((extra) => [value + extra, extra + value]),
     );

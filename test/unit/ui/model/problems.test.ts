@@ -64,7 +64,7 @@ describe('a rollout that was halted', () => {
   const views = [
     host('a', ['/x']),
     host('b', ['/x']),
-    host('c', ['/x'], [failed('/x', 'refused')]),
+    host('c', ['/x'], [failed('/x', 'rejected')]),
     host('d', ['/x'], [held('/x')]),
     host('e', ['/x'], [held('/x')]),
   ];

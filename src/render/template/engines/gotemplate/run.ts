@@ -30,7 +30,7 @@ export interface ActiveTemplate {
 /** Renders another template of the same file (`executeTemplate`) or another file (`include`), and returns its output. */
 type IncludeTemplate = (run: GoRun, name: string, data: Value) => string;
 
-/** The state of one render, with the output so far. */
+/** The state of one render of a Go template, including the output so far. */
 export class GoRun extends RenderRun {
   readonly language = 'go';
   readonly #include: IncludeTemplate;

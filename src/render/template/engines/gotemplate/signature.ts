@@ -2,27 +2,6 @@ import { typeName } from '../../fmt/format.js';
 import { isList, isMap, listType, newMap, typedList, type Value } from '../../values.js';
 import type { GoRun } from './run.js';
 
-/** A function for Go templates. Its arguments are checked against their types before it runs. */
-export interface GoFunction {
-  readonly name: string;
-  readonly fixed: readonly GoType[];
-  /** Type of any number of further arguments; undefined if there can't be any. */
-  readonly variadic: GoType | undefined;
-  /** Throws a FunctionError, which becomes `error calling name: …`. */
-  run(run: GoRun, args: readonly Value[]): Value;
-}
-
-/** Declares a function. As in `define`, a last parameter such as `value...` stands for any number of arguments. */
-export function goFunction(
-  name: string,
-  params: readonly (GoType | `${GoType}...`)[],
-  run: GoFunction['run'],
-): GoFunction {
-  const fixed = params.map((param) => param.replace('...', '') as GoType);
-  const variadic = params.at(-1)?.endsWith('...') === true ? fixed.pop() : undefined;
-  return { name, fixed, variadic, run };
-}
-
 /**
  * A parameter's type as Go's errors name it. `value` accepts anything, even a missing value (reflect.Value); `list`
  * accepts any slice.
@@ -38,6 +17,27 @@ export type GoType =
   | '[]interface {}'
   | '[]memkv.KVPair'
   | 'map[string]interface {}';
+
+/** A function for Go templates. Its arguments are checked against their types before it runs. */
+export interface GoFunction {
+  readonly name: string;
+  readonly fixed: readonly GoType[];
+  /** Type of any number of further arguments; undefined if there can't be any. */
+  readonly variadic: GoType | undefined;
+  /** @throws {FunctionError} Reported as `error calling NAME: …`. */
+  run(run: GoRun, args: readonly Value[]): Value;
+}
+
+/** Declares a function. As in `define`, a last parameter such as `value...` stands for any number of arguments. */
+export function goFunction(
+  name: string,
+  params: readonly (GoType | `${GoType}...`)[],
+  run: GoFunction['run'],
+): GoFunction {
+  const fixed = params.map((param) => param.replace('...', '') as GoType);
+  const variadic = params.at(-1)?.endsWith('...') === true ? fixed.pop() : undefined;
+  return { name, fixed, variadic, run };
+}
 
 export function formatType(type: GoType): string {
   if (type === 'value') return 'reflect.Value';

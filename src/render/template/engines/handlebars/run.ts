@@ -9,7 +9,7 @@ const MAX_PARTIAL_DEPTH = 32;
 /** Renders a partial of the template. */
 type Include = (name: string, data: Value) => string;
 
-/** The state of one render. */
+/** The state of one render of a Handlebars template. */
 export class HandlebarsRun extends RenderRun {
   readonly language = 'handlebars';
   readonly include: Include;
