@@ -122,10 +122,11 @@ function* scanKey(host: ChangesHost, { key, before }: ChangesQuery): Generator<S
   });
   for (const record of readVersions(host, key, before.revision)) {
     const { value, modRevision } = decodeRecord(key, record);
-    const until = endRevisionOf(record);
-    if (put !== undefined) yield step(put.revision, put.value, put.revision === until ? value : undefined);
-    if (until !== 0 && until < before.revision && until !== put?.revision) {
-      yield step(until, undefined, value);
+    const endRevision = endRevisionOf(record);
+    if (put !== undefined)
+      yield step(put.revision, put.value, put.revision === endRevision ? value : undefined);
+    if (endRevision !== 0 && endRevision < before.revision && endRevision !== put?.revision) {
+      yield step(endRevision, undefined, value);
     }
     put = { revision: modRevision, value };
     if (modRevision <= host.compacted) return;

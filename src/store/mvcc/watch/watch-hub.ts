@@ -35,7 +35,7 @@ interface LargeCohort {
  * A commit with very many events is processed in slices as well. Until it is delivered, all synced watchers are behind
  * the store; they receive revisions committed in the meantime from history.
  */
-export class WatchHub implements WatcherHost {
+class WatchHub implements WatcherHost {
   readonly #ports: WatchHubPorts;
   readonly #replayEvents: number;
   readonly #synced: WatcherIndex;
