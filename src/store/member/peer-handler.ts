@@ -96,7 +96,7 @@ export class PeerHandler implements PeerHost {
 
   snapshotSent(to: bigint, succeeded: boolean): void {
     const { loop, retention, log } = this.#deps;
-    log.info({ peer: this.memberName(to), succeeded }, 'sending the state to a member has ended');
+    log.info({ peer: this.memberName(to), succeeded }, 'finished sending a snapshot to a member');
     retention.snapshotFinished(to, succeeded);
     loop.withRaft((raft) => raft.reportSnapshot(to, succeeded));
   }

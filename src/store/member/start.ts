@@ -78,7 +78,7 @@ export async function startMember(options: MemberOptions, ports: MemberPorts): P
  */
 async function run(options: MemberOptions, ports: MemberPorts, storage: MemberStorage): Promise<Member> {
   const { directory, halt } = storage;
-  const deps = createConsensus(createState(options, ports, storage));
+  const deps = createConsensus(createBase(options, ports, storage));
   const { clock, log, logins, transport, raft, auth, loop } = deps;
 
   const leases = new Leases(deps);
@@ -135,11 +135,11 @@ async function run(options: MemberOptions, ports: MemberPorts, storage: MemberSt
   return member;
 }
 
-type State = ReturnType<typeof createState>;
+type BaseComponents = ReturnType<typeof createBase>;
 type Components = ReturnType<typeof createConsensus>;
 
 /** Loads the member's identity, its raft node and its state machine from the storage. */
-function createState(options: MemberOptions, ports: MemberPorts, storage: MemberStorage) {
+function createBase(options: MemberOptions, ports: MemberPorts, storage: MemberStorage) {
   const { clock, log, logins, network, random } = ports;
   const { directory, wal, contents, store, diskMonitor } = storage;
   const { identity: directoryIdentity, localState, stateDirectory, boot } = directory;
@@ -156,7 +156,7 @@ function createState(options: MemberOptions, ports: MemberPorts, storage: Member
     bootId: randomId(random),
     references: [],
   };
-  const halt = (error: unknown): void => storage.halt.trigger(error);
+  const onFatalError = (error: unknown): void => storage.halt.trigger(error);
   const logStorage = new RaftLogStorage({
     wal,
     base: store.applied,
@@ -166,7 +166,7 @@ function createState(options: MemberOptions, ports: MemberPorts, storage: Member
       const { index, term } = store.applied;
       return { data: Buffer.alloc(0), metadata: { index, term, confState: readConfState(store) } };
     },
-    onReadError: halt,
+    onReadError: onFatalError,
   });
   const raft = createRaftNode(options, storage, logStorage, new Prng(random.uint32()));
   const leaseClock = new LeaseClock(clock, STALL_HEARTBEATS * options.heartbeatMs);
@@ -187,7 +187,7 @@ function createState(options: MemberOptions, ports: MemberPorts, storage: Member
     log,
     logins,
     transport: network.transport,
-    halt,
+    onFatalError,
     diskMonitor,
     stateDirectory,
     localState,
@@ -236,19 +236,19 @@ function readConfState(store: Store): ConfState {
 }
 
 /** Adds the raft loop, and the components through which the member reads, writes and calls its peers. */
-function createConsensus(state: State) {
-  const { self, boot, identity, options, requestTimeoutMs, clock, log, raft, store, auth } = state;
+function createConsensus(base: BaseComponents) {
+  const { self, boot, identity, options, requestTimeoutMs, clock, log, raft, store, auth } = base;
   const proposals = new PendingProposals({ member: self, boot }, requestTimeoutMs);
   const headers = new ResponseHeaders(identity, raft);
   const statistics = new Statistics(identity, clock);
-  const retention = new LogRetention(state);
+  const retention = new LogRetention(base);
   const authorizer = new ApplyAuthorizer(auth, (lease, from) => store.nextLeaseKey(lease, from));
-  const applier = new EntryApplier({ ...state, authorizer });
-  const installer = new SnapshotInstaller(state);
-  const loop = new RaftLoop({ ...state, proposals, headers, statistics, retention, applier, installer });
+  const applier = new EntryApplier({ ...base, authorizer });
+  const installer = new SnapshotInstaller(base);
+  const loop = new RaftLoop({ ...base, proposals, headers, statistics, retention, applier, installer });
   const quota = new Quota({ limitBytes: options.quotaBytes, clock, log, store });
   return {
-    ...state,
+    ...base,
     proposals,
     headers,
     statistics,
@@ -256,9 +256,9 @@ function createConsensus(state: State) {
     installer,
     loop,
     quota,
-    proposer: new Proposer({ ...state, proposals, loop, quota }),
-    leadership: new Leadership({ ...state, loop }),
-    peerClient: new PeerClient(state),
+    proposer: new Proposer({ ...base, proposals, loop, quota }),
+    leadership: new Leadership({ ...base, loop }),
+    peerClient: new PeerClient(base),
   };
 }
 
@@ -277,8 +277,12 @@ function createTasks(deps: Components): readonly BackgroundTask[] {
   ];
 }
 
-function createAdmission(state: State, { identity, peers }: DataDirectory, peerLog: Log): PeerAdmission {
-  const { hello, requestTimeoutMs, log, localState, cluster, transport } = state;
+function createAdmission(
+  base: BaseComponents,
+  { identity, peers }: DataDirectory,
+  peerLog: Log,
+): PeerAdmission {
+  const { hello, requestTimeoutMs, log, localState, cluster, transport } = base;
   return new PeerAdmission({
     hello,
     log: peerLog,

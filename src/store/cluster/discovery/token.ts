@@ -235,7 +235,7 @@ export function formatRegistration({ name, peerUrls }: Omit<RegisteredMember, 'i
 }
 
 /** Parses the value of an entry; undefined if it isn't the entry of one member. */
-export function parseRegistration(id: string, value: string): RegisteredMember | undefined {
+function parseRegistration(id: string, value: string): RegisteredMember | undefined {
   const pairs = value.split(',').map((pair) => {
     const at = pair.indexOf('=');
     return { name: pair.slice(0, Math.max(0, at)).trim(), url: pair.slice(at + 1).trim() };

@@ -47,7 +47,9 @@ export class ApplyQueue {
   #appliedIndex: number;
   /** Set during backpressure from the store, and during a pause that yields the CPU to other processes. */
   #paused = false;
-  /** A long entry that is being applied. No other entry is applied until it is done. */
+  /**
+   * An entry that is being applied in slices, over several iterations of the event loop. No other is applied meanwhile.
+   */
   #longEntry: Entry | undefined;
   /** Pause time left until the queue is short again. */
   #pauseBudgetMs = PAUSE_BUDGET_MS;

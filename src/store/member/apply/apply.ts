@@ -1,9 +1,12 @@
 import { AssertionError, etcdError, runToCompletion, type Sliced, unreachable } from '../../../lib/index.js';
-import type * as rpc from '../../../proto/generated/etcd_rpc.js';
 import {
   AlarmType,
   type CompactionRequest,
   type CompactionResponse,
+  type LeaseGrantRequest,
+  type LeaseGrantResponse,
+  type LeaseRevokeRequest,
+  type LeaseRevokeResponse,
   type RequestOp,
   type ResponseHeader,
   type TxnRequest,
@@ -107,7 +110,7 @@ export function applyRequest(context: ApplyContext, kind: RequestKind): unknown 
     default:
       // A newer member wrote this request. Skipping it would let this member's state diverge from the others'.
       throw new AssertionError(
-        'the log holds a request that this version does not know: upgrade this member',
+        'the log contains a request that this version does not know: upgrade this member',
       );
   }
 }
@@ -140,24 +143,21 @@ export function mayGrow(kind: RequestKind): boolean {
 
 /** Whether any branch of a transaction puts. */
 function mayPut({ success, failure }: TxnRequest): boolean {
-  return success.some(isPut) || failure.some(isPut);
+  return success.some(containsPut) || failure.some(containsPut);
 }
 
-function isPut({ request }: RequestOp): boolean {
+function containsPut({ request }: RequestOp): boolean {
   return request?.$case === 'requestTxn' ? mayPut(request.value) : request?.$case === 'requestPut';
 }
 
 /** The proposer has already chosen the ID, if the client didn't, and raised the TTL to its minimum. */
-function applyLeaseGrant(context: ApplyContext, request: rpc.LeaseGrantRequest): rpc.LeaseGrantResponse {
+function applyLeaseGrant(context: ApplyContext, request: LeaseGrantRequest): LeaseGrantResponse {
   context.lessor.grant(context.txn, request.ID, request.TTL);
   return { header: revisionHeader(context.txn.revision), ID: request.ID, TTL: request.TTL, error: '' };
 }
 
 /** Deletes the lease and its keys, in sorted order and in one revision. */
-function* applyLeaseRevoke(
-  context: ApplyContext,
-  request: rpc.LeaseRevokeRequest,
-): Sliced<rpc.LeaseRevokeResponse> {
+function* applyLeaseRevoke(context: ApplyContext, request: LeaseRevokeRequest): Sliced<LeaseRevokeResponse> {
   if (isTtlLease(request.ID)) yield* expireNode(context, request.ID);
   else yield* context.lessor.revoke(context.txn, request.ID);
   return { header: revisionHeader(context.txn.revision) };

@@ -24,7 +24,8 @@ import type { ApplyAuthorizer } from './permissions.js';
 export interface ApplyResult {
   /** ID of the request; undefined if the entry contains none. */
   readonly id: RequestId | undefined;
-  readonly response?: unknown /** Set instead of `response` if the request was rejected. */;
+  readonly response?: unknown;
+  /** Set instead of `response` if the request was rejected. */
   readonly error?: ConfetdError;
   /** The list of members may have changed. */
   readonly membersChanged?: boolean;
@@ -67,10 +68,10 @@ export class EntryApplier {
   }
 
   /**
-   * Applies one entry. A long entry continues in later iterations of the event loop, and no other may be applied until
-   * the promise resolves; it resolves to undefined if the entry was abandoned because the state was closed or replaced.
-   * If this throws or rejects, the state can't be trusted and the member must halt. An error that only concerns the
-   * request is part of the result.
+   * Applies one entry. A long entry, one that may touch any number of keys ({@link mayBeLong}), continues in later
+   * iterations of the event loop, and no other may be applied until the promise resolves; it resolves to undefined if
+   * the entry was abandoned because the state was closed or replaced. If this throws or rejects, the state can't be
+   * trusted and the member must halt. An error that only concerns the request is part of the result.
    */
   apply(entry: Entry): ApplyResult | Promise<ApplyResult | undefined> {
     if (entry.type === EntryType.CONF_CHANGE) return this.#applyConfChange(entry);

@@ -108,7 +108,7 @@ export function isReadOnly(request: rpc.TxnRequest): boolean {
 }
 
 /** Whether all comparisons of a transaction succeed. A comparison over a range must succeed for every key in it. */
-export function* evaluateCompares(context: ReadContext, compares: readonly rpc.Compare[]): Sliced<boolean> {
+function* evaluateCompares(context: ReadContext, compares: readonly rpc.Compare[]): Sliced<boolean> {
   for (const compare of compares) {
     const succeeded =
       compare.rangeEnd.length === 0

@@ -45,7 +45,8 @@ export interface RaftLoopDeps {
   readonly transport: Pick<Transport, 'activeSince' | 'flush' | 'send'>;
   readonly headers: Pick<ResponseHeaders, 'complete'>;
   readonly statistics: Pick<Statistics, 'received' | 'sent'>;
-  halt(error: unknown): void;
+  /** Halts the member. */
+  onFatalError(error: unknown): void;
 }
 
 /**
@@ -218,8 +219,8 @@ export class RaftLoop {
     if (this.#isStopped) return;
     const reason = error instanceof Error ? error : new Error(messageOf(error));
     this.#shutDown(reason);
-    const { halt, self } = this.#deps;
-    halt(reason instanceof LogLostError ? staleDirectoryError(self, reason.message) : reason);
+    const { onFatalError, self } = this.#deps;
+    onFatalError(reason instanceof LogLostError ? staleDirectoryError(self, reason.message) : reason);
   }
 
   #shutDown(reason: Error): void {

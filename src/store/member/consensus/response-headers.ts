@@ -5,6 +5,7 @@ import type { MemberIdentity } from '../directory/identity.js';
 /** A response, or any other result of applying an entry: some have no header. */
 export type WithHeader = { readonly header?: ResponseHeader | undefined } | undefined;
 
+/** Adds the fields that differ between members to the headers of responses. */
 export class ResponseHeaders {
   readonly #identity: MemberIdentity;
   readonly #raft: Pick<RawNode, 'term'>;

@@ -20,7 +20,7 @@ export interface BootstrapResult extends Omit<DirectoryIdentity, 'instance'> {
    * leader.
    */
   readonly entries: Entry[];
-  /** Peers to contact until the member's own table has the members. */
+  /** Peers to contact until the state contains the member list. */
   readonly peers: readonly Peer[];
 }
 

@@ -6,7 +6,8 @@ export interface DefragmenterDeps {
   readonly log: Log;
   readonly store: Pick<Store, 'replaceBackend' | 'size'>;
   readonly stateDirectory: Pick<StateDirectory, 'defragment' | 'isUncertain' | 'removePrevious'>;
-  halt(error: unknown): void;
+  /** Halts the member. */
+  onFatalError(error: unknown): void;
 }
 
 /**
@@ -38,12 +39,12 @@ export class Defragmenter {
   }
 
   async #copy() {
-    const { stateDirectory, halt } = this.#deps;
+    const { stateDirectory, onFatalError } = this.#deps;
     try {
       return await stateDirectory.defragment();
     } catch (error) {
       // It is unknown which state is the live one.
-      if (stateDirectory.isUncertain) halt(error);
+      if (stateDirectory.isUncertain) onFatalError(error);
       throw error;
     }
   }

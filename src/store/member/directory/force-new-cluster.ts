@@ -30,9 +30,9 @@ export interface ForceNewClusterOptions {
 export async function forceNewCluster(options: ForceNewClusterOptions): Promise<WalContents> {
   const { identity, wal, contents, store, peerUrls } = options;
   const { memberId } = identity;
-  // This is a dry run of the changes in the log: the layer is discarded, so the tables stay as they are.
-  const layer = new TxnBuffer(store.tables);
-  const txn = { table: (name: ModuleTable) => tableRows(layer, name) };
+  // This is a dry run of the changes in the log: the buffer is discarded, so the tables stay as they are.
+  const buffer = new TxnBuffer(store.tables);
+  const txn = { table: (name: ModuleTable) => tableRows(buffer, name) };
   for (const { type, data } of contents.entries) {
     if (type === EntryType.CONF_CHANGE) applyMemberChange(txn, ConfChange.decode(data));
   }

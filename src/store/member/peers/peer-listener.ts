@@ -16,7 +16,7 @@ const LISTEN_ADVICE = 'set --listen-peer-urls to an address at which the other m
 export function peerListenerRequiredError(peerUrls: readonly string[]): ConfetdError {
   return new ConfetdError(
     'usage',
-    `--listen-peer-urls is empty, which is only for a single-member cluster, but the settings describe a cluster: ${LISTEN_ADVICE}, such as ${peerUrls.join()}`,
+    `--listen-peer-urls is empty, which is only for a single-member cluster, but the settings describe a larger one: ${LISTEN_ADVICE}, such as ${peerUrls.join()}`,
   );
 }
 
@@ -49,6 +49,6 @@ export function requireSingleMember(
   if (ids.size === 1 && ids.has(self)) return;
   throw new ConfetdError(
     'usage',
-    `--listen-peer-urls is empty, which is only for a single-member cluster, but this member belongs to a cluster: ${LISTEN_ADVICE}; if all others are gone for good, start once with --force-new-cluster`,
+    `--listen-peer-urls is empty, which is only for a single-member cluster, but this member belongs to a larger one: ${LISTEN_ADVICE}; if all others are gone for good, start once with --force-new-cluster`,
   );
 }

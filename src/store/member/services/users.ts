@@ -170,14 +170,13 @@ function explainError({ message }: ConfetdError, { $case }: UserChange): string 
     : 'root and its role must stay while authentication is enabled';
 }
 
-/** Passes tokens through the log, so that they are valid on all members. */
-export function tokenLog({
-  loop,
-  proposer,
-}: {
+export interface TokenLogDeps {
   readonly loop: Pick<RaftLoop, 'appliedIndex' | 'readIndex'>;
   readonly proposer: Pick<Proposer, 'propose'>;
-}): TokenLog {
+}
+
+/** Passes tokens through the log, so that they are valid on all members. */
+export function tokenLog({ loop, proposer }: TokenLogDeps): TokenLog {
   return {
     get appliedIndex() {
       return loop.appliedIndex;

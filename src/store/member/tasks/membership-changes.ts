@@ -8,6 +8,8 @@ import type { RaftLoop } from '../consensus/raft-loop.js';
 import { removedError } from '../directory/errors.js';
 import type { PeerListener } from '../peers/peer-listener.js';
 
+// The background tasks that react to a change of the cluster's membership.
+
 const UNAUTHENTICATED_PEERS =
   'authentication is enabled, but the peer port does not require a certificate that only members have: whoever can connect to it, or read its traffic, may be able to pose as a member and bypass users and roles. Use https:// in --listen-peer-urls, with --peer-trusted-ca-file, and with --peer-cert-allowed-cn if that CA also signs for clients; `confetctl certs init` creates all of this';
 
@@ -104,7 +106,8 @@ export interface RemovalMonitorDeps {
   readonly clock: Clock;
   readonly cluster: Pick<RaftCluster, 'isRemoved'>;
   readonly loop: Pick<RaftLoop, 'isStopped'>;
-  halt(error: unknown): void;
+  /** Halts the member. */
+  onFatalError(error: unknown): void;
 }
 
 /** Halts a member that has applied its own removal from the cluster. */
@@ -117,12 +120,12 @@ export class RemovalMonitor implements BackgroundTask {
   }
 
   onEvent(event: MemberEvent): void {
-    const { self, options, clock, cluster, halt, loop } = this.#deps;
+    const { self, options, clock, cluster, onFatalError, loop } = this.#deps;
     if (event.type !== 'members' || this.#removed || !cluster.isRemoved(self)) return;
     this.#removed = true;
     // Wait for an election timeout, so that the others can learn from their leader that the removal is committed.
     clock.schedule(options.electionMs, () => {
-      if (!loop.isStopped) halt(removedError(self));
+      if (!loop.isStopped) onFatalError(removedError(self));
     });
   }
 }

@@ -33,6 +33,6 @@ test('a member with peers needs a listener, also if only its log knows of them',
   const { clock, host, member } = await started();
   await clock.until(member.memberAdd(LEARNER));
   host.crashProcess();
-  await expect(clock.until(host.start(NO_LISTENER))).rejects.toThrow('this member belongs to a cluster');
+  await expect(clock.until(host.start(NO_LISTENER))).rejects.toThrow('this member belongs to a larger one');
   await clock.until(host.start({ ...NO_LISTENER, forceNewCluster: true }));
 });
