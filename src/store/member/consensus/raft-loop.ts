@@ -46,7 +46,7 @@ export interface RaftLoopDeps {
   readonly headers: Pick<ResponseHeaders, 'complete'>;
   readonly statistics: Pick<Statistics, 'received' | 'sent'>;
   /** Halts the member. */
-  onFatalError(error: unknown): void;
+  readonly onFatalError: (error: unknown) => void;
 }
 
 /**

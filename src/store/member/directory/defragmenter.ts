@@ -7,7 +7,7 @@ export interface DefragmenterDeps {
   readonly store: Pick<Store, 'replaceBackend' | 'size'>;
   readonly stateDirectory: Pick<StateDirectory, 'defragment' | 'isUncertain' | 'removePrevious'>;
   /** Halts the member. */
-  onFatalError(error: unknown): void;
+  readonly onFatalError: (error: unknown) => void;
 }
 
 /**

@@ -107,7 +107,7 @@ export interface RemovalMonitorDeps {
   readonly cluster: Pick<RaftCluster, 'isRemoved'>;
   readonly loop: Pick<RaftLoop, 'isStopped'>;
   /** Halts the member. */
-  onFatalError(error: unknown): void;
+  readonly onFatalError: (error: unknown) => void;
 }
 
 /** Halts a member that has applied its own removal from the cluster. */
