@@ -40,10 +40,10 @@ await build({
     confetd: 'src/main/confetd.ts',
     confetctl: 'src/main/confetctl.ts',
     // Worker threads: src/ starts them by these names.
-    'preview-thread': 'src/main/preview/preview-thread.ts',
-    thread: 'src/main/rendering/thread.ts',
-    worker: 'src/main/snapshots/worker.ts',
-    'bcrypt-thread': 'src/main/passwords/bcrypt-thread.ts',
+    'preview-thread': 'src/main/threads/preview/thread.ts',
+    'renderer-thread': 'src/main/threads/renderer/thread.ts',
+    'snapshot-thread': 'src/main/threads/snapshot/thread.ts',
+    'bcrypt-thread': 'src/main/threads/bcrypt/thread.ts',
   },
   // Most packages stay in node_modules. The bundle has those that most starts need and that are slow to load from there:
   // grpc-js and prom-client consist of 75 and 88 files, p-limit is an ES module, and little of valibot is used. They remain

@@ -13,5 +13,6 @@
 export type { CommandExit, MemberIdentity, Ports, ServicePorts, SnapshotFiles } from './confetctl/ports.js';
 export { runConfetctl } from './confetctl/run.js';
 export type { Output } from './output/printer.js';
-export { abbreviateList, formatElapsed, Progress, type StatusStream } from './progress.js';
+export type { StatusStream } from './progress.js';
+export { DaemonProgress, OnetimeProgress } from './status-lines.js';
 export { ETCD_API_VERSION, packageVersion } from './version.js';

@@ -11,8 +11,8 @@
 
 export { Registrations } from './daemon/registrations.js';
 export { FleetReports } from './daemon/reports.js';
-export { FleetTurns, nameOfHost } from './daemon/rollout-slots.js';
-export { type LocalMember, OwnStore } from './daemon/store.js';
+export { FleetSlots, fleetHostName } from './daemon/rollout-slots.js';
+export { FleetStore, type LocalMember } from './daemon/store.js';
 export {
   type FleetHost,
   type FleetProblem,
@@ -24,7 +24,7 @@ export {
 export { ALIVE_PREFIX, FILES_PREFIX, HOSTS_PREFIX } from './keys.js';
 export { NewestChanges } from './newest-change.js';
 export type { HealthCheck } from './registration/health.js';
-export { checks } from './registration/probe-check.js';
+export { probeCheckFactory } from './registration/probe-check.js';
 export { currentProcess, type ProcessIdentity, ProcessLeases } from './registration/process-leases.js';
 export { Registration } from './registration/registration.js';
 export { describeFailedRemoval, describeRegistration } from './registration/state.js';

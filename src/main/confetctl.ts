@@ -5,7 +5,7 @@ import type { CommandExit, Output, Ports } from '../cli/index.js';
 import { runConfetctl } from '../cli/index.js';
 import { systemCode } from '../lib/index.js';
 import { NodeClock, NodeRandom, nodeDns } from '../lib/node/index.js';
-import { interruptible } from './interruptible.js';
+import { interruptible } from './adapters/status-stream.js';
 
 const clock = new NodeClock();
 
@@ -23,7 +23,7 @@ const ports: Ports = {
   isTerminal: process.stdout.isTTY === true,
   status: interruptible(process.stderr),
   readFile: (path) => readFile(path),
-  snapshots: async () => (await import('./snapshots/files.js')).snapshotFiles,
+  snapshots: async () => (await import('./adapters/snapshot-files.js')).snapshotFiles,
   // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
   serviceHost: async () => (await import('../render/service/linux/host.js')).linuxHost(clock),
   services: async () => (await import('./adapters/service-ports.js')).servicePorts,
@@ -43,7 +43,7 @@ export async function main(): Promise<void> {
 }
 
 async function ask(question: string): Promise<string> {
-  const { askSecret } = await import('./secret.js');
+  const { askSecret } = await import('./adapters/password-prompt.js');
   return await askSecret(question);
 }
 

@@ -20,28 +20,26 @@ Flags can be written as -x or --x, or set with the environment variables CONFETD
 `;
 
 /** How long the process may continue after the daemon has closed everything. */
-const EXIT_MS = 5_000;
+const EXIT_TIMEOUT_MS = 5_000;
 
-/**
- * Node waits for a disk that doesn't answer, such as a network share, even in `process.exit()`: only a signal helps.
- */
-function exitInTime(): void {
-  setTimeout(() => process.kill(process.pid, 'SIGKILL'), EXIT_MS).unref();
+/** Even `process.exit()` waits for I/O on an unresponsive disk, such as a network share. Only a signal gets past that. */
+function scheduleForcedExit(): void {
+  setTimeout(() => process.kill(process.pid, 'SIGKILL'), EXIT_TIMEOUT_MS).unref();
 }
 
 /**
- * While the daemon is being loaded, it has nothing to end and hasn't read conf.d. Without this, signals would kill it.
- * Returns how to stop answering.
+ * Handles signals while the daemon's modules are loaded; their default action would kill the process. There is nothing to
+ * close or to reload yet. Returns a function that removes the listeners.
  */
-function answerEarlySignals(): () => void {
+function handleEarlySignals(): () => void {
   const onTerminal = [0, 1, 2].some((descriptor) => isatty(descriptor));
-  const end = () => process.exit(0);
-  const hangUp = () => onTerminal && end();
-  process.on('SIGTERM', end).on('SIGINT', end).on('SIGHUP', hangUp);
-  return () => void process.off('SIGTERM', end).off('SIGINT', end).off('SIGHUP', hangUp);
+  const exit = () => process.exit(0);
+  const onHangUp = () => onTerminal && exit();
+  process.on('SIGTERM', exit).on('SIGINT', exit).on('SIGHUP', onHangUp);
+  return () => void process.off('SIGTERM', exit).off('SIGINT', exit).off('SIGHUP', onHangUp);
 }
 
-/** Sets the exit code: 0 on success, otherwise see {@link exitCodeOf}. */
+/** Sets the exit code: 0 on success, otherwise see {@link exitCodeForError}. */
 export async function main(): Promise<void> {
   process.exitCode = await run();
 }
@@ -50,17 +48,17 @@ async function run(): Promise<number> {
   const argv = process.argv.slice(2);
   // These modules are loaded only for their subcommand.
   if (argv[0] === 'render')
-    return await (await import('./preview/render-command.js')).renderCommand(argv.slice(1), process.env);
+    return await (await import('./commands/render.js')).renderCommand(argv.slice(1), process.env);
   if (argv[0] === 'validate')
-    return await (await import('./preview/validate-command.js')).validateCommand(argv.slice(1), process.env);
+    return await (await import('./commands/validate.js')).validateCommand(argv.slice(1), process.env);
   let config: Config | undefined;
   try {
     config = readConfig(argv, process.env);
   } catch (error) {
-    // A setting that is understood but refused is not a usage error: exit code 1, as in confd.
-    const refused = codeOf(error) === 'config';
-    writeStderr(`confetd: ${messageOf(error)}\n${refused ? '' : `\n${USAGE}`}Try confetd --help.\n`);
-    return refused ? 1 : 2;
+    // A setting that is well-formed but rejected is not a usage error: exit code 1, as in confd.
+    const isRejected = codeOf(error) === 'config';
+    writeStderr(`confetd: ${messageOf(error)}\n${isRejected ? '' : `\n${USAGE}`}Try confetd --help.\n`);
+    return isRejected ? 1 : 2;
   }
   if (config === undefined) {
     writeStdout(`${USAGE}\nFlags:\n${flagLines(DAEMON_FLAGS)}`);
@@ -74,14 +72,14 @@ async function run(): Promise<number> {
     // Loaded late, so that --help and --version don't wait for these modules.
     const { flags } = config;
     if (PREVIEW_ALIASES.some((name) => flags[name]))
-      return await (await import('./preview/aliases.js')).runAlias(config, process.env);
-    if (flags.onetime) return await (await import('./onetime/onetime.js')).onetime(config);
-    const takesSignals = answerEarlySignals();
+      return await (await import('./commands/aliases.js')).runAlias(config, process.env);
+    if (flags.onetime) return await (await import('./commands/onetime.js')).onetime(config);
+    const removeEarlyListeners = handleEarlySignals();
     const { daemon } = await import('./daemon/daemon.js');
-    return await daemon(config, takesSignals).finally(exitInTime);
+    return await daemon(config, removeEarlyListeners).finally(scheduleForcedExit);
   } catch (error) {
     writeStderr(`confetd: ${messageOf(error)}\n`);
-    return exitCodeOf(error);
+    return exitCodeForError(error);
   }
 }
 
@@ -90,7 +88,7 @@ async function run(): Promise<number> {
  * an operator, and a restart would only repeat the error, so packaging/confetd.service doesn't restart. 1: any other
  * error, which may be temporary.
  */
-function exitCodeOf(error: unknown): number {
+function exitCodeForError(error: unknown): number {
   const code = codeOf(error);
   if (code === 'usage') return 2;
   return code === 'data_dir' || code === 'wal_corrupt' ? 78 : 1;

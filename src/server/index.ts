@@ -25,16 +25,11 @@ export { probeAddress, waitForAddresses } from './listener/wait-for-addresses.js
 export type { RenderControl } from './methods/render-control.js';
 export { apiVersions } from './methods/versions.js';
 export { registerCertificateMetrics } from './metrics/certificates.js';
-export {
-  type MetricsListener,
-  type MetricsSubjects,
-  metricsAddresses,
-  openListeners,
-} from './metrics/listener.js';
+export { metricsAddresses, openMetricsListeners } from './metrics/listener.js';
 export { type MemberMeters, registerMetrics, registerSnapshotMetrics } from './metrics/member.js';
 export { registerRenderMetrics } from './metrics/render.js';
 export { registerPeerTraffic } from './metrics/traffic.js';
 export { PeerApi } from './peer-api.js';
 export { GrpcNetwork } from './peers/grpc-network.js';
-export { identityError, peerListenerOf } from './peers/peer-identity.js';
+export { checkPeerIdentity, peerListenerAccess } from './peers/peer-identity.js';
 export { RenderApi } from './render-api.js';

@@ -100,7 +100,7 @@ export class RunningCommand {
       },
       isTerminal: false,
       readFile: () => Promise.reject(Object.assign(new Error('ENOENT'), { code: 'ENOENT' })),
-      snapshots: async () => (await import('../../src/main/snapshots/files.js')).snapshotFiles,
+      snapshots: async () => (await import('../../src/main/adapters/snapshot-files.js')).snapshotFiles,
       services: async () => {
         const { servicePorts } = await import('../../src/main/adapters/service-ports.js');
         const onSignal = (listener: (signal: NodeJS.Signals) => void): void => {

@@ -1,13 +1,13 @@
 import type { Log } from '../../lib/io/index.js';
 import type { RegistrationStatus } from '../../proto/generated/render.js';
 import type { RegistrationSpec } from '../../render/confdir/index.js';
-import { checks } from '../registration/probe-check.js';
+import { probeCheckFactory } from '../registration/probe-check.js';
 import { RegistrationSet } from '../registration/registration-set.js';
 import { describeRegistration } from '../registration/state.js';
-import type { OwnStore } from './store.js';
+import type { FleetStore } from './store.js';
 
 export interface RegistrationsOptions {
-  readonly store: OwnStore;
+  readonly store: FleetStore;
   /** Whether the daemon runs the service, which then ends with it. */
   readonly runsService: boolean;
   readonly log: Log;
@@ -51,17 +51,17 @@ export class Registrations {
 
   async #open(): Promise<void> {
     const { log, store } = this.#options;
-    const { unsuitable } = store;
-    if (unsuitable !== undefined) {
+    const { unsupportedBackend } = store;
+    if (unsupportedBackend !== undefined) {
       log.error(
         {},
-        `[[register]] needs a store with etcd's API, so it is ignored with --backend ${unsuitable}`,
+        `[[register]] needs a store with etcd's API, so it is ignored with --backend ${unsupportedBackend}`,
       );
       return;
     }
     const ports = await store.open();
     if (ports === undefined || this.#closed) return;
-    this.#running = new RegistrationSet({ ...ports, log, check: checks(ports.clock) });
+    this.#running = new RegistrationSet({ ...ports, log, check: probeCheckFactory(ports.clock) });
     this.#running.set(this.#wanted);
   }
 }

@@ -5,12 +5,12 @@ import type { RenderStatusResponse } from '../../proto/generated/render.js';
 import type { RenderEvent } from '../../render/index.js';
 import { ALIVE_PREFIX } from '../keys.js';
 import { FleetReporter } from '../reporter.js';
-import type { LocalMember, OwnStore } from './store.js';
+import type { FleetStore, LocalMember } from './store.js';
 
 export interface FleetReportsOptions {
-  /** See {@link nameOfHost}. */
+  /** See {@link fleetHostName}. */
   readonly name: string;
-  readonly store: OwnStore;
+  readonly store: FleetStore;
   readonly member: LocalMember | undefined;
   readonly render: { status(): Promise<RenderStatusResponse> };
   readonly log: Log;
@@ -38,7 +38,7 @@ export class FleetReports {
     return this.#reporter?.reportedAs ?? '';
   }
 
-  take(event: RenderEvent): void {
+  onEvent(event: RenderEvent): void {
     if (event.type === 'settled' || event.type === 'ready') this.#revision = event.revision;
     if (!this.#isOpen) void this.#open();
     if (event.type === 'unsettled') this.#reporter?.expectChange();

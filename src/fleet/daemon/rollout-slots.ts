@@ -3,12 +3,12 @@ import type { Log } from '../../lib/io/index.js';
 import { type Clock, withTimeout } from '../../lib/io/index.js';
 import type { RolloutSlots, SlotDecision, SlotRequest } from '../../render/index.js';
 import { SlotCoordinator } from '../rollout/slot-coordinator.js';
-import type { OwnStore } from './store.js';
+import type { FleetStore } from './store.js';
 
-export interface FleetTurnsOptions {
-  /** The name under which this host reports, or else {@link nameOfHost}. */
+export interface FleetSlotsOptions {
+  /** The name under which this host reports, or else {@link fleetHostName}. */
   readonly name: () => string;
-  readonly store: OwnStore;
+  readonly store: FleetStore;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -16,25 +16,25 @@ export interface FleetTurnsOptions {
 const RETRY_MS = 1_000;
 
 /** This host's name for the others. Only members must have a --name. */
-export function nameOfHost(name: string): string {
+export function fleetHostName(name: string): string {
   return name === 'default' ? hostname() : name;
 }
 
 /** This host's turns in rollouts. The store is opened when a resource with a rollout has changed. */
-export class FleetTurns implements RolloutSlots {
-  readonly #options: FleetTurnsOptions;
+export class FleetSlots implements RolloutSlots {
+  readonly #options: FleetSlotsOptions;
   #opening: Promise<SlotCoordinator | undefined> | undefined;
   #turns: SlotCoordinator | undefined;
   #listener: (rollout: string) => void = () => {};
 
-  constructor(options: FleetTurnsOptions) {
+  constructor(options: FleetSlotsOptions) {
     this.#options = options;
   }
 
   async acquire(request: SlotRequest): Promise<SlotDecision> {
     const { store, clock } = this.#options;
     const turns = this.#turns ?? (await withTimeout(clock, RETRY_MS, this.#open()));
-    if (store.unsuitable !== undefined) return { status: 'granted', revision: 0 };
+    if (store.unsupportedBackend !== undefined) return { status: 'granted', revision: 0 };
     return (
       turns?.acquire(request) ?? { status: 'pending', reason: 'the store isn’t open yet', retryMs: RETRY_MS }
     );
@@ -60,8 +60,8 @@ export class FleetTurns implements RolloutSlots {
 
   async #openNow(): Promise<SlotCoordinator | undefined> {
     const { name, store, log } = this.#options;
-    if (store.unsuitable !== undefined) {
-      const message = `rollout needs a store with etcd's API, so it has no effect with --backend ${store.unsuitable}`;
+    if (store.unsupportedBackend !== undefined) {
+      const message = `rollout needs a store with etcd's API, so it has no effect with --backend ${store.unsupportedBackend}`;
       log.error({}, message);
       return undefined;
     }

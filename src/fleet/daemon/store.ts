@@ -22,15 +22,15 @@ const FIRST_RETRY_MS = 1_000;
 const MAX_RETRY_MS = 30_000;
 
 /** What the daemon's own keys need from the store. */
-export type OwnKeys = KeysAndLeases & Pick<SlotStore, 'watch'>;
+export type FleetKeys = KeysAndLeases & Pick<SlotStore, 'watch'>;
 
 /** The member in this process. */
-export interface LocalMember extends OwnKeys {
+export interface LocalMember extends FleetKeys {
   /** The number of members in its cluster, as far as this member knows. */
   clusterSize(): Promise<number>;
 }
 
-export interface OwnStoreOptions {
+export interface FleetStoreOptions {
   /** This process's own member, if it has one. */
   readonly member: LocalMember | undefined;
   /** Otherwise, the store that the renderer reads. */
@@ -40,19 +40,19 @@ export interface OwnStoreOptions {
 }
 
 /** The store that the daemon's own keys are in: its registrations and reports. It is opened when it is first needed. */
-export class OwnStore {
-  readonly #options: OwnStoreOptions;
+export class FleetStore {
+  readonly #options: FleetStoreOptions;
   readonly #random = new NodeRandom();
   readonly #stop = new AbortController();
   #opening: Promise<SlotPorts | undefined> | undefined;
   #client: Client | undefined;
 
-  constructor(options: OwnStoreOptions) {
+  constructor(options: FleetStoreOptions) {
     this.#options = options;
   }
 
   /** The type of the renderer's source, if it isn't a store with etcd's API, so that nothing can be written there. */
-  get unsuitable(): string | undefined {
+  get unsupportedBackend(): string | undefined {
     const { member, source } = this.#options;
     return member !== undefined || source.type === 'etcdv3' ? undefined : source.type;
   }
@@ -75,7 +75,7 @@ export class OwnStore {
   async #open(): Promise<SlotPorts | undefined> {
     const { member, source, clock, log } = this.#options;
     const { signal } = this.#stop;
-    if (member !== undefined) return ownPorts(member, clock);
+    if (member !== undefined) return slotPorts(member, clock);
     if (source.type !== 'etcdv3') return undefined;
     let told = '';
     for (let failures = 0; !signal.aborted; failures++) {
@@ -89,7 +89,7 @@ export class OwnStore {
           ...(login === undefined ? {} : { login }),
           ...(tls === undefined ? {} : { tls: await openTls(tls, { clock, log }) }),
         });
-        return ownPorts(clientKeys(this.#client, clock), clock);
+        return slotPorts(clientKeys(this.#client, clock), clock);
       } catch (error) {
         const message = messageOf(error);
         if (message !== told)
@@ -109,7 +109,7 @@ export class OwnStore {
 /** Delay before a watch that was refused is tried again. */
 const WATCH_RETRY_MS = 30_000;
 
-export function clientKeys(client: Client, clock: Clock): OwnKeys {
+export function clientKeys(client: Client, clock: Clock): FleetKeys {
   return {
     ...remoteKeys(client),
     watch(prefix, changed) {
@@ -144,7 +144,7 @@ export function clientKeys(client: Client, clock: Clock): OwnKeys {
 }
 
 /** What registrations, reports and rollouts all work with. */
-function ownPorts(keys: OwnKeys, clock: Clock): SlotPorts {
+function slotPorts(keys: FleetKeys, clock: Clock): SlotPorts {
   const random = new NodeRandom();
   const leases = new ProcessLeases(currentProcess(), random.uint32());
   return { store: slotStore(keys), leases, clock, random };

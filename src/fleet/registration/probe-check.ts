@@ -4,7 +4,7 @@ import { linuxHost, probe } from '../../render/service/index.js';
 import type { HealthCheck } from './health.js';
 
 /** Makes the checks of registered services. Each is a single attempt: the registration counts the failures. */
-export function checks(clock: Clock): (spec: Probe) => HealthCheck {
+export function probeCheckFactory(clock: Clock): (spec: Probe) => HealthCheck {
   const host = linuxHost(clock);
   const { signal } = new AbortController();
   return (spec) => async () => {

@@ -1,4 +1,5 @@
 import { constants } from 'node:os';
+import { Mutex } from '../concurrency.js';
 import { messageOf, systemCode } from '../errors.js';
 import { type Clock, sleep, type Timer } from '../io/clock.js';
 import type { Log } from '../io/log.js';
@@ -24,16 +25,16 @@ const RETRY_MS = 100;
 /** systemd drops messages of more than 4096 bytes, and a character has up to three. */
 const MAX_STATUS_LENGTH = 1_300;
 /** Keep-alives are sent after this fraction of the watchdog timeout, as sd_watchdog_enabled(3) recommends. */
-const WATCHDOG_PART = 0.5;
+const KEEP_ALIVE_FRACTION = 0.5;
 
 /** Reports the state of this process to systemd, as sd_notify(3) does. Does nothing outside of systemd. */
 export class SdNotify {
   readonly #options: SdNotifyOptions;
   #timer: Timer | undefined;
   #closed = false;
-  #failed = false;
-  /** Resolves when the previous message has been sent, so that a retry can't change the order. */
-  #previous: Promise<void> = Promise.resolve();
+  #hasWarned = false;
+  /** Messages are sent one at a time, so that a retry can't change their order. */
+  readonly #mutex = new Mutex();
 
   constructor(options: SdNotifyOptions) {
     this.#options = options;
@@ -52,17 +53,20 @@ export class SdNotify {
     if (!this.enabled || !isOurs || !Number.isSafeInteger(microseconds) || microseconds <= 0)
       return undefined;
     const timeoutMs = microseconds / 1000;
-    return intervalMs > 0 ? Math.min(timeoutMs, intervalMs / WATCHDOG_PART) : timeoutMs;
+    return intervalMs > 0 ? Math.min(timeoutMs, intervalMs / KEEP_ALIVE_FRACTION) : timeoutMs;
   }
 
   /** Sets the line that `systemctl status` shows. `isMisconfigured` also sets the unit's StatusErrno, to EINVAL. */
   status(status: string, isMisconfigured: boolean): Promise<void> {
-    return this.#send(`STATUS=${oneLine(status)}`, `ERRNO=${isMisconfigured ? constants.errno.EINVAL : 0}`);
+    return this.#send(
+      `STATUS=${statusLine(status)}`,
+      `ERRNO=${isMisconfigured ? constants.errno.EINVAL : 0}`,
+    );
   }
 
-  /** The first full pass is done: units that are ordered after this one can start. */
+  /** The start is complete: units that are ordered after this one can start. */
   ready(status: string): Promise<void> {
-    return this.#send('READY=1', `STATUS=${oneLine(status)}`);
+    return this.#send('READY=1', `STATUS=${statusLine(status)}`);
   }
 
   /** The process is shutting down. */
@@ -71,11 +75,11 @@ export class SdNotify {
   }
 
   /** Sends keep-alives as long as `healthy` resolves with true; does nothing without a watchdog. */
-  watch(healthy: () => Promise<boolean>): void {
-    const everyMs = this.watchdogMs;
-    if (everyMs === undefined || this.#closed) return;
-    this.#timer = this.#options.clock.schedule(everyMs * WATCHDOG_PART, () => {
-      void this.#look(healthy).finally(() => this.watch(healthy));
+  startWatchdog(healthy: () => Promise<boolean>): void {
+    const timeoutMs = this.watchdogMs;
+    if (timeoutMs === undefined || this.#closed) return;
+    this.#timer = this.#options.clock.schedule(timeoutMs * KEEP_ALIVE_FRACTION, () => {
+      void this.#sendKeepAlive(healthy).finally(() => this.startWatchdog(healthy));
     });
   }
 
@@ -84,24 +88,23 @@ export class SdNotify {
     this.#timer?.cancel();
   }
 
-  async #look(healthy: () => Promise<boolean>): Promise<void> {
-    const isWell = await healthy().catch(() => false);
-    if (isWell && !this.#closed) await this.#send('WATCHDOG=1');
+  async #sendKeepAlive(healthy: () => Promise<boolean>): Promise<void> {
+    const isHealthy = await healthy().catch(() => false);
+    if (isHealthy && !this.#closed) await this.#send('WATCHDOG=1');
   }
 
   #send(...fields: readonly string[]): Promise<void> {
     if (!this.enabled) return Promise.resolve();
-    this.#previous = this.#previous
-      .then(() => this.#sendWithRetries(fields.join('\n')))
+    return this.#mutex
+      .run(() => this.#sendWithRetries(fields.join('\n')))
       .catch((error: unknown) => {
-        if (this.#failed) return;
-        this.#failed = true;
+        if (this.#hasWarned) return;
+        this.#hasWarned = true;
         this.#options.log.warn(
           { error: messageOf(error) },
           'the state of this process was not reported to systemd',
         );
       });
-    return this.#previous;
   }
 
   async #sendWithRetries(text: string): Promise<void> {
@@ -117,6 +120,6 @@ export class SdNotify {
   }
 }
 
-function oneLine(text: string): string {
+function statusLine(text: string): string {
   return text.replace(/\s*\n\s*/g, '; ').slice(0, MAX_STATUS_LENGTH);
 }

@@ -17,7 +17,8 @@ const sendto = libc.func(
 
 /**
  * Sends one datagram to a Unix socket, which Node can't do. A path that begins with `@` is in the abstract namespace.
- * Never blocks: throws a system error, whose `code` is `EAGAIN` if the receiver's queue is full.
+ * Never blocks: throws a system error, whose `code` is `EAGAIN` if the receiver's queue is full. The socket is
+ * created with SOCK_CLOEXEC, so no child can inherit it, and the lock in child-start.ts isn't needed.
  */
 export function sendDatagram(path: string, text: string): void {
   const address = Buffer.concat([Buffer.alloc(2), Buffer.from(path.replace(/^@/, '\0'))]);

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServicePorts } from '../../cli/index.js';
-import { checks, currentProcess } from '../../fleet/index.js';
+import { currentProcess, probeCheckFactory } from '../../fleet/index.js';
 import { NodeClock } from '../../lib/node/index.js';
 import type { ProcessInfo } from '../../render/service/index.js';
 import { childStarter, FORWARDED_SIGNALS, linuxProcesses } from '../../render/service/index.js';
@@ -20,7 +20,7 @@ export const servicePorts: ServicePorts = {
     void child.exited.then(() => process.off('exit', kill));
     return child;
   },
-  check: checks(clock),
+  check: probeCheckFactory(clock),
   process: currentProcess(),
   onSignal: (listener) => {
     let hasSignal = false;

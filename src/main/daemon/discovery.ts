@@ -10,31 +10,34 @@ import {
 import { peerListenerRequiredError } from '../../store/index.js';
 import type { Config } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
-import { type MemberConfig, memberConfig } from './member-config.js';
+import { type MemberConfig, memberConfig } from '../flags/member-config.js';
 
 export interface DiscoveryNetwork extends Omit<DiscoveryPorts, 'send'> {
   readonly dns: Dns;
-  /** A client that uses the HTTP proxy, if there is one. */
+  /** Returns an HTTP client, which uses `proxy` if that is set. */
   http(proxy: URL | undefined): SendHttp;
 }
 
-type Full = Extract<DiscoveryResult, { kind: 'full' }>;
+type FullCluster = Extract<DiscoveryResult, { kind: 'full' }>;
 
 /**
- * The configuration of a new member with the initial members that --discovery or --discovery-srv finds; `member` itself
- * if neither is set or if there is data. Fails as {@link discover} and {@link discoverSrv} do.
+ * Completes the configuration of a new member with the initial members that --discovery or --discovery-srv finds. Returns
+ * `member` unchanged if neither flag is set, or if the member already has data.
+ * @throws `usage` for conflicting flags, and the errors of {@link discover} and {@link discoverSrv}.
  */
 export async function discoverMember(
   config: Config,
   member: MemberConfig,
   network: DiscoveryNetwork,
   signal: AbortSignal,
-): Promise<{ readonly kind: 'member'; readonly member: MemberConfig; readonly flags: DaemonFlags } | Full> {
+): Promise<
+  { readonly kind: 'member'; readonly member: MemberConfig; readonly flags: DaemonFlags } | FullCluster
+> {
   const { flags } = config;
   const { discovery: url, 'discovery-srv': domain, name, 'initial-advertise-peer-urls': peerUrls } = flags;
   if (!member.isNew || (url === '' && domain === '')) return { kind: 'member', member, flags };
-  refuseConflictingFlags(flags);
-  // Before it takes one of the places at the discovery service.
+  rejectConflictingBootstrapFlags(flags);
+  // Checked now, because a registration with the discovery service uses up one of the cluster's places.
   if (flags['listen-peer-urls'].length === 0) throw peerListenerRequiredError(peerUrls);
   const withFlags = (found: Partial<DaemonFlags>) => {
     const completed = { ...flags, ...found };
@@ -50,33 +53,33 @@ export async function discoverMember(
     network.log.info({}, `--discovery-srv ${domain}: the initial members are ${initialCluster}`);
     return withFlags({ 'initial-cluster': initialCluster, 'initial-advertise-peer-urls': [ownUrl] });
   }
-  const send = network.http(discoveryProxy(flags['discovery-proxy']));
+  const send = network.http(parseDiscoveryProxy(flags['discovery-proxy']));
   const found = await discover({ url, name, peerUrls }, { ...network, send }, signal);
   if (found.kind === 'full') return found;
   return withFlags({ 'initial-cluster': found.initialCluster, 'initial-cluster-token': url });
 }
 
-/** The error for a member that comes too late. */
-export function clusterIsFull({ members }: Full, flags: DaemonFlags): ConfetdError {
+/** The error for a member that registers after the cluster has reached its size. */
+export function clusterFullError({ members }: FullCluster, flags: DaemonFlags): ConfetdError {
   const { name, 'initial-advertise-peer-urls': peerUrls } = flags;
   const listed = members.map(formatRegistration).join(', ');
-  const instead = `to add this member, run at one of them: confetctl member add ${name} --peer-urls=${peerUrls.join()}`;
-  return new ConfetdError('usage', `discovery: cluster is full: its members are ${listed}; ${instead}`);
+  const remedy = `to add this member, run at one of them: confetctl member add ${name} --peer-urls=${peerUrls.join()}`;
+  return new ConfetdError('usage', `discovery: cluster is full: its members are ${listed}; ${remedy}`);
 }
 
-/** Fails with `usage` if more than one flag names the initial members. */
-export function refuseConflictingFlags(flags: DaemonFlags): void {
-  const set = (['initial-cluster', 'discovery', 'discovery-srv'] as const).filter(
+/** @throws `usage` if more than one flag names the initial members. */
+export function rejectConflictingBootstrapFlags(flags: DaemonFlags): void {
+  const given = (['initial-cluster', 'discovery', 'discovery-srv'] as const).filter(
     (flag) => flags[flag] !== '',
   );
-  if (set.length > 1) {
-    const names = set.map((flag) => `--${flag}`).join(' and ');
+  if (given.length > 1) {
+    const names = given.map((flag) => `--${flag}`).join(' and ');
     throw new ConfetdError('usage', `multiple discovery or bootstrap flags are set: ${names}: use only one`);
   }
 }
 
-/** The value of --discovery-proxy. As in etcd, it may be given without a scheme. */
-export function discoveryProxy(text: string): URL | undefined {
+/** Parses --discovery-proxy. As in etcd, it may be given without a scheme. */
+export function parseDiscoveryProxy(text: string): URL | undefined {
   if (text === '') return undefined;
   const url = /^https?:\/\//.test(text) ? text : `http://${text}`;
   if (URL.canParse(url)) return new URL(url);

@@ -1,5 +1,5 @@
-// Cluster settings apply only to a member's first start. If the data directory already holds a member that they don't
-// describe, an unused one is moved aside, and the contradictions with any other are reported.
+// The bootstrap flags apply only to a member's first start. If the data directory already has a member that they don't
+// describe, that member is archived if it was never used. Otherwise it is kept, and the conflicts are reported.
 import { join } from 'node:path';
 import { codeOf, messageOf } from '../../lib/index.js';
 import { lockDirectory } from '../../lib/node/index.js';
@@ -8,16 +8,16 @@ import type { DirectoryIdentity, StoredCluster } from '../../store/index.js';
 import { archiveUnusedMember, findUnusedMember, type UnusedMemberPorts } from '../../store/index.js';
 import type { Config } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
-import { dataDirectory } from './member-config.js';
+import { dataDirectory } from '../flags/member-config.js';
 
 /**
- * Moves an unused member aside if the settings ask for a proxy or for another cluster. Fails with `data_dir_in_use`, and
- * with `usage` if --initial-cluster is malformed.
+ * Archives a member that never had keys or users, if the flags ask for a proxy or for another cluster.
+ * @throws `data_dir_in_use`, or `usage` if --initial-cluster is malformed.
  */
-export async function replaceUnusedMember(flags: DaemonFlags, ports: UnusedMemberPorts): Promise<void> {
+export async function archiveMemberIfUnused(flags: DaemonFlags, ports: UnusedMemberPorts): Promise<void> {
   const { proxy, discovery, 'discovery-srv': domain, 'initial-cluster': initial } = flags;
   const hasClusterSettings = proxy !== 'off' || discovery !== '' || domain !== '' || initial !== '';
-  if (flags.backend !== 'embedded' || !hasClusterSettings || flags['force-new-cluster']) return;
+  if (!hasClusterSettings || flags['force-new-cluster']) return;
   const directory = dataDirectory(flags);
   if (!(await ports.disk.exists(join(directory, 'member')))) return;
   const lock = await lockDirectory(directory);
@@ -39,10 +39,13 @@ function describesLoneMember(flags: DaemonFlags, identity: DirectoryIdentity): b
   return listed.every((urls) => memberId(urls, flags['initial-cluster-token']) === identity.memberId);
 }
 
-/** For a daemon with another backend: a message if --data-dir holds a member with data, which nothing serves now. */
-export async function abandonedMember(flags: DaemonFlags, ports: UnusedMemberPorts): Promise<string[]> {
+/** For a daemon with an external backend: returns a warning if --data-dir has a member with data, which nothing serves. */
+export async function abandonedMemberWarnings(
+  flags: DaemonFlags,
+  ports: UnusedMemberPorts,
+): Promise<string[]> {
   const path = join(dataDirectory(flags), 'member');
-  if (flags.backend === 'embedded' || flags['data-dir'] === '' || !(await ports.disk.exists(path))) return [];
+  if (flags['data-dir'] === '' || !(await ports.disk.exists(path))) return [];
   try {
     const lock = await lockDirectory(dataDirectory(flags));
     const unused = await findUnusedMember(dataDirectory(flags), ports);
@@ -58,10 +61,10 @@ export async function abandonedMember(flags: DaemonFlags, ports: UnusedMemberPor
 }
 
 /**
- * Messages about the settings that have no effect because of the member's data, each with what to do. A cluster may have
- * changed its members since --initial-cluster, or have been restored with others.
+ * Returns a warning, with a remedy, for each setting that the member's data overrides. It is no conflict if the membership
+ * has changed since --initial-cluster, or if the cluster was restored with other members.
  */
-export function contradictions(
+export function settingsConflicts(
   config: Pick<Config, 'flags' | 'peerUrlsGiven'>,
   stored: StoredCluster,
 ): string[] {
@@ -78,35 +81,35 @@ export function contradictions(
   }
   // A member that has just joined doesn't know its cluster yet.
   if (self === undefined) return [];
-  const otherCluster = describesOtherCluster(flags, stored);
+  const otherCluster = otherClusterSetting(flags, stored);
   if (otherCluster !== undefined) {
     const actual = members.map(({ id, name, peerUrls }) => `${name || formatId(id)}=${peerUrls.join()}`);
     return [
       `${otherCluster}. This host has the data of a cluster whose members are ${actual.join(', ')}, and continues with it. To keep these keys, add the other hosts with \`confetctl member add\`, or restore a snapshot on all of them; to give them up, ${discard}`,
     ];
   }
-  const found: string[] = [];
-  const namesake = members.find(({ id, name }) => id !== self.id && name === flags.name);
-  if (namesake !== undefined) {
-    found.push(
-      `--name ${flags.name} is also the name of member ${formatId(namesake.id)} at ${namesake.peerUrls.join()}: give each member its own`,
+  const conflicts: string[] = [];
+  const duplicate = members.find(({ id, name }) => id !== self.id && name === flags.name);
+  if (duplicate !== undefined) {
+    conflicts.push(
+      `--name ${flags.name} is also the name of member ${formatId(duplicate.id)} at ${duplicate.peerUrls.join()}: give each member its own`,
     );
   }
   const initial = flags['initial-cluster'].split(',').map((part) => part.split('=')[0]?.trim());
   if (flags['initial-cluster'] !== '' && !initial.includes(flags.name))
-    found.push(`--name ${flags.name} is not in --initial-cluster: correct the one that is wrong`);
+    conflicts.push(`--name ${flags.name} is not in --initial-cluster: correct the one that is wrong`);
   const advertised = flags['initial-advertise-peer-urls'];
-  // SRV records may name this host in another way than the flag does.
+  // SRV records may use a different name for this host than the flag does.
   if (peerUrlsGiven && flags['discovery-srv'] === '' && !samePeerUrls(advertised, self.peerUrls)) {
-    found.push(
+    conflicts.push(
       `--initial-advertise-peer-urls ${advertised.join()} has no effect, because this member already has the peer URL ${self.peerUrls.join()}: correct the setting, or run \`confetctl member update ${formatId(self.id)} --peer-urls=${advertised.join()}\``,
     );
   }
-  return found;
+  return conflicts;
 }
 
-/** Which setting asks for another cluster than the stored one; undefined if none does. */
-function describesOtherCluster(flags: DaemonFlags, stored: StoredCluster): string | undefined {
+/** Names the setting that describes a different cluster from the stored one; returns undefined if none does. */
+function otherClusterSetting(flags: DaemonFlags, stored: StoredCluster): string | undefined {
   const { identity, members, removed, isRestored } = stored;
   if (members.length === 1 && removed === 0) {
     if (flags['discovery-srv'] !== '') return '--discovery-srv has no effect';
@@ -116,13 +119,15 @@ function describesOtherCluster(flags: DaemonFlags, stored: StoredCluster): strin
   if (flags['initial-cluster'] === '') return undefined;
   const isMember = ([name, urls]: readonly [string, readonly string[]]): boolean => {
     const id = memberId(urls, flags['initial-cluster-token']);
-    return members.some((each) => each.id === id || each.name === name || samePeerUrls(each.peerUrls, urls));
+    return members.some(
+      (member) => member.id === id || member.name === name || samePeerUrls(member.peerUrls, urls),
+    );
   };
   try {
     const listed = parseMembers(flags['initial-cluster']);
-    const unknown = [...listed].filter((each) => !isMember(each));
+    const unknown = [...listed].filter((entry) => !isMember(entry));
     // A restore may choose other members, and the list with which a member has joined may include proxies.
-    const knowsPeer = [...listed].some((each) => each[0] !== flags.name && isMember(each));
+    const knowsPeer = [...listed].some((entry) => entry[0] !== flags.name && isMember(entry));
     if (members.length > 1 && knowsPeer && (isRestored || identity.joined)) return undefined;
     // Only the IDs of removed members are stored, so each removal explains any one name.
     if (unknown.length <= removed) return undefined;

@@ -4,16 +4,17 @@ import type { Clock, Log } from '../../lib/io/index.js';
 import { SdNotify } from '../../lib/node/index.js';
 import type { RenderEvent } from '../../render/index.js';
 import type { Config } from '../flags/config.js';
-import type { Rendering } from '../rendering/rendering.js';
+import type { RendererClient } from '../threads/renderer/client.js';
+import type { DaemonServer } from './server.js';
 
 /**
  * The variables of systemd's notification protocol. Child processes must not inherit them, or they could notify systemd
  * in the daemon's name.
  */
-const VARIABLES = ['NOTIFY_SOCKET', 'WATCHDOG_USEC', 'WATCHDOG_PID'];
+const SYSTEMD_VARIABLES = ['NOTIFY_SOCKET', 'WATCHDOG_USEC', 'WATCHDOG_PID'];
 
-/** Removes systemd's variables from this process's environment before any command or thread inherits them. */
-export function takeNotify(
+/** Returns the notifier for systemd, and removes systemd's variables from `env` before a command or thread inherits them. */
+export function connectToSystemd(
   env: NodeJS.ProcessEnv,
   clock: Clock,
   log: Log,
@@ -28,24 +29,29 @@ export function takeNotify(
     clock,
     log,
   });
-  for (const name of VARIABLES) delete env[name];
+  for (const name of SYSTEMD_VARIABLES) delete env[name];
   return notify;
 }
 
-/** The status that `systemctl status` shows after the first full pass. */
+/** The line that `systemctl status` shows: the server's conflicts, followed by `status`. */
+export function unitStatus(server: Pick<DaemonServer, 'conflicts'>, status: string): string {
+  return [...server.conflicts(), status].join('; ');
+}
+
+/** Summarizes the first render of all files. */
 export function readyStatus({ inSync, written, failed, held }: RenderEvent & { type: 'ready' }): string {
   const counts = { 'in sync': inSync, written, failed, held };
   const shown = Object.entries(counts).filter(([, count]) => count > 0);
-  return `files: ${shown.map(([what, count]) => `${count} ${what}`).join(', ') || 'none'}`;
+  return `files: ${shown.map(([state, count]) => `${count} ${state}`).join(', ') || 'none'}`;
 }
 
 /**
- * Whether to send the watchdog's keep-alive. That this runs at all shows that the event loop is alive; a renderer that
- * hangs doesn't respond. A renderer that has exited doesn't count, because this process restarts it.
+ * Whether to send a keep-alive to the watchdog. If the main thread hangs, this isn't called, and if the renderer hangs, it
+ * never resolves. A renderer that has exited counts as responsive, because the daemon restarts it.
  */
-export async function isWell(rendering: Pick<Rendering, 'status'> | undefined): Promise<boolean> {
+export async function isResponsive(renderer: Pick<RendererClient, 'status'> | undefined): Promise<boolean> {
   try {
-    await rendering?.status();
+    await renderer?.status();
     return true;
   } catch (error) {
     return codeOf(error) === 'unavailable';
@@ -56,10 +62,7 @@ export async function isWell(rendering: Pick<Rendering, 'status'> | undefined): 
  * Under systemd the working directory is /, so a member's data is kept in the unit's state directory unless --data-dir
  * is set. A daemon without a member keeps the state of its files there.
  */
-export function withStateDirectory(
-  config: Config,
-  env: Readonly<Record<string, string | undefined>>,
-): Config {
+export function withStateDirectory(config: Config, env: NodeJS.ProcessEnv): Config {
   const { flags } = config;
   // systemd separates multiple directories with colons.
   const [directory = ''] = (env.STATE_DIRECTORY ?? '').split(':');

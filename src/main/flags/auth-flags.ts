@@ -15,7 +15,7 @@ const METHOD = /^(?:(?:RS|PS|ES|HS)(?:256|384|512)|EdDSA)$/;
 const DEFAULT_TTL = '5m';
 
 /** The tokens that --auth-token asks for. Fails with `config` for settings that can't work. */
-export async function tokensOf(
+export async function createTokens(
   flags: Pick<DaemonFlags, 'auth-token' | 'auth-token-ttl'>,
   ports: { readonly clock: Clock; readonly random: Random },
 ): Promise<TokenProvider> {

@@ -8,15 +8,14 @@ import { closestMatch } from '../../lib/text/index.js';
 import type { LoadOptions } from '../../render/confdir/index.js';
 import { defaultWait, PREFIX_MODES, type Selection } from '../../render/confdir/index.js';
 import type { ExecSettings } from '../../render/service/index.js';
-import { checkClientTls } from './client-tls-flags.js';
 import { BACKENDS } from './confd-flags.js';
 import { WITHOUT_EFFECT } from './confd-fork-flags.js';
 import { execSettings } from './config-file.js';
-import { ETCD_WITHOUT_EFFECT, FEATURE_GATES, featureGates } from './etcd-idle-flags.js';
-import { TLS_FILE_FLAGS } from './etcd-tls-flags.js';
+import { ETCD_WITHOUT_EFFECT, FEATURE_GATES, featureGates } from './etcd-ignored-flags.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
 import { readSettings, withBackendAsFlag } from './settings.js';
 import { checkSnapshotFlags } from './snapshot-flags.js';
+import { checkClientTls, TLS_FILE_FLAGS } from './tls-flags.js';
 
 /**
  * The configuration from the command line, the environment and the configuration file. Relative paths are relative to
@@ -26,7 +25,7 @@ export interface Config {
   readonly flags: DaemonFlags;
   readonly logLevel: LogLevel;
   /** Whether --listen-client-urls was given: a daemon without a member serves its renderer's state only if it was. */
-  readonly listens: boolean;
+  readonly clientUrlsGiven: boolean;
   /** Whether --initial-advertise-peer-urls was given. */
   readonly peerUrlsGiven: boolean;
   /** The command to supervise, if any. */
@@ -106,10 +105,10 @@ export function readConfig(
   const exec = execSettings(file, command);
   if (exec !== undefined && flags['no-render'])
     warnings.push(`[exec] in ${path} has no effect with --no-render: no files are rendered`);
-  const listens = origins['listen-client-urls'] !== 'default';
+  const clientUrlsGiven = origins['listen-client-urls'] !== 'default';
   // As in etcd, a member that listens on other URLs must say where clients can reach it.
   const isMember = flags.backend === 'embedded' && flags.proxy === 'off';
-  if (listens && isMember && origins['advertise-client-urls'] === 'default') {
+  if (clientUrlsGiven && isMember && origins['advertise-client-urls'] === 'default') {
     throw new ConfetdError(
       'usage',
       '--advertise-client-urls is required when --listen-client-urls is set explicitly',
@@ -117,10 +116,10 @@ export function readConfig(
   }
   checkSnapshotFlags(flags, origins, isMember);
   const runsOnce = RUN_ONCE.some((flag) => flags[flag]);
-  if (!runsOnce && (flags.backend === 'embedded' || listens))
+  if (!runsOnce && (flags.backend === 'embedded' || clientUrlsGiven))
     warnings.push(...checkClientTls(flags, origins));
   const peerUrlsGiven = origins['initial-advertise-peer-urls'] !== 'default';
-  return { flags, logLevel, listens, peerUrlsGiven, exec, warnings };
+  return { flags, logLevel, clientUrlsGiven, peerUrlsGiven, exec, warnings };
 }
 
 /**

@@ -1,6 +1,6 @@
 import { type FlagSet, flag } from '../../lib/flags/index.js';
 import { MAX_BCRYPT_COST, MIN_BCRYPT_COST } from '../../store/auth/index.js';
-import { ETCD_IDLE_FLAGS } from './etcd-idle-flags.js';
+import { ETCD_IDLE_FLAGS } from './etcd-ignored-flags.js';
 
 /** Further flags of etcd, for existing command lines and unit files. */
 export const ETCD_FLAGS = {

@@ -4,8 +4,8 @@ import { type FlagSet, flag } from '../../lib/flags/index.js';
 import { CONFD_FLAGS } from './confd-flags.js';
 import { CONFD_FORK_FLAGS } from './confd-fork-flags.js';
 import { DISCOVERY_FLAGS, ETCD_FLAGS, PROXY_FLAGS } from './etcd-flags.js';
-import { ETCD_TLS_FLAGS } from './etcd-tls-flags.js';
 import { SNAPSHOT_FLAGS } from './snapshot-flags.js';
+import { ETCD_TLS_FLAGS } from './tls-flags.js';
 
 const GiB = 2 ** 30;
 

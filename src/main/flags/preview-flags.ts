@@ -1,8 +1,9 @@
 import { type FlagSet, type FlagValues, flag, parseFlags, resolveSettings } from '../../lib/flags/index.js';
 import { ConfetdError } from '../../lib/index.js';
+import type { RevisionRange } from '../../render/preview/index.js';
 import { BACKEND_FLAGS, BACKENDS } from './confd-flags.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
-import { backendWord, readSettings } from './settings.js';
+import { backendArgument, readSettings } from './settings.js';
 
 const { backend, 'state-dir': stateDir, timeout } = DAEMON_FLAGS;
 
@@ -14,14 +15,14 @@ const RESOURCE = flag.string('only use this file of conf.d');
 const MOCK_USAGE = 'YAML or JSON file of keys to render with, in the file backend’s format; no store is used';
 const STRICT = flag.boolean('treat warnings as errors');
 
-const READING = {
+const CONFDIR_FLAGS = {
   ...daemonFlags('confdir', 'config-file', 'prefix', 'prefix-mode'),
   strict: STRICT,
   ...daemonFlags('render-timeout', 'max-output-bytes'),
   reveal: flag.boolean('show the content and errors of sensitive files too'),
 } as const;
 
-const CONNECTING = {
+const CONNECTION_FLAGS = {
   timeout: { ...timeout, usage: 'how long to wait for the backend' },
   ...daemonFlags('dial-timeout', 'read-timeout'),
   backend: {
@@ -40,13 +41,13 @@ export const RENDER_FLAGS = {
   output: OUTPUT,
   ...daemonFlags('color', 'diff-context'),
   resource: RESOURCE,
-  ...READING,
+  ...CONFDIR_FLAGS,
   'state-dir': {
     ...stateDir,
     usage:
-      'state directory of earlier passes (for a daemon DATA-DIR/render): shows files to be removed and pauses',
+      'the renderer’s state directory (for a member DATA-DIR/render), to show files that are paused or would be removed',
   },
-  ...CONNECTING,
+  ...CONNECTION_FLAGS,
 } satisfies FlagSet;
 
 export const VALIDATE_FLAGS = {
@@ -59,11 +60,11 @@ export const VALIDATE_FLAGS = {
   output: OUTPUT,
   resource: RESOURCE,
   ...daemonFlags('check-cmd-timeout'),
-  ...READING,
-  ...CONNECTING,
+  ...CONFDIR_FLAGS,
+  ...CONNECTION_FLAGS,
 } satisfies FlagSet;
 
-/** Flags shared with the daemon, unchanged. */
+/** Picks flags of the daemon that these commands have, too. */
 function daemonFlags<Name extends keyof typeof DAEMON_FLAGS>(
   ...names: readonly Name[]
 ): Pick<typeof DAEMON_FLAGS, Name> {
@@ -71,54 +72,64 @@ function daemonFlags<Name extends keyof typeof DAEMON_FLAGS>(
   return picked as Pick<typeof DAEMON_FLAGS, Name>;
 }
 
-/** The parsed command line of one of these commands. */
-export interface PreviewLine<Own extends FlagSet> {
+/** The parsed command line of `confetd render` or `confetd validate`. */
+export interface PreviewCommandLine<Flags extends FlagSet> {
   /** The flags shared with the daemon, from the command line, the environment and the file. */
   readonly flags: DaemonFlags;
   /** The command's own flags, from the command line only. */
-  readonly own: FlagValues<Own>;
-  readonly words: readonly string[];
+  readonly commandFlags: FlagValues<Flags>;
+  /** The arguments that aren't flags. */
+  readonly args: readonly string[];
   /** Messages to show to the user. */
   readonly warnings: readonly string[];
 }
 
 /**
- * Returns undefined if help was requested. Fails with `usage` or `config`, naming the flag, the variable or the file.
+ * Returns undefined if help was requested.
+ * @throws `usage` or `config`, naming the flag, the variable or the file.
  */
-export function readPreviewLine<Own extends FlagSet>(
-  known: Own,
+export function parsePreviewCommandLine<Flags extends FlagSet>(
+  flagSet: Flags,
   argv: readonly string[],
-  env: Readonly<Record<string, string | undefined>>,
-): PreviewLine<Own> | undefined {
-  const given = parseFlags(known, 'between' in known ? joined(argv) : argv, { interspersed: true });
+  env: NodeJS.ProcessEnv,
+): PreviewCommandLine<Flags> | undefined {
+  const given = parseFlags(flagSet, 'between' in flagSet ? joinRevisionRange(argv) : argv, {
+    interspersed: true,
+  });
   if (given.help) return undefined;
   const { rest } = given;
   // A file with the same name as a backend must be written as `./env`.
-  const word = backendWord(given);
-  const line = word === undefined ? given : { ...given, given: new Map([...given.given, ['backend', word]]) };
-  const { values, implied, warnings } = readSettings(line, env, word !== undefined);
+  const backendName = backendArgument(given);
+  const withBackend =
+    backendName === undefined
+      ? given
+      : { ...given, given: new Map([...given.given, ['backend', backendName]]) };
+  const { values, implied, warnings } = readSettings(withBackend, env, backendName !== undefined);
   return {
     flags: { ...values, ...implied },
-    own: resolveSettings(known, given).values,
-    words: word === undefined ? rest : rest.slice(1),
+    commandFlags: resolveSettings(flagSet, given).values,
+    args: backendName === undefined ? rest : rest.slice(1),
     warnings,
   };
 }
 
 /** Rewrites `--between 5 9` as `--between=5..9`, because a flag takes one value. */
-function joined(argv: readonly string[]): readonly string[] {
-  const line: string[] = [];
-  for (let at = 0; at < argv.length; at++) {
-    const [word = '', from = '', to = ''] = argv.slice(at, at + 3);
-    const isPair = /^--?between$/.test(word) && /^\d+$/.test(from) && /^\d+$/.test(to);
-    line.push(isPair ? `--between=${from}..${to}` : word);
-    if (isPair) at += 2;
+function joinRevisionRange(argv: readonly string[]): readonly string[] {
+  const rewritten: string[] = [];
+  for (let index = 0; index < argv.length; index++) {
+    const [arg = '', from = '', to = ''] = argv.slice(index, index + 3);
+    const isPair = /^--?between$/.test(arg) && /^\d+$/.test(from) && /^\d+$/.test(to);
+    rewritten.push(isPair ? `--between=${from}..${to}` : arg);
+    if (isPair) index += 2;
   }
-  return line;
+  return rewritten;
 }
 
-/** The two revisions, or undefined if the flag wasn't given. Fails with `usage`. */
-export function revisionsOf(between: string): { readonly from: number; readonly to: number } | undefined {
+/**
+ * Parses the value of --between. Returns undefined if it is empty.
+ * @throws `usage`
+ */
+export function parseRevisionRange(between: string): RevisionRange | undefined {
   if (between === '') return undefined;
   const [, first, second] = /^(\d+)(?:\.\.|[,:-])(\d+)$/.exec(between) ?? [];
   const [from, to] = [Number(first), Number(second)];

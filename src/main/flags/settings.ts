@@ -99,14 +99,14 @@ function backendOf(name: string): Backend {
  */
 export function withBackendAsFlag(flags: FlagSet, argv: readonly string[]): readonly string[] {
   const given = parseFlags(flags, argv);
-  const word = given.restBeforeDashes === undefined ? backendWord(given) : undefined;
+  const word = given.restBeforeDashes === undefined ? backendArgument(given) : undefined;
   if (word === undefined) return argv;
   const at = argv.length - given.rest.length;
   return [...argv.slice(0, at), `--backend=${word}`, ...argv.slice(at + 1)];
 }
 
 /** The first argument, if it is a backend. Fails with `usage` if there is a --backend, too. */
-export function backendWord({ rest: [word = ''], given }: GivenFlags): string | undefined {
+export function backendArgument({ rest: [word = ''], given }: GivenFlags): string | undefined {
   if (![...BACKENDS, ...FOREIGN_BACKENDS].includes(word)) return undefined;
   if (!given.has('backend')) return word;
   throw new ConfetdError('usage', `--backend and ${word} both select a backend: use only one of them`);

@@ -122,3 +122,11 @@ export async function importOptional<Module>(name: string, load: () => Promise<M
     });
   }
 }
+
+/** The addresses or files from which a backend reads, for messages. Credentials in URLs are removed. */
+export function sourceAddresses(spec: SourceSpec): readonly string[] {
+  if (spec.type === 'file') return spec.paths;
+  if (spec.type === 'etcdv3') return spec.endpoints;
+  if (!('nodes' in spec)) return ['the environment'];
+  return spec.nodes.map((node) => node.replace(/\/\/[^@/]*@/, '//'));
+}

@@ -9,12 +9,23 @@
  * them as text and JSON, and `validation.ts` checks templates without any keys.
  */
 
-export { compareRevisions, compareWithDisk, type Difference } from './compare.js';
-export { documentHeader, documentProblems, type FileDocument, fileDocument } from './document.js';
-export { formatContents, formatDifference } from './format.js';
-export { changedKeys, requireHistory, withDeletionRevisions } from './key-changes.js';
-export { locateError } from './locate-error.js';
-export { byDest, Previewer, type PreviewFile, type PreviewOptions, RevisionPreview } from './previewer.js';
+export { requireHistory } from './key-changes.js';
+export { printDocument, withoutPosition } from './output.js';
+export { Previewer } from './previewer.js';
 export { type ProposedKey, previewProposedKeys } from './proposal.js';
+export {
+  changedDests,
+  printRenderResult,
+  type RenderRequest,
+  type RenderResult,
+  type RevisionRange,
+  renderAtRevision,
+  renderBetweenRevisions,
+} from './render-command.js';
 export { selectResources } from './selection.js';
-export { validateTemplates } from './validation.js';
+export {
+  checkBackendKeys,
+  checkMockOutput,
+  printValidationResult,
+  validateConfdir,
+} from './validate-command.js';

@@ -29,7 +29,7 @@ import type { RenderControl } from '../methods/render-control.js';
 import { registerRenderMetrics } from './render.js';
 
 /** What the listener reports on. */
-export interface MetricsSubjects {
+export interface MetricsListenerOptions {
   /** Undefined if this daemon renders nothing. */
   readonly render: RenderControl | undefined;
   /** The member's metrics; undefined if there is no member. */
@@ -62,20 +62,20 @@ export interface MetricsListener {
 
 /**
  * Listens on --metrics-addr, unless it is empty, and on --listen-metrics-urls, with `tls` on https:// URLs. Fails as
- * {@link openListener} does, and then listens on none of them.
+ * {@link openMetricsListener} does, and then listens on none of them.
  */
-export async function openListeners(
+export async function openMetricsListeners(
   address: string,
   urls: readonly string[],
-  subjects: MetricsSubjects,
+  subjects: MetricsListenerOptions,
   tls?: () => Promise<ListenerTls>,
 ): Promise<readonly MetricsListener[]> {
   const opened: MetricsListener[] = [];
   try {
-    if (address !== '') opened.push(await openListener(address, subjects));
+    if (address !== '') opened.push(await openMetricsListener(address, subjects));
     for (const url of urls) {
       const secure = url.startsWith('https://') ? tls : undefined;
-      opened.push(await openListener(addressOf(url), subjects, '--listen-metrics-urls', secure));
+      opened.push(await openMetricsListener(addressOf(url), subjects, '--listen-metrics-urls', secure));
     }
     return opened;
   } catch (error) {
@@ -84,22 +84,22 @@ export async function openListeners(
   }
 }
 
-/** The addresses that {@link openListeners} listens on. Fails with `usage`. */
+/** The addresses that {@link openMetricsListeners} listens on. Fails with `usage`. */
 export function metricsAddresses(address: string, urls: readonly string[]): ConfiguredAddress[] {
   return [
-    ...(address === '' ? [] : [{ flag: '--metrics-addr', ...parseAddress(address) }]),
-    ...urls.map((url) => ({ flag: '--listen-metrics-urls', ...parseAddress(addressOf(url)) })),
+    ...(address === '' ? [] : [{ flag: '--metrics-addr', ...parseMetricsAddress(address) }]),
+    ...urls.map((url) => ({ flag: '--listen-metrics-urls', ...parseMetricsAddress(addressOf(url)) })),
   ];
 }
 
 /** Fails with `usage` for a bad address, with `unavailable` or with `port_in_use`; `flag` is named in the message. */
-export async function openListener(
+export async function openMetricsListener(
   wanted: string,
-  subjects: MetricsSubjects,
+  subjects: MetricsListenerOptions,
   flag = '--metrics-addr',
   tls?: () => Promise<ListenerTls>,
 ): Promise<MetricsListener> {
-  const { host, port } = parseAddress(wanted);
+  const { host, port } = parseMetricsAddress(wanted);
   const { clock, log } = subjects;
   const router = httpRouter(routesOf(subjects, flag), { maxBodyBytes: MAX_BODY_BYTES, log });
   const server =
@@ -139,7 +139,7 @@ async function secureServer(
  * Parses `:9100`, `HOST:9100` or `[IPv6]:9100` as Go does; without a host it listens on all interfaces. Fails with
  * `usage`.
  */
-export function parseAddress(text: string): { readonly host: string; readonly port: number } {
+export function parseMetricsAddress(text: string): { readonly host: string; readonly port: number } {
   const [, bracketed, plain = '', digits = ''] =
     /^(?:\[([0-9a-fA-F:.]+)\]|([^:\s/]*)):(\d{1,5})$/.exec(text) ?? [];
   const port = Number(digits);
@@ -195,7 +195,7 @@ const WORDS: PathFormatters<Answers> = {
 };
 
 /** As in etcd, --listen-metrics-urls also serves the probes that say whether the member serves reads and writes. */
-function routesOf(subjects: MetricsSubjects, flag: string): Route[] {
+function routesOf(subjects: MetricsListenerOptions, flag: string): Route[] {
   const routes = pathRoutes(methodsOf(subjects), WORDS);
   const { member, clock } = subjects;
   if (flag === '--metrics-addr' || member === undefined) return routes;
@@ -213,7 +213,7 @@ function methodsOf({
   member,
   logsIn,
   hasAdminGroup,
-}: MetricsSubjects): PathMethods<Answers> {
+}: MetricsListenerOptions): PathMethods<Answers> {
   const always = { '/metrics': metrics(registry ?? registryOf(render, clock)), '/health': livez };
   if (render === undefined)
     return { ...always, '/ready': method({ permission: 'none', run: async () => undefined }) };

@@ -5,7 +5,7 @@ import { certificateRejection } from '../listener/certificate-policy.js';
 import type { ListenerTls } from '../listener/tls-files.js';
 
 /** Who can connect to a member that listens for peers on `urls`, given the TLS settings of both of its ports. */
-export function peerListenerOf(
+export function peerListenerAccess(
   urls: readonly string[],
   peers: ListenerTls | undefined,
   clients: ListenerTls | undefined,
@@ -19,7 +19,7 @@ export function peerListenerOf(
 }
 
 /** A member accepts the same certificates from those it connects to as from those who connect to it. */
-export function identityError(
+export function checkPeerIdentity(
   host: string,
   certificate: PeerCertificate,
   tls: ListenerTls,

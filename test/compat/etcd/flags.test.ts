@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { parseFlagValue } from '../../../src/lib/flags/parse.js';
 import type { FlagSet, FlagSpec } from '../../../src/lib/flags/spec.js';
-import { ETCD_WITHOUT_EFFECT } from '../../../src/main/flags/etcd-idle-flags.js';
+import { ETCD_WITHOUT_EFFECT } from '../../../src/main/flags/etcd-ignored-flags.js';
 import { DAEMON_FLAGS } from '../../../src/main/flags/flags.js';
 import { run } from '../../support/child.js';
 import { peer } from '../../support/peers.js';

@@ -190,7 +190,7 @@ test(
     await late.stop();
     await late.restart();
     expect((await late.confetctl('get', 'a')).stdout).toBe('a\nb\n');
-    expect(late.process.output).toContain('goes on as a proxy, because it was one before');
+    expect(late.process.output).toContain('continues as a proxy, because it was one before');
 
     await Promise.all([member.stop(), late.stop()]);
   },

@@ -58,7 +58,7 @@ describe('confetd render, from a store', () => {
     const same = await from('--diff', 'app.out');
     expect([same.stdout, same.stderr]).toEqual([
       '',
-      'confetd: nothing would change: 1 file is what revision 6 makes\n',
+      'confetd: nothing would change: 1 file is up to date with revision 6\n',
     ]);
   });
 

@@ -54,7 +54,7 @@ describe('confetd render --mock', () => {
     chmodSync(join(directory, 'app.out'), 0o600);
     const same = await render(directory, '--mock', 'keys.yaml', '--diff', '--exit-code', 'app.out');
     expect([same.code, same.stdout]).toEqual([0, '']);
-    expect(same.stderr).toBe('confetd: nothing would change: 1 file is what keys.yaml makes\n');
+    expect(same.stderr).toBe('confetd: nothing would change: 1 file is up to date with keys.yaml\n');
   });
 
   test('--color always paints, NO_COLOR and a pipe do not', async () => {

@@ -29,7 +29,7 @@ async function loadedBy(...source: readonly string[]): Promise<readonly string[]
   const loaded = readFileSync(list, 'utf8')
     .split('\n')
     .flatMap((path) => (path.includes('/dist/main/') ? new BundledFile(path).modules : [path]));
-  expect(loaded).toContain('main/onetime/onetime.ts');
+  expect(loaded).toContain('main/commands/onetime.ts');
   return loaded;
 }
 

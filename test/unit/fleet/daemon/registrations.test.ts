@@ -2,7 +2,7 @@ import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { Registrations } from '../../../../src/fleet/daemon/registrations.js';
-import { OwnStore } from '../../../../src/fleet/daemon/store.js';
+import { FleetStore } from '../../../../src/fleet/daemon/store.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { VirtualClock } from '../../../sim/clock.js';
 import { Certificates } from '../../server/certificates.js';
@@ -19,7 +19,7 @@ test('a store that can’t be opened at first is tried again, without a line in 
   const errors: string[] = [];
   const log = { ...silentLog, error: (_fields: object, message: string) => errors.push(message) };
   const source = { type: 'etcdv3', endpoints: ['127.0.0.1:1'], tls: { caFile } } as const;
-  const store = new OwnStore({ member: undefined, source, clock, log });
+  const store = new FleetStore({ member: undefined, source, clock, log });
   const registrations = new Registrations({ store, runsService: false, log });
   const register = (key: string) => {
     const position = { file: '/a.toml', line: 1, column: 1 };

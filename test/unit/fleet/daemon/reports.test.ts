@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { FleetReports } from '../../../../src/fleet/daemon/reports.js';
-import { OwnStore } from '../../../../src/fleet/daemon/store.js';
+import { FleetStore } from '../../../../src/fleet/daemon/store.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { memberKeys } from '../../../../src/main/adapters/member-keys.js';
 import { MemberListResponse, RangeResponse } from '../../../../src/proto/generated/etcd_rpc.js';
@@ -28,12 +28,12 @@ test('a single member reports to hosts without one, also if authentication is en
   } as unknown as MemberService);
   const reports = new FleetReports({
     name: 'm1',
-    store: new OwnStore({ member, source: { type: 'embedded' }, clock, log: silentLog }),
+    store: new FleetStore({ member, source: { type: 'embedded' }, clock, log: silentLog }),
     member,
     render: { status: async () => RenderStatusResponse.fromPartial({}) },
     log: silentLog,
   });
-  reports.take({ type: 'settled', revision: 5 });
+  reports.onEvent({ type: 'settled', revision: 5 });
   await clock.advance(20_000);
   expect(isPresent).toBe(true);
   await clock.until(reports.close());

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { FleetTurns } from '../../../../src/fleet/daemon/rollout-slots.js';
-import { OwnStore } from '../../../../src/fleet/daemon/store.js';
+import { FleetSlots } from '../../../../src/fleet/daemon/rollout-slots.js';
+import { FleetStore } from '../../../../src/fleet/daemon/store.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { memberKeys } from '../../../../src/main/adapters/member-keys.js';
 import { RangeResponse } from '../../../../src/proto/generated/etcd_rpc.js';
@@ -19,8 +19,8 @@ function turnsOfMember() {
     },
     watch: () => ({ cancel: () => {} }),
   } as unknown as MemberService);
-  const store = new OwnStore({ member, source: { type: 'embedded' }, clock, log: silentLog });
-  return { clock, read, turns: new FleetTurns({ name: () => 'm1', store, clock, log: silentLog }) };
+  const store = new FleetStore({ member, source: { type: 'embedded' }, clock, log: silentLog });
+  return { clock, read, turns: new FleetSlots({ name: () => 'm1', store, clock, log: silentLog }) };
 }
 
 test('a turn from before the start can be ended although none was asked for', async () => {

@@ -1,7 +1,7 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { checks } from '../../../../src/fleet/registration/probe-check.js';
+import { probeCheckFactory } from '../../../../src/fleet/registration/probe-check.js';
 import { VirtualClock } from '../../../sim/clock.js';
 
 /** Answers with these statuses, one after the other, and then no more. */
@@ -21,7 +21,7 @@ async function serve(...statuses: number[]): Promise<string> {
 test('each check is one attempt within the timeout of the probe', async () => {
   const clock = new VirtualClock();
   const http = await serve(500, 200);
-  const check = checks(clock)({ http, tcp: undefined, command: undefined, timeoutMs: 3_000 });
+  const check = probeCheckFactory(clock)({ http, tcp: undefined, command: undefined, timeoutMs: 3_000 });
   expect(await check()).toBe(`${http}: status 500`);
   expect(await check()).toBeUndefined();
   expect(await clock.until(check())).toBe(`${http}: no response within 3 s`);

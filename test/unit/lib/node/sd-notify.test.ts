@@ -28,7 +28,7 @@ it('tells systemd when it is ready, how it is, and when it stops', async () => {
 it('does nothing outside of systemd', async () => {
   const { notify, clock, said } = notifier({ WATCHDOG_USEC: '1000000' });
   await notify.ready('x');
-  notify.watch(() => Promise.resolve(true));
+  notify.startWatchdog(() => Promise.resolve(true));
   expect([notify.enabled, notify.watchdogMs, clock.timers]).toEqual([false, undefined, 0]);
   expect(said()).toBe('');
 });
@@ -47,7 +47,7 @@ it('feeds the watchdog twice in its time, and not while it is not well', async (
   const { notify, clock, said } = notifier({ NOTIFY_SOCKET: '/run/s', WATCHDOG_USEC: '10000000' });
   let looks = 0;
   let well: () => Promise<boolean> = () => Promise.resolve(true);
-  notify.watch(() => {
+  notify.startWatchdog(() => {
     looks++;
     return well();
   });

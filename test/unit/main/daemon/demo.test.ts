@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { demoHint } from '../../../../src/main/daemon/progress.js';
+import { demoHint } from '../../../../src/main/daemon/demo.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
 import { defaultDirectory } from '../../../../src/render/confdir/default-directory.js';
 

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import {
-  clusterIsFull,
+  clusterFullError,
   type DiscoveryNetwork,
   discoverMember,
 } from '../../../../src/main/daemon/discovery.js';
-import { memberConfig } from '../../../../src/main/daemon/member-config.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
+import { memberConfig } from '../../../../src/main/flags/member-config.js';
 import { ManualClock } from '../../render/engine/rig.js';
 import { FakeService } from '../../store/cluster/discovery/fake-service.js';
 
@@ -64,7 +64,7 @@ test('the fourth learns who the members are and how to join them', async () => {
   if (found.kind !== 'full') throw new Error('not full');
   const flags = readConfig([...A, '--discovery-fallback=exit'], {})?.flags;
   if (flags === undefined) throw new Error('no flags');
-  expect(clusterIsFull(found, flags).message).toBe(
+  expect(clusterFullError(found, flags).message).toBe(
     'discovery: cluster is full: its members are b=http://b:2380; to add this member, run at one of them: confetctl member add a --peer-urls=http://a:2380',
   );
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { contradictions } from '../../../../src/main/daemon/existing-member.js';
+import { settingsConflicts } from '../../../../src/main/daemon/existing-member.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
 import { memberId, tokenDigest } from '../../../../src/store/cluster/identity.js';
 import type { StoredCluster } from '../../../../src/store/member/member-service.js';
@@ -22,7 +22,7 @@ const joined = { ...identity, joined: true };
 function report(args: readonly string[], stored: Partial<StoredCluster>): string[] {
   const config = readConfig(['--name=a', '--data-dir=/data', ...args], {});
   if (config === undefined) throw new Error('no configuration');
-  return contradictions(config, { identity, members: [a], removed: 0, isRestored: false, ...stored });
+  return settingsConflicts(config, { identity, members: [a], removed: 0, isRestored: false, ...stored });
 }
 
 test.each<[string, string[], Partial<StoredCluster>]>([

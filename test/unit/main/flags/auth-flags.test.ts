@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../../src/lib/node/random.js';
-import { tokensOf } from '../../../../src/main/flags/auth-flags.js';
+import { createTokens } from '../../../../src/main/flags/auth-flags.js';
 import { SimpleTokens } from '../../../../src/store/auth/simple-tokens.js';
 import type { TokenLog } from '../../../../src/store/auth/tokens.js';
 
@@ -27,7 +27,7 @@ const ED = file('ed.key', ed.privateKey.export({ type: 'pkcs8', ...pem }));
 const ED_PUBLIC = file('ed.pub', ed.publicKey.export({ type: 'spki', ...pem }));
 
 const ports = { clock: new NodeClock(), random: new NodeRandom() };
-const tokens = (setting: string) => tokensOf({ 'auth-token': setting, 'auth-token-ttl': 300 }, ports);
+const tokens = (setting: string) => createTokens({ 'auth-token': setting, 'auth-token-ttl': 300 }, ports);
 
 test('simple tokens are the default, whatever token a flag of confd names', async () => {
   for (const setting of ['', 'simple', 's.vault-token'])

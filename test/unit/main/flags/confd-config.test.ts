@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { rfc3339, textLog } from '../../../../src/lib/node/text-log.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
-import { onetimeSourceSpec, sourceSpec } from '../../../../src/main/wiring/source-spec.js';
-import { withSrvNodes } from '../../../../src/main/wiring/srv.js';
+import { onetimeSourceSpec, sourceSpec } from '../../../../src/main/flags/source-spec.js';
+import { withSrvNodes } from '../../../../src/main/flags/srv.js';
 
 let directory: string;
 beforeAll(() => {

@@ -6,7 +6,7 @@ import { flagLines } from '../../../../src/lib/flags/usage.js';
 import { WITHOUT_EFFECT } from '../../../../src/main/flags/confd-fork-flags.js';
 import { confdirOptions, readConfig } from '../../../../src/main/flags/config.js';
 import { DAEMON_FLAGS, type DaemonFlags } from '../../../../src/main/flags/flags.js';
-import { sourceSpec } from '../../../../src/main/wiring/source-spec.js';
+import { sourceSpec } from '../../../../src/main/flags/source-spec.js';
 import { defaultDirectory } from '../../../../src/render/confdir/default-directory.js';
 
 /**

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { memberConfig } from '../../../../src/main/daemon/member-config.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
-import { onetimeSourceSpec, sourceSpec } from '../../../../src/main/wiring/source-spec.js';
+import { memberConfig } from '../../../../src/main/flags/member-config.js';
+import { onetimeSourceSpec, sourceSpec } from '../../../../src/main/flags/source-spec.js';
 import { defaultDirectory } from '../../../../src/render/confdir/default-directory.js';
 
 function read(argv: string[], env: Record<string, string> = {}) {
@@ -12,13 +12,13 @@ function read(argv: string[], env: Record<string, string> = {}) {
 
 test('the defaults are etcd’s and confd’s', () => {
   const config = read([]);
-  const { flags, logLevel, listens } = config;
+  const { flags, logLevel, clientUrlsGiven } = config;
   expect(flags.name).toBe('default');
   expect(flags['heartbeat-interval']).toBe(100);
   expect(flags['election-timeout']).toBe(1000);
   expect(flags.interval).toBe(600_000);
   expect(flags.confdir).toBe(defaultDirectory().directory);
-  expect([logLevel, listens]).toEqual(['info', false]);
+  expect([logLevel, clientUrlsGiven]).toEqual(['info', false]);
   const { directory, cluster, peerUrlsGiven, quotaBytes } = memberConfig(config);
   expect(directory).toBe(`${process.cwd()}/default.etcd`);
   expect(cluster.self.id.toString(16)).toBe('8e9e05c52164694d');

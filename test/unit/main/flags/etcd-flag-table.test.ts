@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { readConfig } from '../../../../src/main/flags/config.js';
-import { ETCD_WITHOUT_EFFECT, FEATURE_GATES } from '../../../../src/main/flags/etcd-idle-flags.js';
+import { ETCD_WITHOUT_EFFECT, FEATURE_GATES } from '../../../../src/main/flags/etcd-ignored-flags.js';
 import type { DaemonFlags } from '../../../../src/main/flags/flags.js';
 
 /**

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { commandWithOtherPorts } from '../../../../src/main/daemon/other-ports.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
+import { commandWithOtherPorts } from '../../../../src/main/flags/other-ports.js';
 
 let directory: string;
 beforeAll(() => {

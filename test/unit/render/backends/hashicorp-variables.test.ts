@@ -4,9 +4,9 @@ import type { IncomingMessage } from 'node:http';
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { openCommandSource } from '../../../../src/main/commands/source.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
-import { openForCommand } from '../../../../src/main/wiring/open-source.js';
-import { sourceSpec } from '../../../../src/main/wiring/source-spec.js';
+import { sourceSpec } from '../../../../src/main/flags/source-spec.js';
 import { scratch, writeFiles } from '../../../support/daemon.js';
 import { Certificates, type Pair } from '../../server/certificates.js';
 
@@ -60,7 +60,7 @@ async function read(backend: 'consul' | 'vault', variables: Environment) {
     ...variables,
   };
   requests = [];
-  const source = await openForCommand(specOf(backend, env), env);
+  const source = await openCommandSource(specOf(backend, env), env);
   const error = await source.load(['/app'], new AbortController().signal).catch(String);
   await source.close();
   return { error, request: requests[0] };

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { renderPorts } from '../../../../src/main/rendering/ports.js';
+import { renderPorts } from '../../../../src/main/adapters/render-ports.js';
 import { Templates } from '../../../../src/render/engine/config/templates.js';
 import { nodeResolver } from '../../../../src/render/template/resolver.js';
 import { renderContext } from '../template/support.js';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createExposure } from '../../../../src/main/daemon/browser-policy.js';
+import { createExposure } from '../../../../src/main/daemon/listeners.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
 
 /** The warnings about a daemon with these flags that listens for clients on these URLs. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
-import { wantedAddresses } from '../../../../src/main/daemon/browser-policy.js';
+import { listenAddresses } from '../../../../src/main/daemon/listeners.js';
 import { type Config, readConfig } from '../../../../src/main/flags/config.js';
 import { probeAddress, waitForAddresses } from '../../../../src/server/listener/wait-for-addresses.js';
 import { VirtualClock } from '../../../sim/clock.js';
@@ -55,7 +55,7 @@ test('all listeners count, and only those that are opened', async () => {
     ...['--listen-client-urls=http://client:1', '--advertise-client-urls=http://other:1'],
   ];
   const hosts = async (given: string[], isProxy = false) =>
-    wantedAddresses(readConfig(given, {}) as Config, isProxy).map(({ host }) => host);
+    listenAddresses(readConfig(given, {}) as Config, isProxy).map(({ host }) => host);
   expect(await hosts(argv)).toEqual(['peer', 'client', 'old', 'new']);
   expect(await hosts(argv, true)).toEqual(['client', 'old', 'new']);
   expect(await hosts([...argv, '--backend=env'])).toEqual(['client', 'old', 'new']);

@@ -7,9 +7,9 @@ import { RenderStatusResponse, ResourceStatus } from '../../../../src/proto/gene
 import type { RenderControl } from '../../../../src/server/methods/render-control.js';
 import {
   type MetricsListener,
-  openListener,
-  openListeners,
-  parseAddress,
+  openMetricsListener,
+  openMetricsListeners,
+  parseMetricsAddress,
 } from '../../../../src/server/metrics/listener.js';
 import { FakeMember } from '../../server/fake-member.js';
 
@@ -33,7 +33,7 @@ function renderer(status: () => Promise<Partial<RenderStatusResponse>>): RenderC
 }
 
 async function open(render: RenderControl | undefined, registry?: Registry, logsIn = false) {
-  listener = await openListener('127.0.0.1:0', { render, registry, clock, log: silentLog, logsIn });
+  listener = await openMetricsListener('127.0.0.1:0', { render, registry, clock, log: silentLog, logsIn });
   const url = `http://${listener.address}`;
   return async (path: string) => {
     const answer = await fetch(url + path);
@@ -109,11 +109,11 @@ describe('--metrics-addr', () => {
     ['localhost:65535', 'localhost', 65_535],
     ['[::1]:80', '::1', 80],
   ])('%s is an address', (text, host, port) => {
-    expect(parseAddress(text)).toEqual({ host, port });
+    expect(parseMetricsAddress(text)).toEqual({ host, port });
   });
 
   it.each(['9100', 'http://a:1', ':65536', '::1:80', 'a:b', ':'])('%s is none', (text) => {
-    expect(() => parseAddress(text)).toThrow(`--metrics-addr ${text}: expected HOST:PORT or :PORT`);
+    expect(() => parseMetricsAddress(text)).toThrow(`--metrics-addr ${text}: expected HOST:PORT or :PORT`);
   });
 
   it('rejects a port that is taken, and a host that isn’t this one’s', async () => {
@@ -123,11 +123,11 @@ describe('--metrics-addr', () => {
     });
     const { port } = other.address() as { port: number };
     const subjects = { render: undefined, registry: undefined, clock, log: silentLog, logsIn: false };
-    await expect(openListener(`127.0.0.1:${port}`, subjects)).rejects.toMatchObject({
+    await expect(openMetricsListener(`127.0.0.1:${port}`, subjects)).rejects.toMatchObject({
       code: 'port_in_use',
       message: `--metrics-addr 127.0.0.1:${port}: the port is in use: choose another port, or stop the process that uses it`,
     });
-    await expect(openListener('192.0.2.1:1', subjects)).rejects.toMatchObject({ code: 'unavailable' });
+    await expect(openMetricsListener('192.0.2.1:1', subjects)).rejects.toMatchObject({ code: 'unavailable' });
     other.close();
   });
 
@@ -135,7 +135,7 @@ describe('--metrics-addr', () => {
     const member = new FakeMember();
     const resources = [ResourceStatus.fromPartial({ dest: '/a', state: 'failed', lastError: 'secret' })];
     const render = renderer(async () => ({ ...well, resources }));
-    listener = await openListener('127.0.0.1:0', {
+    listener = await openMetricsListener('127.0.0.1:0', {
       render,
       registry: undefined,
       member,
@@ -159,7 +159,7 @@ describe('--metrics-addr', () => {
       log: silentLog,
       logsIn: false,
     };
-    const [fork, etcd] = await openListeners('127.0.0.1:0', ['http://127.0.0.1:0'], subjects);
+    const [fork, etcd] = await openMetricsListeners('127.0.0.1:0', ['http://127.0.0.1:0'], subjects);
     const health = async (of: MetricsListener | undefined) =>
       (await fetch(`http://${of?.address}/health`)).text();
     expect([await health(fork), await health(etcd)]).toEqual(['ok', '{"health":"true"}']);
@@ -173,18 +173,18 @@ describe('--metrics-addr', () => {
 
   it('also listens on --listen-metrics-urls, or on none of the addresses', async () => {
     const subjects = { render: undefined, registry: new Registry(), clock, log: silentLog, logsIn: false };
-    const opened = await openListeners('127.0.0.1:0', ['http://127.0.0.1:0'], subjects);
+    const opened = await openMetricsListeners('127.0.0.1:0', ['http://127.0.0.1:0'], subjects);
     for (const { address } of opened) expect((await fetch(`http://${address}/health`)).status).toBe(200);
     const [free = '', taken = ''] = opened.map(({ address }) => address);
     await opened[0]?.close();
-    await expect(openListeners(free, [`http://${taken}`], subjects)).rejects.toThrow(
+    await expect(openMetricsListeners(free, [`http://${taken}`], subjects)).rejects.toThrow(
       `--listen-metrics-urls ${taken}: the port is in use`,
     );
-    await expect(openListeners('', ['ftp://a:1'], subjects)).rejects.toThrow(
+    await expect(openMetricsListeners('', ['ftp://a:1'], subjects)).rejects.toThrow(
       '--listen-metrics-urls ftp://a:1: expected http://HOST:PORT or https://HOST:PORT',
     );
     // The first one was closed again.
-    listener = await openListener(free, subjects);
+    listener = await openMetricsListener(free, subjects);
     await opened[1]?.close();
   });
 });

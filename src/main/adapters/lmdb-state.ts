@@ -1,0 +1,13 @@
+import type { Disk } from '../../lib/io/index.js';
+import type { StateDirectoryPorts } from '../../store/index.js';
+import { LmdbBackend } from '../../store/mvcc/index.js';
+
+/** Keeps a member's state in LMDB. */
+export function lmdbStatePorts(disk: Disk, quotaBytes: number): Omit<StateDirectoryPorts, 'log'> {
+  return {
+    disk,
+    openBackend: (directory) => LmdbBackend.open({ directory, quotaBytes, disk }),
+    importBackend: (directory, chunks) => LmdbBackend.import(chunks, { directory, quotaBytes, disk }),
+    removeBackend: (directory) => LmdbBackend.remove(directory, disk),
+  };
+}

@@ -1,0 +1,65 @@
+import { resolve } from 'node:path';
+import type { SnapshotFiles } from '../../cli/index.js';
+import { silentLog } from '../../lib/io/index.js';
+import { lockDirectory, NodeClock, NodeDisk, NodeRandom } from '../../lib/node/index.js';
+import { parseInitialCluster } from '../../store/cluster/index.js';
+import { archiveUnusedMember, findUnusedMember, prepareDirectory } from '../../store/index.js';
+import {
+  fileError,
+  openSnapshot,
+  restoreMember,
+  saveSnapshot,
+  snapshotStatus,
+} from '../../store/snapshot/index.js';
+import { DEFAULT_QUOTA_BYTES } from '../flags/flags.js';
+import { readMemberIdentity } from '../flags/member-identity.js';
+import { lmdbStatePorts } from './lmdb-state.js';
+
+const disk = new NodeDisk();
+
+/** Reads and writes snapshot files on local disks. */
+export const snapshotFiles: SnapshotFiles = {
+  identity: readMemberIdentity,
+
+  save: (path, chunks) => saveSnapshot(disk, path, chunks, 'remote'),
+
+  async status(path) {
+    const file = await openSnapshot(disk, path, 'optional');
+    try {
+      return await snapshotStatus(file.database);
+    } catch (error) {
+      throw fileError(path, error);
+    } finally {
+      await file.close();
+    }
+  },
+
+  async restore(path, options) {
+    const { name, advertisePeerUrls, clusterToken, bumpRevision, dropAuth } = options;
+    const alone = advertisePeerUrls.map((url) => `${name}=${url}`).join(',');
+    const initialCluster = options.initialCluster || alone;
+    const cluster = parseInitialCluster({ initialCluster, token: clusterToken, name, advertisePeerUrls });
+    const directory = resolve(options.dataDir);
+    const file = await openSnapshot(disk, path, options.skipHashCheck ? 'ignored' : 'required');
+    try {
+      await prepareDirectory(disk, directory);
+      const lock = await lockDirectory(directory);
+      try {
+        const quotaBytes = Math.max(DEFAULT_QUOTA_BYTES, 2 * file.database.bytes);
+        const ports = { ...lmdbStatePorts(disk, quotaBytes), clock: new NodeClock(), log: silentLog };
+        if ((await findUnusedMember(directory, ports)) !== undefined)
+          await archiveUnusedMember(directory, ports);
+        const revision = await restoreMember(
+          file.database,
+          { directory, cluster, clusterToken, bumpRevision, dropAuth },
+          { ...ports, random: new NodeRandom() },
+        );
+        return { directory, revision };
+      } finally {
+        await lock.release();
+      }
+    } finally {
+      await file.close();
+    }
+  },
+};

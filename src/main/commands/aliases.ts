@@ -1,0 +1,44 @@
+import type { FlagSet } from '../../lib/flags/index.js';
+import { type FlagValues, parseFlags, resolveSettings } from '../../lib/flags/index.js';
+import type { Config } from '../flags/config.js';
+import { type PreviewCommandLine, RENDER_FLAGS, VALIDATE_FLAGS } from '../flags/preview-flags.js';
+import { commandLog } from './log.js';
+import { exitOnClosedPipe } from './preview-command.js';
+import { runRender } from './render.js';
+import { runValidate } from './validate.js';
+
+/**
+ * Runs `confetd validate` or `confetd render --diff` for the flags with which confd (`-noop`) and its active fork (the
+ * others) check without writing. It takes the parsed configuration, because these flags may also come from the
+ * environment or from confd.toml. Returns the exit code: 0, also if a file would change, or 1 if there is an error.
+ */
+export async function runAlias(config: Config, env: NodeJS.ProcessEnv): Promise<number> {
+  const { flags } = config;
+  exitOnClosedPipe();
+  if (flags['check-config'] || flags.validate || flags.preflight) {
+    const commandLine = toCommandLine(config, VALIDATE_FLAGS, {
+      'check-dest': flags['check-config'],
+      'check-backend': flags.preflight,
+      resource: flags.resource,
+      mock: flags['mock-data'],
+      // The fork runs no check command, so its users validate on hosts that don't have the service.
+      'sync-only': true,
+    });
+    return await runValidate(commandLine, env);
+  }
+  const { exitCode, changed } = await runRender(toCommandLine(config, RENDER_FLAGS, { diff: true }), env);
+  // confd prints no diff, so scripts search its log for this line.
+  const log = commandLog(config);
+  for (const dest of changed) log.warn({ dest }, `Noop mode enabled. ${dest} will not be modified`);
+  return exitCode;
+}
+
+/** Builds the command line of the command that an alias stands for. Its flags have their defaults, except for `overrides`. */
+function toCommandLine<Flags extends FlagSet>(
+  { flags, warnings }: Config,
+  flagSet: Flags,
+  overrides: Partial<FlagValues<Flags>>,
+): PreviewCommandLine<Flags> {
+  const defaults = resolveSettings(flagSet, parseFlags(flagSet, [])).values;
+  return { flags, commandFlags: { ...defaults, ...overrides }, args: [], warnings };
+}

@@ -1,0 +1,92 @@
+import { resolve } from 'node:path';
+import { OnetimeProgress } from '../../cli/index.js';
+import { NodeClock } from '../../lib/node/index.js';
+import type { Source } from '../../render/backends/index.js';
+import { combinedSubtrees } from '../../render/backends/index.js';
+import type { Generation, Resource } from '../../render/confdir/index.js';
+import { load, logProblems } from '../../render/confdir/index.js';
+import type { OnceFile, OnceOptions, OnceResult } from '../../render/index.js';
+import { usesColor } from '../../render/index.js';
+import { type Config, confdirOptions, passOptions } from '../flags/config.js';
+import { logSource, onetimeSourceSpec } from '../flags/source-spec.js';
+import { withSrvNodes } from '../flags/srv.js';
+import { commandLog } from './log.js';
+import { abortOnTimeout, openCommandSource } from './source.js';
+
+/**
+ * Renders everything once. Returns the exit code: 1 if any resource or any file of conf.d failed; the others are still
+ * rendered. Without --backend it reads from the member at 127.0.0.1:2379, because it opens no data directory.
+ */
+export async function onetime(config: Config): Promise<number> {
+  const clock = new NodeClock();
+  const progress = new OnetimeProgress(clock, config.flags['log-format']);
+  const log = progress.log(commandLog(config));
+  for (const warning of config.warnings) log.warn({}, warning);
+  const flags = await withSrvNodes(config.flags, log);
+  const spec = onetimeSourceSpec(flags);
+  logSource(flags.backend, spec, log);
+  const [source, generation] = await Promise.all([
+    openCommandSource(spec, process.env, clock),
+    load(flags.confdir, confdirOptions(flags)),
+  ]);
+  const isConfdirBroken = logProblems(generation, flags.strict, log) > 0;
+  if (generation.resources.length === 0) return isConfdirBroken ? 1 : 0;
+  const isTerminal = process.stdout.isTTY === true;
+  const color = usesColor(flags.color, isTerminal, process.env);
+  const abort = new AbortController();
+  const timeout = abortOnTimeout(abort, clock, flags.timeout);
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => abort.abort());
+  try {
+    progress.loading(spec);
+    const prefetched = prefetch(source, generation, abort.signal, () => timeout.cancel());
+    const { renderOnce, renderPorts, terminal } = await import('./onetime-renderer.js');
+    const ports = renderPorts(clock, log);
+    const options: OnceOptions = {
+      templates: resolve(flags.confdir, 'templates'),
+      stateDirectory: flags['state-dir'] === '' ? undefined : resolve(flags['state-dir']),
+      pass: { ...passOptions(flags), diffs: isTerminal, diffContext: flags['diff-context'] },
+      onEvent: terminal({ write: progress.write, color, cwd: process.cwd() }),
+      onActivity: progress.onActivity,
+      signal: abort.signal,
+    };
+    const result =
+      flags['failure-mode'] === 'fail-fast'
+        ? await renderUntilFailure(generation.resources, (resource) =>
+            renderOnce([resource], prefetched, ports, { ...options, declared: generation.resources }),
+          )
+        : await renderOnce(generation.resources, prefetched, ports, options);
+    progress.done();
+    return result.ok && !isConfdirBroken ? 0 : 1;
+  } finally {
+    timeout.cancel();
+    progress.done();
+    await source.close();
+  }
+}
+
+/** Requests the keys now, so that they arrive while the renderer's modules are loaded. Returns a source with these keys. */
+function prefetch(
+  source: Source,
+  { resources }: Generation,
+  signal: AbortSignal,
+  onLoaded: () => void,
+): Pick<Source, 'load' | 'history'> {
+  const snapshot = source.load(combinedSubtrees(resources), signal);
+  // The caller of `load` gets the error. Until then, it must not count as an unhandled rejection.
+  snapshot.then(onLoaded, () => undefined);
+  return { load: () => snapshot, history: source.history };
+}
+
+/** Implements `--failure-mode fail-fast`: stops after the first resource that fails. */
+async function renderUntilFailure(
+  resources: Generation['resources'],
+  render: (resource: Resource) => Promise<OnceResult>,
+): Promise<Pick<OnceResult, 'ok' | 'files'>> {
+  const files: OnceFile[] = [];
+  for (const resource of resources) {
+    const result = await render(resource);
+    files.push(...result.files);
+    if (!result.ok) return { ok: false, files };
+  }
+  return { ok: true, files };
+}

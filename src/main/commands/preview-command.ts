@@ -1,0 +1,67 @@
+// The parts that `confetd render` and `confetd validate` share.
+
+import type { FlagSet } from '../../lib/flags/index.js';
+import { flagLines } from '../../lib/flags/index.js';
+import { ConfetdError, messageOf } from '../../lib/index.js';
+import { writeStderr, writeStdout } from '../../lib/node/index.js';
+import { printDocument, withoutPosition } from '../../render/preview/index.js';
+import { type PreviewCommandLine, parsePreviewCommandLine } from '../flags/preview-flags.js';
+
+/** A command that shows or checks files without writing them. */
+interface PreviewCommand<Flags extends FlagSet> {
+  readonly name: string;
+  readonly usage: string;
+  readonly flags: Flags;
+  /** @throws `usage` if the flags contradict each other. */
+  readonly check?: (commandLine: PreviewCommandLine<Flags>) => void;
+  /** Returns the exit code. */
+  readonly run: (commandLine: PreviewCommandLine<Flags>, env: NodeJS.ProcessEnv) => Promise<number>;
+}
+
+/** Parses the command line, and prints the help or runs the command. Prints any error, and returns the exit code. */
+export async function runPreviewCommand<Flags extends FlagSet>(
+  { name, usage, flags, check, run }: PreviewCommand<Flags>,
+  argv: readonly string[],
+  env: NodeJS.ProcessEnv,
+): Promise<number> {
+  let commandLine: PreviewCommandLine<Flags> | undefined;
+  try {
+    commandLine = parsePreviewCommandLine(flags, argv, env);
+    if (commandLine !== undefined) check?.(commandLine);
+  } catch (error) {
+    writeStderr(`confetd ${name}: ${messageOf(error)}\nTry confetd ${name} --help.\n`);
+    return 1;
+  }
+  if (commandLine === undefined) {
+    writeStdout(`${usage}\nFlags:\n${flagLines(flags)}`);
+    return 0;
+  }
+  exitOnClosedPipe();
+  try {
+    return await run(commandLine, env);
+  } catch (error) {
+    const message = messageOf(error);
+    if (commandLine.commandFlags.output === 'json')
+      printDocument({ ok: false, files: [], errors: [withoutPosition(message)] });
+    else writeStderr(`confetd: ${message}\n`);
+    return 1;
+  }
+}
+
+/** Aborts on SIGINT and SIGTERM. Returns a function that removes the listeners. */
+export function abortOnSignals(abort: AbortController): () => void {
+  const onSignal = (signal: NodeJS.Signals): void =>
+    abort.abort(new ConfetdError('cancelled', `interrupted by ${signal}`));
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, onSignal);
+  return () => {
+    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.off(signal, onSignal);
+  };
+}
+
+/** Exits with code 0 if the reader closes standard output early, as in `confetd render | head`. */
+export function exitOnClosedPipe(): void {
+  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+    if (error.code !== 'EPIPE') throw error;
+    process.exit(0);
+  });
+}

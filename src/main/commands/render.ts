@@ -1,0 +1,146 @@
+import { resolve } from 'node:path';
+import { OnetimeProgress } from '../../cli/index.js';
+import { ConfetdError } from '../../lib/index.js';
+import { NodeClock } from '../../lib/node/index.js';
+import { formatProblem, load, type Resource } from '../../render/confdir/index.js';
+import { usesColor } from '../../render/index.js';
+import type { RenderRequest, RenderResult } from '../../render/preview/index.js';
+import {
+  changedDests,
+  Previewer,
+  printRenderResult,
+  renderAtRevision,
+  renderBetweenRevisions,
+  selectResources,
+} from '../../render/preview/index.js';
+import { renderPorts } from '../adapters/render-ports.js';
+import { confdirOptions } from '../flags/config.js';
+import type { PreviewCommandLine } from '../flags/preview-flags.js';
+import { parseRevisionRange, RENDER_FLAGS } from '../flags/preview-flags.js';
+import { mockSourceSpec, onetimeSourceSpec } from '../flags/source-spec.js';
+import { withSrvNodes } from '../flags/srv.js';
+import { messageLog } from './log.js';
+import { abortOnSignals, runPreviewCommand } from './preview-command.js';
+import { abortOnTimeout, openCommandSource } from './source.js';
+
+const USAGE = `confetd render previews the files that conf.d describes, without writing them.
+
+Usage:
+  confetd render [flags] [DEST…]                  print the rendered files
+  confetd render --diff [DEST…]                   print a diff against the files on disk
+  confetd render --at-revision N [--diff] [DEST…] render the keys of revision N
+  confetd render --between N M [DEST…]            print how each file changed between revisions N and M
+  confetd render --mock FILE [--diff] [DEST…]     render the keys in FILE; no store is used
+
+DEST is a destination path or a file of conf.d; default: all. Only the etcdv3 and embedded backends have revisions.
+Exit codes: 0; 2 with --exit-code if a file would change; 1 if a file failed or is held.
+`;
+
+type RenderCommandLine = PreviewCommandLine<typeof RENDER_FLAGS>;
+
+const EMPTY_RESULT: RenderResult = { revision: 0, files: [], errors: [], warnings: [] };
+
+/** Runs `confetd render`. Returns the exit code. */
+export function renderCommand(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
+  const run = async (commandLine: RenderCommandLine) => (await runRender(commandLine, env)).exitCode;
+  const command = { name: 'render', usage: USAGE, flags: RENDER_FLAGS, check: rejectConflictingFlags, run };
+  return runPreviewCommand(command, argv, env);
+}
+
+function rejectConflictingFlags({ commandFlags }: RenderCommandLine): void {
+  const hasRange = parseRevisionRange(commandFlags.between) !== undefined;
+  const hasRevision = commandFlags['at-revision'] !== 0;
+  const hasMock = commandFlags.mock !== '';
+  const conflict = (first: string, second: string) =>
+    new ConfetdError('usage', `${first} and ${second} can't be used together: remove one of them`);
+  if (hasRange && hasRevision) throw conflict('--between', '--at-revision');
+  if (hasMock && hasRevision) throw conflict('--mock', '--at-revision');
+  if (hasMock && hasRange) throw conflict('--mock', '--between');
+}
+
+/**
+ * Prints the files or their differences. `changed` lists the destinations that would be written or removed, if
+ * differences were requested.
+ * @throws `source` if the keys can't be loaded.
+ */
+export async function runRender(
+  commandLine: RenderCommandLine,
+  env: NodeJS.ProcessEnv,
+): Promise<{ readonly exitCode: number; readonly changed: readonly string[] }> {
+  const { commandFlags, args } = commandLine;
+  const { mock, 'at-revision': revision } = commandFlags;
+  const between = parseRevisionRange(commandFlags.between);
+  const json = commandFlags.output === 'json';
+  const clock = new NodeClock();
+  const progress = new OnetimeProgress(clock, commandFlags.output);
+  const log = progress.log(messageLog());
+  for (const warning of commandLine.warnings) log.warn({}, warning);
+  const flags = mock === '' ? await withSrvNodes(commandLine.flags, log) : commandLine.flags;
+  const { resources, problems } = await load(flags.confdir, confdirOptions(flags));
+  if (!json) for (const problem of problems) log.warn({}, `${problem.severity}: ${formatProblem(problem)}`);
+  const selectors = commandFlags.resource === '' ? args : [...args, commandFlags.resource];
+  const select = (candidates: readonly Resource[]) =>
+    selectResources(selectors, candidates, { confdir: flags.confdir, cwd: process.cwd() });
+
+  const report = (result: RenderResult) => {
+    const isTerminal = process.stdout.isTTY === true;
+    const ok = printRenderResult(result, problems, {
+      json,
+      diff: commandFlags.diff || between !== undefined,
+      between,
+      mockPath: mock,
+      hasSelection: selectors.length > 0,
+      // A user who names a file wants to see it.
+      showsSensitive: args.length > 0,
+      strict: flags.strict,
+      color: usesColor(flags.color, isTerminal, process.env),
+      isTerminal,
+    });
+    const changed = changedDests(result);
+    if (!ok) return { exitCode: 1, changed };
+    return { exitCode: commandFlags['exit-code'] && changed.length > 0 ? 2 : 0, changed };
+  };
+
+  if (resources.length === 0) {
+    // Throws if a file was named, since none can match.
+    select(resources);
+    return report(EMPTY_RESULT);
+  }
+  const spec = mock === '' ? onetimeSourceSpec(flags, env) : mockSourceSpec(mock);
+  const source = await openCommandSource(spec, env);
+  const abort = new AbortController();
+  const removeSignalListeners = abortOnSignals(abort);
+  const timeout = abortOnTimeout(abort, clock, flags.timeout);
+  const usesLatestKeys = mock === '' && revision === 0 && between === undefined;
+  const request: RenderRequest = {
+    source,
+    previewer: new Previewer({
+      ports: { ...renderPorts(clock, log), env },
+      confdir: resolve(flags.confdir),
+      // The renderer's saved state describes the latest keys only.
+      stateDirectory: usesLatestKeys && flags['state-dir'] !== '' ? resolve(flags['state-dir']) : undefined,
+      strict: flags.strict,
+      signal: abort.signal,
+      onActivity: progress.onActivity,
+    }),
+    resources,
+    select,
+    context: flags['diff-context'],
+    signal: abort.signal,
+    onKeysLoaded: () => timeout.cancel(),
+  };
+  try {
+    progress.loading(spec);
+    const result =
+      between === undefined
+        ? await renderAtRevision(request, { revision, disk: commandFlags.diff || commandFlags['exit-code'] })
+        : await renderBetweenRevisions(request, between);
+    progress.done();
+    return report(result);
+  } finally {
+    progress.done();
+    timeout.cancel();
+    removeSignalListeners();
+    await source.close();
+  }
+}

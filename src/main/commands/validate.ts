@@ -1,0 +1,112 @@
+import { resolve } from 'node:path';
+import { ConfetdError } from '../../lib/index.js';
+import { NodeClock } from '../../lib/node/index.js';
+import type { Snapshot } from '../../render/backends/index.js';
+import type { Resource } from '../../render/confdir/index.js';
+import {
+  checkBackendKeys,
+  checkMockOutput,
+  Previewer,
+  printValidationResult,
+  validateConfdir,
+} from '../../render/preview/index.js';
+import { renderPorts } from '../adapters/render-ports.js';
+import { confdirOptions } from '../flags/config.js';
+import type { PreviewCommandLine } from '../flags/preview-flags.js';
+import { VALIDATE_FLAGS } from '../flags/preview-flags.js';
+import { mockSourceSpec, onetimeSourceSpec } from '../flags/source-spec.js';
+import { withSrvNodes } from '../flags/srv.js';
+import { messageLog } from './log.js';
+import { abortOnSignals, runPreviewCommand } from './preview-command.js';
+import { abortOnTimeout, openCommandSource } from './source.js';
+
+const USAGE = `confetd validate checks conf.d and all templates and reports problems, without writing anything.
+
+Usage:
+  confetd validate [flags]              parse all files; check functions, partials, includes and literal keys
+  confetd validate --mock FILE [flags]  also render with the keys in FILE, and run the check commands on the output
+  confetd validate --check-backend …    also read each resource's keys; without this flag, no store is used
+
+Check commands run on copies in a temporary directory; destinations are not changed and services not reloaded.
+Exit codes: 0; 1 if there are errors (with --strict, also for warnings).
+`;
+
+type ValidateCommandLine = PreviewCommandLine<typeof VALIDATE_FLAGS>;
+
+/** Runs `confetd validate`. Returns the exit code. */
+export function validateCommand(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
+  return runPreviewCommand(
+    { name: 'validate', usage: USAGE, flags: VALIDATE_FLAGS, run: runValidate },
+    argv,
+    env,
+  );
+}
+
+/**
+ * Prints the problems and returns the exit code.
+ * @throws `source` if the keys of --mock or --check-backend can't be loaded.
+ */
+export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.ProcessEnv): Promise<number> {
+  const { flags, commandFlags, args } = commandLine;
+  if (args.length > 0) {
+    const message = `unexpected argument ${JSON.stringify(args[0])}: use --resource to select a file of conf.d`;
+    throw new ConfetdError('usage', message);
+  }
+  const clock = new NodeClock();
+  const log = messageLog();
+  for (const warning of commandLine.warnings) log.warn({}, warning);
+  const confdir = resolve(flags.confdir);
+  const ports = { ...renderPorts(clock, log), env };
+
+  const checkBackend = async (resources: readonly Resource[]) => {
+    const source = await openCommandSource(onetimeSourceSpec(await withSrvNodes(flags, log), env), env);
+    const abort = new AbortController();
+    const timeout = abortOnTimeout(abort, clock, flags.timeout);
+    try {
+      return await checkBackendKeys(source, resources, abort.signal);
+    } finally {
+      timeout.cancel();
+      await source.close();
+    }
+  };
+
+  const checkMock = async (resources: readonly Resource[]) => {
+    const abort = new AbortController();
+    const removeSignalListeners = abortOnSignals(abort);
+    try {
+      const { signal } = abort;
+      const previewer = new Previewer({ ports, confdir, strict: flags.strict, signal });
+      const path = commandFlags.mock;
+      const keys = await loadMockKeys(path, signal);
+      return await checkMockOutput(previewer, resources, {
+        path,
+        keys,
+        runsCheckCommands: !commandFlags['sync-only'],
+      });
+    } finally {
+      removeSignalListeners();
+    }
+  };
+
+  const result = await validateConfdir({
+    ports,
+    confdir,
+    loadOptions: confdirOptions(flags),
+    resourceFile: commandFlags.resource,
+    checksDests: commandFlags['check-dest'],
+    checkBackend: commandFlags['check-backend'] ? checkBackend : undefined,
+    checkMock: commandFlags.mock === '' ? undefined : checkMock,
+  });
+  return printValidationResult(result, { json: commandFlags.output === 'json', strict: flags.strict })
+    ? 0
+    : 1;
+}
+
+async function loadMockKeys(path: string, signal: AbortSignal): Promise<Snapshot> {
+  const source = await openCommandSource(mockSourceSpec(path), {});
+  try {
+    return await source.load([''], signal);
+  } finally {
+    await source.close();
+  }
+}

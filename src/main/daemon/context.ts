@@ -1,0 +1,79 @@
+import { isatty } from 'node:tty';
+import { DaemonProgress } from '../../cli/index.js';
+import type { Clock, Log, LogLevel } from '../../lib/io/index.js';
+import {
+  createLog,
+  logConsoleErrors,
+  logDestination,
+  NodeClock,
+  type SdNotify,
+  textLog,
+} from '../../lib/node/index.js';
+import type { Config } from '../flags/config.js';
+import type { DaemonFlags } from '../flags/flags.js';
+import { logSource, sourceSpec } from '../flags/source-spec.js';
+import { withSrvNodes } from '../flags/srv.js';
+import { Lifecycle } from './lifecycle.js';
+import { untrustedDirectoryWarnings } from './privilege-warnings.js';
+import { connectToSystemd, withStateDirectory } from './systemd.js';
+
+/** The configuration and the services that all parts of the daemon share. */
+export interface DaemonContext {
+  readonly config: Config;
+  /** Short for `config.flags`. */
+  readonly flags: DaemonFlags;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly rendererLogLevel: LogLevel;
+  /** Whether standard output and standard error are a terminal, on which rendered files and their diffs are shown. */
+  readonly isInteractive: boolean;
+  /** The standard streams that were a terminal at the start. `isatty` returns false for them once it is closed. */
+  readonly terminalFds: readonly number[];
+  readonly progress: DaemonProgress;
+  readonly systemd: SdNotify;
+  readonly lifecycle: Lifecycle;
+}
+
+/** Opens the log, completes the configuration, and installs the signal listeners. */
+export async function createContext(given: Config): Promise<DaemonContext> {
+  const config = withStateDirectory(given, process.env);
+  const clock = new NodeClock();
+  const isInteractive = process.stdout.isTTY === true && process.stderr.isTTY === true;
+  // The terminal already shows the files, so a log on the same terminal leaves out what would repeat that.
+  const logsToTerminal = isInteractive && config.flags['log-outputs'].join() === 'default';
+  const level = logsToTerminal && config.logLevel === 'info' ? 'warn' : config.logLevel;
+  const progress = new DaemonProgress(clock, isInteractive && config.flags['log-format'] !== 'json');
+  const log = progress.log(await openLog(config.flags, level));
+  logConsoleErrors(log);
+  for (const warning of [...config.warnings, ...untrustedDirectoryWarnings(config.flags)])
+    log.warn({}, warning);
+  const systemd = connectToSystemd(process.env, clock, log, config.flags['watchdog-interval']);
+  const flags = await withSrvNodes(config.flags, log);
+  if (!flags['no-render']) logSource(flags.backend, sourceSpec(flags), log);
+  const terminalFds = [0, 1, 2].filter((fd) => isatty(fd));
+  // Writing to a closed terminal fails. That is ignored, because SIGHUP reports the same.
+  for (const stream of [process.stdout, process.stderr]) if (stream.isTTY) stream.on('error', () => {});
+  return {
+    config: { ...config, flags },
+    flags,
+    clock,
+    log,
+    rendererLogLevel: logsToTerminal && level !== 'debug' ? 'silent' : level,
+    isInteractive,
+    terminalFds,
+    progress,
+    systemd,
+    lifecycle: new Lifecycle(process, clock, { onTerminal: terminalFds.length > 0, log }),
+  };
+}
+
+/** Without a member or a terminal, the default is confd's log format, so that existing log parsers keep working. */
+async function openLog(flags: DaemonFlags, level: LogLevel): Promise<Log> {
+  const outputs = flags['log-outputs'];
+  const isTerminal = process.stderr.isTTY === true && outputs.join() === 'default';
+  const format = flags['log-format'] || (flags.backend === 'embedded' || isTerminal ? 'json' : 'text');
+  if (format === 'json')
+    return await createLog(level, isTerminal && flags['log-format'] === '' ? 'terminal' : outputs);
+  const destination = logDestination(outputs);
+  return textLog(level, (line) => destination.write(line), { isDaemon: true });
+}

@@ -1,0 +1,236 @@
+import { relative, resolve } from 'node:path';
+import { Registry } from 'prom-client';
+import { lockDirectory, NodeDisk, NodeRandom } from '../../lib/node/index.js';
+import {
+  apiVersions,
+  ClientApi,
+  GrpcNetwork,
+  type MemberMeters,
+  PeerApi,
+  peerListenerAccess,
+  readPage,
+  registerCertificateMetrics,
+  registerMetrics,
+  registerPeerTraffic,
+  registerRenderMetrics,
+  registerSnapshotMetrics,
+} from '../../server/index.js';
+import { Passwords } from '../../store/auth/index.js';
+import { formatId } from '../../store/cluster/index.js';
+import type { Member, MemberOptions } from '../../store/index.js';
+import { prepareDirectory, setRootPassword, startMember } from '../../store/index.js';
+import { ScheduledSnapshots, type ScheduledSnapshotsPorts, Snapshots } from '../../store/snapshot/index.js';
+import { lmdbStatePorts } from '../adapters/lmdb-state.js';
+import { createTokens, readRootPassword } from '../flags/auth-flags.js';
+import type { DaemonFlags } from '../flags/flags.js';
+import type { MemberConfig } from '../flags/member-config.js';
+import { commandWithOtherPorts } from '../flags/other-ports.js';
+import { BcryptClient } from '../threads/bcrypt/client.js';
+import { exportInThread } from '../threads/snapshot/client.js';
+import type { DaemonContext } from './context.js';
+import { settingsConflicts } from './existing-member.js';
+import type { AccessPolicy } from './listeners.js';
+import { createExposure } from './listeners.js';
+import type { DaemonServer } from './server.js';
+import { loadClientTls, loadPeerTls } from './tls.js';
+
+const MiB = 1024 * 1024;
+const DEFAULT_PROGRESS_INTERVAL_MS = 600_000;
+
+/**
+ * Locks the data directory, serves peers, and starts the member. `flags` include the result of discovery. If the member
+ * halts later, the daemon stops with that error.
+ * @throws `port_in_use`, and the errors of `lockDirectory` and `startMember`.
+ */
+export async function startMemberServer(
+  flags: DaemonFlags,
+  config: MemberConfig,
+  { adminGroup, browsers }: AccessPolicy,
+  context: DaemonContext,
+): Promise<DaemonServer> {
+  const { clock, log, lifecycle } = context;
+  const { directory, quotaBytes } = config;
+  const disk = new NodeDisk();
+  const random = new NodeRandom();
+  await prepareDirectory(disk, directory);
+  const lock = await lockDirectory(directory);
+  const [peerTls, clientTls, tokens, rootPassword] = await Promise.all([
+    loadPeerTls(flags, directory, { clock, log }),
+    loadClientTls(flags, directory, { clock, log }),
+    createTokens(flags, { clock, random }),
+    readRootPassword(flags['root-password-file']),
+  ]).catch(async (error) => {
+    await lock.release();
+    throw error;
+  });
+  const suggestion = commandWithOtherPorts(process.argv.slice(2), flags);
+  const versions = apiVersions(flags['reported-version']);
+  const exposure = createExposure(flags, () => member.rules.isEnabled);
+
+  const network = new GrpcNetwork({
+    clock,
+    log,
+    random,
+    limits: { snapshotBytesPerSecond: flags['snapshot-send-rate'] * MiB },
+    ...(peerTls && { tls: peerTls.connecting }),
+  });
+  const peers = new PeerApi({
+    service: network.service,
+    adminGroup,
+    browsers: browsers.peers,
+    clock,
+    log,
+    versions,
+    ...(peerTls && { tls: peerTls.listening }),
+  });
+  let meters: MemberMeters | undefined;
+  const start = async (): Promise<Member> => {
+    // The peer API listens before the member exists, because members query each other during bootstrap.
+    const peerUrls = flags['listen-peer-urls'];
+    for (const url of peerUrls) exposure.add('peers', url, await peers.listen(url, suggestion));
+    const peerListener = peerListenerAccess(peerUrls, await peerTls?.listening(), await clientTls?.());
+    return await startMember(
+      { ...config, ...memberOptions(flags), peerListener, reportedVersion: versions.server },
+      {
+        ...lmdbStatePorts(disk, quotaBytes),
+        clock,
+        random,
+        log,
+        network,
+        logins: {
+          tokens,
+          passwords: new Passwords({ bcrypt: new BcryptClient(), cost: flags['bcrypt-cost'], random, clock }),
+          acceptsCertificates: flags['client-cert-auth'],
+        },
+        halted: lifecycle.fail,
+        walSynced: (durationMs) => meters?.walFsync(durationMs / 1000),
+        stateWritten: (durationMs) => meters?.backendCommit(durationMs / 1000),
+      },
+    );
+  };
+  const member: Member = await start().catch(async (error) => {
+    await peers.close();
+    await lock.release();
+    throw error;
+  });
+  peers.attach(member);
+  if (rootPassword !== undefined) void setRootPassword(member, rootPassword, { clock, log });
+
+  const registry = new Registry();
+  meters = registerMetrics(registry, member, member, quotaBytes);
+  registerPeerTraffic(registry, network.traffic.all);
+  registerCertificateMetrics(registry, clientTls, peerTls?.listening);
+
+  const snapshots = new Snapshots({
+    disk,
+    clock,
+    log,
+    copyState: () => member.copyState(),
+    export: (task, signal) => exportInThread(task, quotaBytes, signal),
+  });
+  const scheduled = scheduleSnapshots(flags, { member, disk, clock, log, snapshots });
+  if (scheduled !== undefined) registerSnapshotMetrics(registry, scheduled);
+
+  let clients: ClientApi | undefined;
+  return {
+    member,
+    dataDirectory: directory,
+    registry,
+    rendererFlags: context.flags,
+    tls: clientTls,
+    exposure,
+    conflicts: () => (config.isNew ? [] : settingsConflicts(context.config, member.storedCluster())),
+    async serve(render) {
+      if (render !== undefined) registerRenderMetrics(registry, render, clock);
+      clients = new ClientApi({
+        ...clientApiOptions(flags),
+        member,
+        snapshots,
+        clock,
+        log,
+        tls: clientTls,
+        versions,
+        registry,
+        page: readPage,
+        adminGroup,
+        browsers: browsers.clients,
+        ...(render && { render }),
+      });
+      for (const url of flags['listen-client-urls'])
+        exposure.add('clients', url, await clients.listen(url, suggestion));
+      announceServing(member, directory, context);
+    },
+    async close() {
+      // Keep serving clients until another member leads, so that no write has to wait for an election.
+      await member.stepDown();
+      await clients?.close();
+      await scheduled?.close();
+      await snapshots.close();
+      // Before the member stops, because a peer's request would read from a closed store.
+      await peers.close();
+      await member.stop();
+      await lock.release();
+    },
+  };
+}
+
+function memberOptions(flags: DaemonFlags) {
+  return {
+    walDirectory: flags['wal-dir'] === '' ? undefined : resolve(flags['wal-dir']),
+    clusterState: flags['initial-cluster-state'] === 'existing' ? 'existing' : 'new',
+    clusterToken: flags['initial-cluster-token'],
+    peerUrls: flags['initial-advertise-peer-urls'],
+    clientUrls: flags['advertise-client-urls'],
+    forceNewCluster: flags['force-new-cluster'],
+    strictReconfigCheck: flags['strict-reconfig-check'],
+    heartbeatMs: flags['heartbeat-interval'],
+    electionMs: flags['election-timeout'],
+    maxRequestBytes: flags['max-request-bytes'],
+    catchUpEntries: flags['snapshot-count'],
+    hashCheckMs: flags['corrupt-check-time'],
+  } satisfies Partial<MemberOptions>;
+}
+
+function clientApiOptions(flags: DaemonFlags) {
+  return {
+    electionTimeoutMs: flags['election-timeout'],
+    limits: { maxTxnOps: flags['max-txn-ops'], maxRequestBytes: flags['max-request-bytes'] },
+    servesV2: flags['enable-v2'],
+    servesJson: flags['enable-grpc-gateway'],
+    // As in etcd, 0 for either the interval or the timeout disables the pings.
+    keepaliveIntervalMs: flags['grpc-keepalive-timeout'] && flags['grpc-keepalive-interval'],
+    keepaliveTimeoutMs: flags['grpc-keepalive-timeout'],
+    maxConcurrentStreams: flags['max-concurrent-streams'],
+    progressIntervalMs: flags['experimental-watch-progress-notify-interval'] || DEFAULT_PROGRESS_INTERVAL_MS,
+  } satisfies Partial<ConstructorParameters<typeof ClientApi>[0]>;
+}
+
+/** Returns undefined without --snapshot-dir. */
+function scheduleSnapshots(
+  flags: DaemonFlags,
+  ports: ScheduledSnapshotsPorts,
+): ScheduledSnapshots | undefined {
+  if (flags['snapshot-dir'] === '') return undefined;
+  const directory = resolve(flags['snapshot-dir']);
+  return new ScheduledSnapshots(
+    { directory, everyMs: flags['snapshot-every'], keep: flags['snapshot-keep'] },
+    ports,
+  );
+}
+
+function announceServing(
+  member: Member,
+  directory: string,
+  { flags, log, isInteractive, progress }: DaemonContext,
+): void {
+  const { name, memberId, clusterId } = member.identity;
+  const clients = flags['listen-client-urls'].join(', ');
+  const peers = flags['listen-peer-urls'].join(', ');
+  log.info(
+    { name, member: formatId(memberId), cluster: formatId(clusterId), clients, peers, data: directory },
+    'serving clients',
+  );
+  if (!isInteractive) return;
+  const path = relative(process.cwd(), directory);
+  progress.write(`member ${name} serves ${clients}, data in ${path.startsWith('..') ? directory : path}\n`);
+}

@@ -1,0 +1,55 @@
+// Warnings about setups in which a local account could gain the privileges of a daemon that runs as root.
+
+import { dirname, resolve } from 'node:path';
+import type { Log } from '../../lib/io/index.js';
+import { untrustedDirectoryWarning } from '../../lib/node/index.js';
+import type { RenderEvent } from '../../render/index.js';
+import type { DaemonFlags } from '../flags/flags.js';
+import { dataDirectory } from '../flags/member-config.js';
+
+/**
+ * Returns a listener for the renderer's events. When the first file is rendered, it warns if this daemon runs as root and
+ * every local account can change the keys through the client port.
+ */
+export function openToLocalUsersWarner(
+  flags: DaemonFlags,
+  {
+    uid,
+    isAuthEnabled,
+    log,
+  }: { readonly uid: number | undefined; readonly isAuthEnabled: () => boolean; readonly log: Log },
+): (event: Pick<RenderEvent, 'type'>) => void {
+  const acceptsWrites = flags.backend === 'embedded' && flags.proxy !== 'readonly';
+  const needsCertificate = (url: string) => url.startsWith('https://') && flags['trusted-ca-file'] !== '';
+  const isOpen = flags['admin-group'] === '' && !flags['listen-client-urls'].every(needsCertificate);
+  let shouldWarn = uid === 0 && acceptsWrites && isOpen;
+  return ({ type }) => {
+    if (!shouldWarn || (type !== 'written' && type !== 'in sync') || isAuthEnabled()) return;
+    shouldWarn = false;
+    log.warn(
+      {},
+      'confetd renders files as root, and every account of this host can change their keys: set --admin-group, or enable authentication',
+    );
+  };
+}
+
+/**
+ * If this daemon runs as root, returns a warning for each of its directories that another account can change. They aren't
+ * rejected, because container volumes often belong to the operator's own account.
+ */
+export function untrustedDirectoryWarnings(flags: DaemonFlags): readonly string[] {
+  if (process.geteuid?.() !== 0 || flags.demo) return [];
+  const logFiles = flags['log-outputs'].filter((output) => !['default', 'stderr', 'stdout'].includes(output));
+  const directories = [
+    ['--confdir', flags['no-render'] ? '' : flags.confdir],
+    ['--data-dir', flags['state-dir'] === '' ? dataDirectory(flags) : flags['data-dir']],
+    ['--state-dir', flags['state-dir']],
+    ['--wal-dir', flags['wal-dir']],
+    ['--snapshot-dir', flags['snapshot-dir']],
+    ...logFiles.map((output) => ['--log-outputs', dirname(output)] as const),
+  ] as const;
+  return directories.flatMap(([flag, directory]) => {
+    const problem = directory === '' ? undefined : untrustedDirectoryWarning(resolve(directory));
+    return problem === undefined ? [] : [`${flag}: ${problem}`];
+  });
+}

@@ -1,0 +1,60 @@
+import { resolve } from 'node:path';
+import { RenderApi } from '../../server/index.js';
+import type { DaemonFlags } from '../flags/flags.js';
+import { dataDirectory } from '../flags/member-config.js';
+import { commandWithOtherPorts } from '../flags/other-ports.js';
+import { logsIn, sourceSpec } from '../flags/source-spec.js';
+import type { DaemonContext } from './context.js';
+import type { AccessPolicy } from './listeners.js';
+import { createExposure } from './listeners.js';
+import type { DaemonServer } from './server.js';
+import { loadClientTls } from './tls.js';
+
+/**
+ * The server of a daemon that has neither a member nor a proxy. If --listen-client-urls is given, it serves the
+ * renderer's state, for `confetctl render status` and health checks; otherwise it doesn't listen.
+ */
+export async function createRenderOnlyServer(
+  conflicts: readonly string[],
+  { adminGroup, browsers }: AccessPolicy,
+  { config, flags, clock, log }: DaemonContext,
+): Promise<DaemonServer> {
+  const tls = await loadClientTls(flags, resolve(flags['state-dir'] || dataDirectory(flags)), { clock, log });
+  const exposure = createExposure(flags);
+  let api: RenderApi | undefined;
+  return {
+    rendererFlags: flags,
+    tls,
+    exposure,
+    conflicts: () => conflicts,
+    async serve(render) {
+      if (flags['state-dir'] === '')
+        log.info(
+          {},
+          'without --state-dir, pending reloads and the last valid version of conf.d are lost at a restart',
+        );
+      if (render === undefined || !config.clientUrlsGiven) return;
+      api = new RenderApi({
+        render,
+        stores: etcdUrls(flags),
+        browsers: browsers.clients,
+        logsIn: logsIn(flags),
+        adminGroup,
+        clock,
+        log,
+        tls,
+      });
+      const suggestion = commandWithOtherPorts(process.argv.slice(2), flags);
+      for (const url of flags['listen-client-urls'])
+        exposure.add('render', url, await api.listen(url, suggestion));
+    },
+    close: async () => await api?.close(),
+  };
+}
+
+/** The URLs of the backend, if that is etcd. */
+function etcdUrls(flags: DaemonFlags): string[] {
+  const source = sourceSpec(flags);
+  if (source.type !== 'etcdv3') return [];
+  return source.endpoints.map((endpoint) => (endpoint.includes('://') ? endpoint : `http://${endpoint}`));
+}

@@ -1,0 +1,96 @@
+import { FleetReports, FleetSlots, FleetStore, fleetHostName, Registrations } from '../../fleet/index.js';
+import { messageOf } from '../../lib/index.js';
+import type { RenderEvent } from '../../render/index.js';
+import { terminal } from '../../render/index.js';
+import type { RenderControl } from '../../server/index.js';
+import { memberFeed } from '../adapters/member-feed.js';
+import { memberKeys } from '../adapters/member-keys.js';
+import { logsIn, sourceSpec } from '../flags/source-spec.js';
+import { RendererClient } from '../threads/renderer/client.js';
+import type { DaemonContext } from './context.js';
+import { demoHint } from './demo.js';
+import { localClientUrl } from './listeners.js';
+import { openToLocalUsersWarner } from './privilege-warnings.js';
+import type { DaemonServer } from './server.js';
+import { SupervisedCommand } from './supervised-command.js';
+import { readyStatus, unitStatus } from './systemd.js';
+
+/**
+ * Connects a renderer to the server, the fleet, the supervised command, systemd and the terminal, without starting it. The
+ * renderer is registered last, so it is closed first: a reload command that is still running may need all the others.
+ */
+export function createRenderer(server: DaemonServer, context: DaemonContext): RendererClient {
+  const { config, flags, clock, log, lifecycle, isInteractive, progress } = context;
+  const { member } = server;
+  const command =
+    config.exec && lifecycle.add(new SupervisedCommand(config.exec, { clock, log, onExit: lifecycle.stop }));
+  const { registrations, slots, reports } = joinFleet(server, { status: () => renderer.status() }, context);
+  const show = isInteractive
+    ? terminal({ write: progress.write, color: true, cwd: process.cwd() })
+    : undefined;
+  // A proxy can read from a cluster with authentication only if it logs in.
+  const isAuthEnabled = () => member?.rules.isEnabled ?? logsIn(flags);
+  const warnIfOpen = openToLocalUsersWarner(flags, { uid: process.geteuid?.(), isAuthEnabled, log });
+  const renderer: RendererClient = new RendererClient({
+    flags: server.rendererFlags,
+    dataDirectory: server.dataDirectory,
+    feed: member && memberFeed(member),
+    servesClients: flags.backend === 'embedded',
+    clock,
+    log,
+    logLevel: context.rendererLogLevel,
+    diffs: isInteractive,
+    warnings: () => [...server.conflicts(), ...server.exposure.warnings()],
+    registrations,
+    reportedAs: () => reports?.reportedAs ?? '',
+    slots,
+    onEvent: (event) => {
+      show?.(event);
+      warnIfOpen(event);
+      command?.onEvent(event);
+      reports?.onEvent(event);
+      if (event.type === 'ready') announceReady(event, server, context);
+    },
+  });
+  lifecycle.onReload(() => {
+    renderer.reload().catch((error) => log.error({}, `SIGHUP: ${messageOf(error)}`));
+  });
+  return lifecycle.add(renderer);
+}
+
+/** Creates the parts that write this host's keys to the store: its registrations, rollout slots and reports. */
+function joinFleet(
+  server: DaemonServer,
+  render: Pick<RenderControl, 'status'>,
+  { config, flags, clock, log, lifecycle }: DaemonContext,
+) {
+  const member = server.member && memberKeys(server.member);
+  const name = fleetHostName(flags.name);
+  const store = lifecycle.add(
+    new FleetStore({ member, source: sourceSpec(server.rendererFlags), clock, log }),
+  );
+  const registrations = lifecycle.add(
+    new Registrations({ store, runsService: config.exec !== undefined, log }),
+  );
+  const slots: FleetSlots = lifecycle.add(
+    new FleetSlots({ name: () => reports?.name ?? name, store, clock, log }),
+  );
+  const reports = flags.report
+    ? lifecycle.add(new FleetReports({ name, store, member, render, log }))
+    : undefined;
+  return { registrations, slots, reports };
+}
+
+/** Every file has been rendered, or has failed, once. */
+function announceReady(
+  event: RenderEvent & { type: 'ready' },
+  server: DaemonServer,
+  { flags, isInteractive, progress, systemd }: DaemonContext,
+): void {
+  progress.rendered();
+  void systemd.ready(unitStatus(server, readyStatus(event)));
+  if (isInteractive && flags.demo && server.member !== undefined)
+    progress.write(
+      demoHint(localClientUrl(flags), { argv: process.argv, env: process.env, cwd: process.cwd() }),
+    );
+}

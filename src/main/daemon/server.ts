@@ -1,0 +1,27 @@
+import type { Registry } from 'prom-client';
+import type { Exposure, ListenerTls, RenderControl } from '../../server/index.js';
+import type { Member } from '../../store/index.js';
+import type { DaemonFlags } from '../flags/flags.js';
+
+/** The part of the daemon that serves clients: a member, a proxy, or just the renderer's API. */
+export interface DaemonServer {
+  /** Undefined unless the daemon is a member. */
+  readonly member?: Member;
+  /** The locked data directory of a member or a proxy. */
+  readonly dataDirectory?: string;
+  /** The Prometheus metrics of a member or a proxy. */
+  readonly registry?: Registry;
+  /** The flags from which the renderer gets its backend. */
+  readonly rendererFlags: DaemonFlags;
+  /** The certificates for https:// client and metrics URLs; undefined if there is no such URL. */
+  readonly tls: (() => Promise<ListenerTls>) | undefined;
+  readonly exposure: Exposure;
+  /** Returns warnings about settings that contradict the data directory. `member add` or `member update` may resolve one. */
+  conflicts(): readonly string[];
+  /**
+   * Listens on the client URLs.
+   * @throws `port_in_use`, with a command line that uses other ports, or `usage`. Nothing is served in that case.
+   */
+  serve(renderer: RenderControl | undefined): Promise<void>;
+  close(): Promise<void>;
+}

@@ -1,0 +1,165 @@
+// Turns the TLS flags into the certificates of listeners and of outgoing connections.
+import { nodeTlsOptions, openTls } from '../../render/backends/index.js';
+import {
+  checkPeerIdentity,
+  type ListenerTls,
+  parseListenUrl,
+  renewableTls,
+  selfSignedCertificate,
+  type TlsDeps,
+} from '../../server/index.js';
+import type { PeerTls } from '../../store/transport/index.js';
+import type { DaemonFlags } from '../flags/flags.js';
+import { requiresPeerCertificate, tlsProtocol } from '../flags/tls-flags.js';
+
+/**
+ * Loads the certificates for https:// client and metrics URLs; returns undefined if there is no such URL. With --auto-tls
+ * and no --cert-file, a self-signed certificate is created in `directory`.
+ * @throws `usage` if a file can't be used.
+ */
+export async function loadClientTls(
+  flags: DaemonFlags,
+  directory: string,
+  ports: TlsDeps,
+): Promise<(() => Promise<ListenerTls>) | undefined> {
+  if (![...flags['listen-client-urls'], ...flags['listen-metrics-urls']].some(isSecure)) return undefined;
+  const trustedCaFile = flags['trusted-ca-file'];
+  const keyPair =
+    flags['cert-file'] === ''
+      ? await selfSignedCertificate(
+          'client',
+          directory,
+          clientHosts(flags),
+          flags['self-signed-cert-validity'],
+          ports.clock,
+        )
+      : { certFile: flags['cert-file'], keyFile: flags['key-file'] };
+  const files = {
+    ...keyPair,
+    trustedCaFile,
+    // As in etcd, a CA for clients means that they need a certificate.
+    clientCertAuth: flags['client-cert-auth'] || trustedCaFile !== '',
+    crlFile: flags['client-crl-file'],
+    allowed: {
+      commonNames: flags['client-cert-allowed-cn'],
+      hosts: flags['client-cert-allowed-hostname'],
+    },
+    protocol: tlsProtocol(flags),
+  };
+  return await renewableTls(files, '', ports);
+}
+
+function isSecure(url: string): boolean {
+  return url.startsWith('https://');
+}
+
+/** The names that clients may use for this daemon. */
+function clientHosts(flags: DaemonFlags): readonly string[] {
+  const listening = flags['listen-client-urls'].map((url) => parseListenUrl(url).host);
+  const advertised = flags['advertise-client-urls']
+    .filter((url) => URL.canParse(url))
+    .map((url) => new URL(url).hostname.replace(/^\[|\]$/g, ''));
+  return [...listening, ...advertised, 'localhost', '127.0.0.1'];
+}
+
+/**
+ * Loads the certificates with which a proxy connects to the client URLs of members. As in etcd, these are its own
+ * certificate and --trusted-ca-file or, if neither is set, the settings for peer URLs. With --auto-tls and no CA, it
+ * accepts any certificate.
+ */
+export async function loadUpstreamTls(
+  flags: DaemonFlags,
+  peerTls: (() => Promise<PeerTls>) | undefined,
+  ports: TlsDeps,
+): Promise<(() => Promise<PeerTls>) | undefined> {
+  const caFile = flags['trusted-ca-file'];
+  const keyPair = clientCertificate(flags);
+  if (caFile === '' && keyPair === undefined && !flags['auto-tls']) return peerTls;
+  const files = {
+    ...keyPair,
+    ...(caFile === '' ? {} : { caFile }),
+    ...(flags['auto-tls'] && caFile === '' ? { skipVerify: true } : {}),
+  };
+  const current = await openTls(files, ports, { cert: 'cert-file', key: 'key-file', ca: 'trusted-ca-file' });
+  return async () => nodeTlsOptions(await current());
+}
+
+/** The certificate that this daemon presents as a client of client ports. */
+export function clientCertificate(
+  flags: DaemonFlags,
+): { readonly certFile: string; readonly keyFile: string } | undefined {
+  const prefix = flags['client-cert-file'] === '' ? '' : 'client-';
+  const certFile = flags[`${prefix}cert-file`];
+  return certFile === '' ? undefined : { certFile, keyFile: flags[`${prefix}key-file`] };
+}
+
+/** Each function returns the current certificates, which may have been renewed on disk. */
+export interface PeerTlsProviders {
+  readonly listening: () => Promise<ListenerTls>;
+  readonly connecting: () => Promise<PeerTls>;
+}
+
+/**
+ * Loads the certificates for connections between members; returns undefined if none are configured. With --peer-auto-tls
+ * and no --peer-cert-file, a self-signed certificate is created in `directory`.
+ * @throws `usage` if a file can't be used.
+ */
+export async function loadPeerTls(
+  flags: DaemonFlags,
+  directory: string,
+  ports: TlsDeps,
+): Promise<PeerTlsProviders | undefined> {
+  const selfSigned = flags['peer-auto-tls'] && flags['peer-cert-file'] === '';
+  const keyPair = selfSigned
+    ? await selfSignedCertificate(
+        'peer',
+        directory,
+        peerHosts(flags),
+        flags['self-signed-cert-validity'],
+        ports.clock,
+      )
+    : { certFile: flags['peer-cert-file'], keyFile: flags['peer-key-file'] };
+  const protocol = tlsProtocol(flags);
+  const files = {
+    ...keyPair,
+    trustedCaFile: flags['peer-trusted-ca-file'],
+    clientCertAuth: requiresPeerCertificate(flags),
+    crlFile: flags['peer-crl-file'],
+    allowed: { commonNames: flags['peer-cert-allowed-cn'], hosts: flags['peer-cert-allowed-hostname'] },
+    protocol,
+  };
+  const listening = await renewableTls(files, 'peer-', ports);
+  if (listening === undefined) return undefined;
+  const peerClientCertificate = await loadPeerClientCertificate(flags, ports);
+  return {
+    listening,
+    connecting: async () => {
+      const tls = await listening();
+      const { cert, key, ca } = tls;
+      return {
+        cert,
+        key,
+        ...(await peerClientCertificate?.()),
+        ...(ca === undefined ? {} : { ca }),
+        // A self-signed certificate can't be verified.
+        rejectUnauthorized: !selfSigned,
+        ...protocol,
+        checkServerIdentity: (host, certificate) => checkPeerIdentity(host, certificate, tls),
+      };
+    },
+  };
+}
+
+/** Loads --peer-client-cert-file; returns undefined if it isn't set. */
+async function loadPeerClientCertificate(flags: DaemonFlags, ports: TlsDeps) {
+  const certFile = flags['peer-client-cert-file'];
+  if (certFile === '') return undefined;
+  const names = { cert: 'peer-client-cert-file', key: 'peer-client-key-file', ca: 'peer-trusted-ca-file' };
+  return await openTls({ certFile, keyFile: flags['peer-client-key-file'] }, ports, names);
+}
+
+function peerHosts(flags: DaemonFlags): readonly string[] {
+  return [...flags['listen-peer-urls'], ...flags['initial-advertise-peer-urls']].map(
+    (url) => parseListenUrl(url).host,
+  );
+}

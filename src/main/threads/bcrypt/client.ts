@@ -1,0 +1,37 @@
+import { Worker } from 'node:worker_threads';
+import { messageOf } from '../../../lib/index.js';
+import type { Bcrypt } from '../../../store/auth/index.js';
+import { Rpc } from '../rpc.js';
+
+/** Runs bcrypt in a worker thread, which is started for the first password. */
+export class BcryptClient implements Bcrypt {
+  #rpc: Rpc<Bcrypt> | undefined;
+
+  hash(password: string, cost: number): Promise<string> {
+    return this.#connect().call('hash', password, cost);
+  }
+
+  matches(password: string, hash: string): Promise<boolean> {
+    return this.#connect().call('matches', password, hash);
+  }
+
+  #connect(): Rpc<Bcrypt> {
+    if (this.#rpc !== undefined) return this.#rpc;
+    const worker = new Worker(new URL('./bcrypt-thread.cjs', import.meta.url));
+    const rpc = new Rpc<Bcrypt>(worker);
+    this.#rpc = rpc;
+    // An 'error' event is always followed by 'exit'.
+    let exitReason = 'exited';
+    worker.on('error', (error) => {
+      exitReason = `failed: ${messageOf(error)}`;
+    });
+    worker.on('exit', () => {
+      // The next password starts another thread.
+      this.#rpc = undefined;
+      rpc.close(new Error(`the thread that hashes passwords ${exitReason}`));
+    });
+    // The thread must not keep the process alive. This comes last, because a new 'message' listener would undo it.
+    worker.unref();
+    return rpc;
+  }
+}

@@ -1,0 +1,139 @@
+import { Worker } from 'node:worker_threads';
+import { ConfetdError, Mutex } from '../../../lib/index.js';
+import type { Clock, Timer } from '../../../lib/io/index.js';
+import type { RenderPreviewResponse } from '../../../proto/generated/render.js';
+import type { EmbeddedFeed, FeedMessage } from '../../../render/backends/index.js';
+import { FeedServer } from '../../../render/backends/index.js';
+import type { ProposedKey } from '../../../render/preview/index.js';
+import { renderThreadOptions } from '../limits.js';
+import type { MainThreadMethods, RendererSettings } from '../renderer/protocol.js';
+import { Rpc, type WorkerHandle } from '../rpc.js';
+
+/** The methods of the preview thread. */
+export interface PreviewMethods {
+  /** See `previewProposedKeys` in render/preview/. */
+  preview(keys: readonly ProposedKey[], revision: number): Promise<RenderPreviewResponse>;
+  feed(message: FeedMessage): void;
+}
+
+export interface PreviewClientOptions {
+  readonly clock: Clock;
+  /** The keys of this process's member; undefined for other backends. */
+  readonly feed: EmbeddedFeed | undefined;
+  /** Returns the renderer's settings, so that a preview renders as the renderer would. */
+  readonly settings: () => RendererSettings;
+  /** Replaces the worker thread in tests. */
+  readonly startThread?: (settings: RendererSettings) => WorkerHandle;
+}
+
+/** Maximum duration of a preview, including the start of the thread. */
+const PREVIEW_TIMEOUT_MS = 30_000;
+/** The thread is terminated after this time without a preview. */
+const IDLE_TIMEOUT_MS = 60_000;
+const MAX_PENDING_PREVIEWS = 8;
+
+interface PreviewThread {
+  readonly worker: WorkerHandle;
+  readonly feedServer: FeedServer | undefined;
+  readonly rpc: Rpc<PreviewMethods>;
+}
+
+/**
+ * Renders files with proposed values, one preview at a time, in a thread that is started on demand. The thread is
+ * terminated if it takes too much time or memory, so an expensive value delays neither the store nor the renderer.
+ */
+export class PreviewClient {
+  readonly #options: PreviewClientOptions;
+  readonly #mutex = new Mutex();
+  #thread: PreviewThread | undefined;
+  #idleTimer: Timer | undefined;
+  #pendingCount = 0;
+  #isClosed = false;
+
+  constructor(options: PreviewClientOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * See `previewProposedKeys` in render/preview/.
+   * @throws `resource_exhausted` if the queue is full, `deadline_exceeded` after 30 s, and `unavailable` if the thread
+   * exits or the daemon is stopping.
+   */
+  async preview(keys: readonly ProposedKey[], revision = 0): Promise<RenderPreviewResponse> {
+    if (this.#pendingCount >= MAX_PENDING_PREVIEWS)
+      throw new ConfetdError('resource_exhausted', 'confetd: too many previews at the same time: try again');
+    this.#pendingCount++;
+    try {
+      return await this.#mutex.run(() => this.#run(keys, revision));
+    } finally {
+      this.#pendingCount--;
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#terminate(stoppingError());
+  }
+
+  async #run(keys: readonly ProposedKey[], revision: number): Promise<RenderPreviewResponse> {
+    if (this.#isClosed) throw stoppingError();
+    const { clock } = this.#options;
+    this.#idleTimer?.cancel();
+    this.#thread ??= this.#startThread();
+    const { rpc } = this.#thread;
+    const timeout = clock.schedule(PREVIEW_TIMEOUT_MS, () => {
+      const message = `confetd: the files weren't rendered within ${PREVIEW_TIMEOUT_MS / 1_000} s, so there is no preview`;
+      void this.#terminate(new ConfetdError('deadline_exceeded', message));
+    });
+    try {
+      return await rpc.call('preview', keys, revision);
+    } finally {
+      timeout.cancel();
+      if (this.#thread !== undefined) {
+        this.#idleTimer = clock.schedule(IDLE_TIMEOUT_MS, () => {
+          void this.#terminate(new ConfetdError('unavailable', 'confetd: the preview thread has exited'));
+        });
+      }
+    }
+  }
+
+  #startThread(): PreviewThread {
+    const { clock, feed, settings, startThread = startWorker } = this.#options;
+    const worker = startThread(settings());
+    const feedServer =
+      feed && new FeedServer(feed, { post: (message) => rpc.notify('feed', message), clock });
+    const methods: Pick<MainThreadMethods, 'feed'> = { feed: (request) => feedServer?.receive(request) };
+    const rpc: Rpc<PreviewMethods> = new Rpc(worker, methods);
+    const thread: PreviewThread = { worker, feedServer, rpc };
+    let exitReason = 'its thread has exited';
+    worker.on('error', (error) => {
+      exitReason = error.message;
+    });
+    worker.on('exit', () => {
+      if (this.#thread !== thread) return;
+      void this.#terminate(new ConfetdError('unavailable', `confetd: the preview has failed: ${exitReason}`));
+    });
+    return thread;
+  }
+
+  /** Terminates the thread. A preview in progress is rejected with `reason`. */
+  async #terminate(reason: ConfetdError): Promise<void> {
+    const thread = this.#thread;
+    this.#thread = undefined;
+    this.#idleTimer?.cancel();
+    thread?.feedServer?.close();
+    thread?.rpc.close(reason);
+    await thread?.worker.terminate();
+  }
+}
+
+function stoppingError(): ConfetdError {
+  return new ConfetdError('unavailable', 'confetd: this daemon is stopping');
+}
+
+function startWorker(settings: RendererSettings): WorkerHandle {
+  return new Worker(new URL('./preview-thread.cjs', import.meta.url), {
+    ...renderThreadOptions(),
+    workerData: settings,
+  });
+}

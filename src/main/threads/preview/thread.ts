@@ -1,0 +1,53 @@
+// Entry point of the thread that renders files with proposed values, for `PreviewClient`.
+import { parentPort, workerData } from 'node:worker_threads';
+import { silentLog } from '../../../lib/io/index.js';
+import { NodeClock } from '../../../lib/node/index.js';
+import type { RenderPreviewResponse } from '../../../proto/generated/render.js';
+import type { Subtree } from '../../../render/backends/index.js';
+import { EmbeddedSource, openSource } from '../../../render/backends/index.js';
+import { load, watchPaths } from '../../../render/confdir/index.js';
+import {
+  Previewer,
+  type ProposedKey,
+  previewProposedKeys,
+  requireHistory,
+} from '../../../render/preview/index.js';
+import { renderPorts } from '../../adapters/render-ports.js';
+import type { MainThreadMethods, RendererSettings } from '../renderer/protocol.js';
+import { Rpc } from '../rpc.js';
+import type { PreviewMethods } from './client.js';
+
+if (parentPort === null)
+  throw new Error('preview-thread.cjs must be started as a worker thread of the daemon');
+const settings = workerData as RendererSettings;
+const clock = new NodeClock();
+const ports = renderPorts(clock, silentLog);
+const { env } = ports;
+const embedded = new EmbeddedSource({ post: (request) => rpc.notify('feed', request) });
+const sourcePromise = openSource(settings.source, {
+  clock,
+  random: ports.random,
+  log: silentLog,
+  env,
+  watch: (paths, listeners) => watchPaths(paths, { clock, ...listeners }),
+  embedded: () => embedded,
+});
+
+async function preview(keys: readonly ProposedKey[], revision: number): Promise<RenderPreviewResponse> {
+  const source = await sourcePromise;
+  // Never aborted: on a timeout, the main thread terminates this thread.
+  const { signal } = new AbortController();
+  const { confdir, pass } = settings;
+  const { resources } = await load(confdir, { ...settings, env });
+  const previewer = new Previewer({ ports, confdir, strict: pass.strict === true, signal });
+  const keysAt = (subtrees: readonly Subtree[], at: number) =>
+    at === 0
+      ? source.load(subtrees, signal)
+      : settings.source.type === 'embedded'
+        ? embedded.load(subtrees, signal, at)
+        : requireHistory(source, 'the difference that a change has made').loadAt(subtrees, at, signal);
+  return await previewProposedKeys(previewer, resources, keysAt, keys, revision);
+}
+
+const methods: PreviewMethods = { preview, feed: (message) => embedded.receive(message) };
+const rpc: Rpc<Pick<MainThreadMethods, 'feed'>> = new Rpc(parentPort, methods);

@@ -1,0 +1,228 @@
+import { join, resolve } from 'node:path';
+import { Worker } from 'node:worker_threads';
+import type { Registrations } from '../../../fleet/index.js';
+import type { Backoff } from '../../../lib/index.js';
+import { backoffMs, ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
+import type { LogLevel, Timer } from '../../../lib/io/index.js';
+import { byteText } from '../../../lib/text/index.js';
+import type {
+  RenderPreviewRequest,
+  RenderPreviewResponse,
+  RenderStatusResponse,
+} from '../../../proto/generated/render.js';
+import { formatProblem } from '../../../render/confdir/index.js';
+import { CurrentTemplate } from '../../../render/template/index.js';
+import type { RenderControl } from '../../../server/index.js';
+import { confdirOptions, passOptions } from '../../flags/config.js';
+import type { DaemonFlags } from '../../flags/flags.js';
+import { sourceSpec } from '../../flags/source-spec.js';
+import { renderThreadOptions } from '../limits.js';
+import { PreviewClient } from '../preview/client.js';
+import type { WorkerHandle } from '../rpc.js';
+import { RendererConnection, type RendererConnectionOptions } from './connection.js';
+import type { RendererSettings } from './protocol.js';
+
+const RESTART_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
+/** A renderer that has run for this long resets the backoff. */
+const STABLE_AFTER_MS = 60_000;
+
+export interface RendererClientOptions extends Omit<RendererConnectionOptions, 'onRegisters' | 'onReleased'> {
+  readonly flags: DaemonFlags;
+  /** Undefined unless this daemon is a member or a proxy. */
+  readonly dataDirectory: string | undefined;
+  /** Whether this daemon is a member or a proxy, which must keep running if the renderer can't start. */
+  readonly servesClients: boolean;
+  /** The renderer's log level. Events that are shown on a terminal needn't be logged too. */
+  readonly logLevel: LogLevel;
+  /** Whether events include diffs, which are shown on a terminal. */
+  readonly diffs: boolean;
+  /** Returns warnings about the daemon itself, which are added to the status. */
+  readonly warnings?: () => string[];
+  /** Maintains the keys of the `[[register]]` tables in conf.d. */
+  readonly registrations?: Pick<Registrations, 'set' | 'status'>;
+  /** The name under which this host reports to the cluster; '' if it doesn't. */
+  readonly reportedAs?: () => string;
+  /** Replaces the worker thread in tests. */
+  readonly startThread?: () => WorkerHandle;
+}
+
+/**
+ * The renderer as the main thread sees it. It starts the renderer's thread, and restarts it with backoff if it exits or
+ * fails to start. In the meantime, calls fail with `unavailable`, keys are still served, and files stay as they are.
+ */
+export class RendererClient implements RenderControl {
+  readonly #options: RendererClientOptions;
+  #connection: RendererConnection | undefined;
+  #worker: WorkerHandle | undefined;
+  #isClosed = false;
+  #failures = 0;
+  #startedAtMs = 0;
+  /** Why no renderer is running; undefined while one runs, and during the first start. */
+  #downReason: string | undefined;
+  #restartsOnExit: boolean;
+  #restartTimer: Timer | undefined;
+  readonly #previews: PreviewClient;
+  /** Paths of the templates that have made a thread run out of memory. */
+  readonly #quarantined = new Set<string>();
+  readonly wait: RenderControl['wait'] = async (...args) =>
+    await this.#requireConnection().call('wait', ...args);
+  readonly why: RenderControl['why'] = async (...args) =>
+    await this.#requireConnection().call('why', ...args);
+  readonly pause: RenderControl['pause'] = async (...args) =>
+    await this.#requireConnection().call('pause', ...args);
+  readonly resume: RenderControl['resume'] = async (dest) =>
+    await this.#requireConnection().call('resume', dest);
+  readonly accept: RenderControl['accept'] = async (dest) =>
+    await this.#requireConnection().call('accept', dest);
+  readonly retry: RenderControl['retry'] = async (dest) =>
+    await this.#requireConnection().call('retry', dest);
+  /** Reads conf.d and the templates again. */
+  readonly reload = async (): Promise<void> => await this.#requireConnection().call('reload');
+
+  constructor(options: RendererClientOptions) {
+    this.#options = options;
+    const { clock, feed } = options;
+    this.#previews = new PreviewClient({ clock, feed, settings: () => this.#settings() });
+    // A daemon that only renders exits if the first start fails.
+    this.#restartsOnExit = options.servesClients;
+  }
+
+  /**
+   * Resolves with undefined once the initial configuration is loaded. If the renderer can't start and `servesClients` is
+   * set, it resolves with the reason instead of rejecting, and the start is retried in the background.
+   * @throws `config` under --strict if the configuration has problems.
+   */
+  async start(): Promise<string | undefined> {
+    let problems: readonly string[];
+    try {
+      problems = await this.#launch();
+    } catch (error) {
+      if (!this.#restartsOnExit) throw error;
+      return messageOf(error);
+    }
+    this.#restartsOnExit = true;
+    if (this.#options.flags.strict && problems.length > 0) {
+      await this.close();
+      throw new ConfetdError('config', `--strict: ${problems.join('\n')}`);
+    }
+    return undefined;
+  }
+
+  async status(): Promise<RenderStatusResponse> {
+    const status = await this.#requireConnection().call('status');
+    const { warnings, registrations, reportedAs } = this.#options;
+    return {
+      ...status,
+      warnings: [...status.warnings, ...(warnings?.() ?? [])],
+      registrations: registrations?.status() ?? [],
+      reportedAs: reportedAs?.() ?? '',
+    };
+  }
+
+  async preview({ keys, revision }: RenderPreviewRequest): Promise<RenderPreviewResponse> {
+    return await this.#previews.preview(
+      keys.map(({ key, value }) => ({ key: byteText(key), value: value && byteText(value) })),
+      revision,
+    );
+  }
+
+  async close(): Promise<void> {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#restartTimer?.cancel();
+    await this.#previews.close();
+    try {
+      if (this.#downReason === undefined)
+        await this.#connection?.shutdown(this.#options.flags['shutdown-timeout']);
+    } finally {
+      await this.#worker?.terminate();
+    }
+  }
+
+  #requireConnection(): RendererConnection {
+    if (this.#connection === undefined || this.#downReason !== undefined) {
+      const reason = this.#downReason === undefined ? '' : `: ${this.#downReason}`;
+      throw new ConfetdError('unavailable', `confetd: the renderer is not running${reason}`);
+    }
+    return this.#connection;
+  }
+
+  /** Starts a thread and the renderer in it. Resolves with the problems of the configuration. */
+  async #launch(): Promise<readonly string[]> {
+    const { clock, onEvent, registrations } = this.#options;
+    this.#startedAtMs = clock.monotonicMs();
+    const worker = (this.#options.startThread ?? startWorker)();
+    const templateProblems: string[] = [];
+    const connection = new RendererConnection(worker, {
+      ...this.#options,
+      onEvent: (event) => {
+        if (event.type === 'configuration') templateProblems.splice(0, Infinity, ...event.problems);
+        onEvent(event);
+      },
+      onRegisters: (registers) => registrations?.set(registers),
+      onReleased: (template) => this.#quarantined.delete(template),
+    });
+    this.#worker = worker;
+    this.#connection = connection;
+    const current = new CurrentTemplate();
+    let reason = '';
+    worker.on('error', (error) => {
+      reason = messageOf(error);
+      if (systemCode(error) !== 'ERR_WORKER_OUT_OF_MEMORY' || current.path === '') return;
+      reason = `${current.path} exceeded its memory limit`;
+      this.#quarantined.add(current.path);
+    });
+    worker.on('exit', () => this.#onExit(connection, reason || 'its thread exited'));
+    try {
+      const quarantine = { current: current.shared, templates: [...this.#quarantined] };
+      const problems = await connection.call('start', this.#settings(), quarantine);
+      this.#downReason = undefined;
+      return [...new Set([...problems.map(formatProblem), ...templateProblems])];
+    } catch (error) {
+      reason ||= messageOf(error);
+      // The thread outlives a renderer that failed to start; terminating it triggers the restart.
+      await worker.terminate();
+      throw error;
+    }
+  }
+
+  #settings(): RendererSettings {
+    const { flags, dataDirectory, diffs, logLevel } = this.#options;
+    const defaultStateDirectory = dataDirectory && join(dataDirectory, 'render');
+    return {
+      confdir: resolve(flags.confdir),
+      ...confdirOptions(flags),
+      dataDirectory,
+      cwd: process.cwd(),
+      stateDirectory: flags['state-dir'] === '' ? defaultStateDirectory : resolve(flags['state-dir']),
+      intervalMs: flags.interval,
+      watchFiles: flags['watch-files'],
+      pass: { ...passOptions(flags), diffs },
+      logLevel,
+      source: sourceSpec(flags),
+    };
+  }
+
+  #onExit(connection: RendererConnection, reason: string): void {
+    connection.close(reason);
+    const { clock, log } = this.#options;
+    const wasStable =
+      this.#downReason === undefined && clock.monotonicMs() - this.#startedAtMs > STABLE_AFTER_MS;
+    this.#downReason = reason;
+    if (this.#isClosed || !this.#restartsOnExit) return;
+    if (wasStable) this.#failures = 0;
+    const delayMs = backoffMs(this.#failures++, RESTART_BACKOFF);
+    log.error(
+      { delayMs },
+      `the renderer is not running: ${reason}; restarting in ${delayMs / 1000} s; files stay unchanged until then`,
+    );
+    this.#restartTimer = clock.schedule(delayMs, () => {
+      // The exit handler has already logged the failure and scheduled the next attempt.
+      this.#launch().catch(() => undefined);
+    });
+  }
+}
+
+function startWorker(): WorkerHandle {
+  return new Worker(new URL('./renderer-thread.cjs', import.meta.url), renderThreadOptions());
+}

@@ -1,0 +1,57 @@
+import { ConfetdError } from '../../../lib/index.js';
+import type { Clock, Log } from '../../../lib/io/index.js';
+import type { EmbeddedFeed } from '../../../render/backends/index.js';
+import { FeedServer } from '../../../render/backends/index.js';
+import type { RegistrationSpec } from '../../../render/confdir/index.js';
+import type { RenderEvent, RolloutSlots } from '../../../render/index.js';
+import { Rpc, type RpcPort } from '../rpc.js';
+import type { MainThreadMethods, RendererMethods } from './protocol.js';
+
+export interface RendererConnectionOptions {
+  readonly clock: Clock;
+  readonly log: Log;
+  /** The keys of this process's member; undefined for other backends. */
+  readonly feed: EmbeddedFeed | undefined;
+  readonly onEvent: (event: RenderEvent) => void;
+  /** If undefined, every rollout slot is granted at once. */
+  readonly slots?: RolloutSlots | undefined;
+  /** Called whenever conf.d has been loaded. */
+  readonly onRegisters?: (registers: readonly RegistrationSpec[]) => void;
+  /** Called when a template has left the quarantine. */
+  readonly onReleased?: (template: string) => void;
+}
+
+/** The main thread's end of the connection to one renderer thread. A restarted thread gets a new connection. */
+export class RendererConnection {
+  readonly #feedServer: FeedServer | undefined;
+  readonly #rpc: Rpc<RendererMethods>;
+  readonly call: Rpc<RendererMethods>['call'] = (method, ...args) => this.#rpc.call(method, ...args);
+
+  constructor(port: RpcPort, options: RendererConnectionOptions) {
+    const { feed, clock, log, slots, onEvent, onRegisters, onReleased } = options;
+    const methods: MainThreadMethods = {
+      acquire: async (request) => (await slots?.acquire(request)) ?? { status: 'granted', revision: 0 },
+      release: async (...args) => await slots?.release(...args),
+      feed: (request) => this.#feedServer?.receive(request),
+      event: onEvent,
+      registers: (registers) => onRegisters?.(registers),
+      released: (template) => onReleased?.(template),
+      log: (level, fields, message) => log[level](fields, message),
+    };
+    this.#rpc = new Rpc(port, methods);
+    this.#feedServer =
+      feed && new FeedServer(feed, { post: (message) => this.#rpc.notify('feed', message), clock });
+    slots?.onAvailable((rollout) => this.#rpc.notify('slotAvailable', rollout));
+  }
+
+  async shutdown(reloadTimeoutMs: number): Promise<void> {
+    await this.call('shutdown', reloadTimeoutMs);
+    this.close('it was shut down');
+  }
+
+  /** Rejects all pending and future calls with `unavailable`. */
+  close(reason: string): void {
+    this.#rpc.close(new ConfetdError('unavailable', `confetd: the renderer has stopped: ${reason}`));
+    this.#feedServer?.close();
+  }
+}

@@ -1,0 +1,44 @@
+import type { Log, LogLevel } from '../../../lib/io/index.js';
+import type { FeedMessage, FeedRequest, SourceSpec } from '../../../render/backends/index.js';
+import type { LoadOptions, Problem, RegistrationSpec } from '../../../render/confdir/index.js';
+import type { PassOptions, RenderEvent, RolloutSlots } from '../../../render/index.js';
+import type { QuarantineData } from '../../../render/template/index.js';
+import type { RenderControl } from '../../../server/index.js';
+
+/** The settings of the renderer's thread. They are plain data, so that the thread could become a separate process. */
+export interface RendererSettings extends Omit<LoadOptions, 'env'> {
+  /** Contains conf.d and templates. */
+  readonly confdir: string;
+  readonly stateDirectory: string | undefined;
+  readonly intervalMs: number;
+  /** If false, conf.d and templates are read again only on `reload`. */
+  readonly watchFiles: boolean;
+  readonly pass: Partial<PassOptions>;
+  /** The lowest level that is logged. The thread filters its own entries, because each one costs a message. */
+  readonly logLevel: LogLevel;
+  readonly source: SourceSpec;
+}
+
+/** The methods of the renderer's thread, which the main thread calls. */
+export interface RendererMethods extends Omit<RenderControl, 'preview'> {
+  /** Must be called first. Resolves with the problems of the initial configuration once that is loaded. */
+  start(settings: RendererSettings, quarantine?: QuarantineData): Promise<readonly Problem[]>;
+  /** Reads conf.d and the templates again, as on SIGHUP. */
+  reload(): Promise<void>;
+  /** Resolves when everything has stopped; a running reload command may take `reloadTimeoutMs`. */
+  shutdown(reloadTimeoutMs: number): Promise<void>;
+  feed(message: FeedMessage): void;
+  /** A slot may have become available in a rollout for which this host is waiting. */
+  slotAvailable(rollout: string): void;
+}
+
+/** The methods of the main thread, which the renderer's thread calls. */
+export interface MainThreadMethods extends Pick<RolloutSlots, 'acquire' | 'release'> {
+  feed(request: FeedRequest): void;
+  event(event: RenderEvent): void;
+  /** conf.d has been loaded and has these `[[register]]` tables. */
+  registers(registers: readonly RegistrationSpec[]): void;
+  /** A template has left the quarantine. */
+  released(template: string): void;
+  log(level: keyof Log, fields: object, message: string): void;
+}

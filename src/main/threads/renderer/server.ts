@@ -1,0 +1,208 @@
+import { join } from 'node:path';
+import type { Backoff } from '../../../lib/index.js';
+import { backoffMs, ConfetdError, Mutex, messageOf } from '../../../lib/index.js';
+import type { Timer } from '../../../lib/io/index.js';
+import { logTo } from '../../../lib/io/index.js';
+import type { Source } from '../../../render/backends/index.js';
+import { EmbeddedSource, openSource } from '../../../render/backends/index.js';
+import {
+  type Generation,
+  NOTHING_DEFINED,
+  type PathWatcher,
+  readCopies,
+  readFiles,
+  reservedDirectories,
+  resolveGeneration,
+  watchConfdir,
+  watchPaths,
+} from '../../../render/confdir/index.js';
+import { HookSet } from '../../../render/hooks/index.js';
+import type { RenderPorts, RolloutSlots } from '../../../render/index.js';
+import { Renderer } from '../../../render/index.js';
+import { CurrentTemplate, Quarantine } from '../../../render/template/index.js';
+import { Rpc, type RpcPort } from '../rpc.js';
+import type { MainThreadMethods, RendererMethods, RendererSettings } from './protocol.js';
+
+/** Delays before a configuration that couldn't be read is loaded again. */
+const RELOAD_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
+
+/** The renderer's ports without the log, because the thread sends its log entries to the main thread. */
+export type RendererThreadPorts = Omit<RenderPorts, 'log'>;
+
+/** Serves the {@link RendererMethods} on a port. */
+export function serveRenderer(port: RpcPort, ports: RendererThreadPorts): void {
+  const embedded = new EmbeddedSource({ post: (request) => rpc.notify('feed', request) });
+  let started: Promise<RendererSession> | undefined;
+  let quarantine: Quarantine | undefined;
+  let onSlotAvailable: (rollout: string) => void = () => {};
+
+  const methods: RendererMethods = {
+    feed: (message) => embedded.receive(message),
+    slotAvailable: (rollout) => onSlotAvailable(rollout),
+    start: async (settings, quarantined = { current: new CurrentTemplate().shared, templates: [] }) => {
+      quarantine = new Quarantine(quarantined, (template) => rpc.notify('released', template));
+      started = start(settings, quarantine);
+      return (await started).problems;
+    },
+    status: async () => (await rendererAfterEdits()).status(),
+    wait: async (...args) => (await rendererAfterEdits()).wait(...args),
+    why: async (...args) => (await session()).renderer.why(...args),
+    accept: async (dest) => (await session()).renderer.accept(dest),
+    retry: async (dest) => {
+      quarantine?.releaseAll();
+      return (await session()).renderer.retry(dest);
+    },
+    pause: async (...args) => (await session()).renderer.pause(...args),
+    resume: async (dest) => (await session()).renderer.resume(dest),
+    reload: async () => (await session()).reload(),
+    shutdown: async (reloadTimeoutMs) => (await session()).shutdown(reloadTimeoutMs),
+  };
+  const rpc: Rpc<MainThreadMethods> = new Rpc(port, methods);
+
+  function session(): Promise<RendererSession> {
+    return started ?? Promise.reject(new ConfetdError('failed_precondition', 'the renderer was not started'));
+  }
+
+  /** Files that were edited by hand must be detected first, so that the response reflects them. */
+  async function rendererAfterEdits(): Promise<Renderer> {
+    const { renderer } = await session();
+    await renderer.lookForEdits();
+    return renderer;
+  }
+
+  async function start(settings: RendererSettings, quarantine: Quarantine): Promise<RendererSession> {
+    const { clock, random, env } = ports;
+    const log = logTo((...entry) => rpc.notify('log', ...entry), settings.logLevel);
+    const source = await openSource(settings.source, {
+      clock,
+      random,
+      log,
+      env,
+      watch: (paths, listeners) => watchPaths(paths, { clock, ...listeners }),
+      embedded: () => embedded,
+    });
+    const slots: RolloutSlots = {
+      acquire: (request) => rpc.call('acquire', request),
+      release: (...args) => rpc.call('release', ...args),
+      onAvailable: (listener) => {
+        onSlotAvailable = listener;
+      },
+    };
+    const engine: RendererThreadPorts['engine'] = async (...args) => {
+      const unguarded = await ports.engine(...args);
+      return unguarded && quarantine.guard(unguarded);
+    };
+    const created = new RendererSession(settings, source, { ...ports, log, slots, engine }, rpc);
+    await created.start();
+    return created;
+  }
+}
+
+/** A running renderer with its source, its configuration directory and its hooks. */
+class RendererSession {
+  readonly #settings: RendererSettings;
+  readonly #source: Source;
+  readonly #ports: RenderPorts;
+  readonly renderer: Renderer;
+  readonly #hooks: HookSet;
+  readonly #main: Rpc<MainThreadMethods>;
+  #generation: Generation = { ...NOTHING_DEFINED, problems: [] };
+  #confdirWatcher: PathWatcher | undefined;
+  #isClosing = false;
+  #hasLoaded = false;
+  /** Consecutive failures to load the configuration. */
+  #failures = 0;
+  #retryTimer: Timer | undefined;
+  readonly #loadMutex = new Mutex();
+
+  constructor(settings: RendererSettings, source: Source, ports: RenderPorts, main: Rpc<MainThreadMethods>) {
+    this.#settings = settings;
+    this.#source = source;
+    this.#ports = ports;
+    this.renderer = new Renderer(source, ports, {
+      templates: join(settings.confdir, 'templates'),
+      reserved: reservedDirectories(settings.confdir, { dataDirectory: settings.dataDirectory }),
+      stateDirectory: settings.stateDirectory,
+      intervalMs: settings.intervalMs,
+      pass: settings.pass,
+      onEvent: (event) => main.notify('event', event),
+    });
+    this.#hooks = new HookSet({ ...ports, source });
+    this.#main = main;
+  }
+
+  get problems(): Generation['problems'] {
+    return this.#generation.problems;
+  }
+
+  async start(): Promise<void> {
+    const { confdir, watchFiles } = this.#settings;
+    const copies = await this.renderer.start();
+    const files = readCopies(copies, confdir, { ...this.#settings, env: this.#ports.env });
+    this.#generation = { ...NOTHING_DEFINED, problems: [], files };
+    // Start watching before reading, so that no change in between is missed.
+    if (watchFiles) {
+      this.#confdirWatcher = await watchConfdir(confdir, {
+        clock: this.#ports.clock,
+        onChange: () => void this.reload(),
+        onError: (message) => this.#ports.log.warn({}, message),
+      });
+    }
+    await this.reload();
+  }
+
+  /** Loads conf.d and the templates. Never rejects: a failure is logged and retried. */
+  reload(): Promise<void> {
+    return this.#loadMutex.run(async () => {
+      try {
+        await this.#load();
+        this.#failures = 0;
+      } catch (error) {
+        this.#scheduleRetry(messageOf(error));
+      }
+    });
+  }
+
+  /** Invalid content in conf.d is reported as a problem and never thrown, so an error here may be temporary. */
+  #scheduleRetry(reason: string): void {
+    if (this.#isClosing) return;
+    const delayMs = backoffMs(this.#failures++, RELOAD_BACKOFF);
+    const message = `the configuration can't be loaded: ${reason}; retrying in ${delayMs / 1000} s`;
+    this.#ports.log.error({ delayMs }, message);
+    this.#retryTimer?.cancel();
+    this.#retryTimer = this.#ports.clock.schedule(delayMs, () => void this.reload());
+  }
+
+  async #load(): Promise<void> {
+    const { confdir } = this.#settings;
+    const options = { ...this.#settings, env: this.#ports.env };
+    const found = await readFiles(confdir, options, this.#generation.files);
+    const sources = found.files.flatMap(({ resources }) => resources.map(({ srcPath }) => srcPath));
+    this.#generation = await resolveGeneration(found, {
+      reserved: reservedDirectories(confdir, options),
+      previous: this.#generation.files ?? [],
+      templateErrors: await this.renderer.templateFaults(sources),
+    });
+    const isFirstLoad = !this.#hasLoaded;
+    this.#hasLoaded = true;
+    // With --strict, the daemon is about to exit because of these problems, so nothing may be rendered or run.
+    if (isFirstLoad && this.#settings.pass.strict === true && this.#generation.problems.length > 0) return;
+    this.#hooks
+      .setHooks(this.#generation.hooks)
+      .catch((error) => this.#ports.log.error({}, `hooks: ${messageOf(error)}`));
+    // Copying the positions to the main thread would load the parser that looks them up.
+    this.#main.notify(
+      'registers',
+      this.#generation.registers.map(({ position: _position, ...spec }) => spec),
+    );
+    await this.renderer.setGeneration(this.#generation);
+  }
+
+  async shutdown(reloadTimeoutMs: number): Promise<void> {
+    this.#isClosing = true;
+    this.#retryTimer?.cancel();
+    await this.#confdirWatcher?.close();
+    await Promise.all([this.renderer.shutdown(reloadTimeoutMs), this.#hooks.close()]);
+    await this.#source.close();
+  }
+}

@@ -1,0 +1,10 @@
+// Entry point of the thread that runs the renderer and the hooks.
+import { parentPort } from 'node:worker_threads';
+import { silentLog } from '../../../lib/io/index.js';
+import { NodeClock } from '../../../lib/node/index.js';
+import { renderPorts } from '../../adapters/render-ports.js';
+import { serveRenderer } from './server.js';
+
+if (parentPort === null)
+  throw new Error('renderer-thread.cjs must be started as a worker thread of the daemon');
+serveRenderer(parentPort, renderPorts(new NodeClock(), silentLog));

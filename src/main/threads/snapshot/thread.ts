@@ -1,0 +1,44 @@
+// Entry point of a thread that writes one snapshot. A million keys take seconds, which would block the main thread.
+import { parentPort, workerData } from 'node:worker_threads';
+import { ConfetdError } from '../../../lib/index.js';
+import { NodeDisk } from '../../../lib/node/index.js';
+import { CLUSTER_VERSION } from '../../../store/index.js';
+import { LmdbBackend, readApplied } from '../../../store/mvcc/index.js';
+import type { ExportTask } from '../../../store/snapshot/index.js';
+import { exportState } from '../../../store/snapshot/index.js';
+import { lowerPriority } from '../limits.js';
+
+export interface SnapshotThreadData extends ExportTask {
+  readonly quotaBytes: number;
+  /** In shared memory. The main thread cancels the export by storing a value other than 0. */
+  readonly cancelled: Int32Array;
+}
+
+const { state: source, directory, file: path, quotaBytes, cancelled } = workerData as SnapshotThreadData;
+
+lowerPriority(10);
+
+async function writeSnapshot(): Promise<number> {
+  const disk = new NodeDisk();
+  const state = await LmdbBackend.open({ directory: source, quotaBytes, disk });
+  const file = await disk.open(path, 'create');
+  try {
+    await exportState({
+      state,
+      file,
+      openScratch: () => disk.open(`${directory}/sort`, 'create'),
+      clusterVersion: CLUSTER_VERSION,
+      check: () => {
+        if (Atomics.load(cancelled, 0) !== 0)
+          throw new ConfetdError('cancelled', 'the snapshot was cancelled');
+      },
+    });
+    return readApplied(state).revision;
+  } finally {
+    await file.close();
+    await state.close();
+  }
+}
+
+// A rejection terminates the thread, and the main thread gets it as an 'error' event.
+void writeSnapshot().then((revision) => parentPort?.postMessage(revision));

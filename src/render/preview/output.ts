@@ -1,0 +1,21 @@
+import { writeStdout } from '../../lib/node/index.js';
+import { printableJson } from '../../lib/text/index.js';
+import type { Problem } from '../confdir/index.js';
+import type { FileDocument } from './document.js';
+
+type DocumentProblem = Omit<Problem, 'severity'>;
+
+/** Writes the document of `--output json`, which must be all that goes to standard output. */
+export function printDocument(document: {
+  readonly ok: boolean;
+  readonly files: readonly FileDocument[];
+  readonly errors: readonly DocumentProblem[];
+  readonly [field: string]: unknown;
+}): void {
+  writeStdout(`${printableJson(JSON.stringify(document, null, 2))}\n`);
+}
+
+/** Converts a message that belongs to no file to the document's form. */
+export function withoutPosition(message: string): DocumentProblem {
+  return { file: '', line: 0, column: 0, message };
+}

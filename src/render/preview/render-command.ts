@@ -1,0 +1,196 @@
+// The work and the output of `confetd render`. Its flags are in main/commands/render.ts.
+
+import { writeStderr, writeStdout } from '../../lib/node/index.js';
+import type { Source } from '../backends/index.js';
+import { combinedSubtrees } from '../backends/index.js';
+import type { Problem, Resource } from '../confdir/index.js';
+import { isFatal } from '../confdir/index.js';
+import type { Difference } from './compare.js';
+import { compareRevisions, compareWithDisk } from './compare.js';
+import { documentProblems, fileDocument } from './document.js';
+import { formatContents, formatDifference } from './format.js';
+import { changedKeys, requireHistory, withDeletionRevisions } from './key-changes.js';
+import { printDocument, withoutPosition } from './output.js';
+import type { PreviewFile } from './previewer.js';
+import { byDest, type Previewer } from './previewer.js';
+
+export interface RenderRequest {
+  readonly source: Source;
+  readonly previewer: Previewer;
+  readonly resources: readonly Resource[];
+  /** Given all resources, with the items of `for_each`, returns a filter for the requested ones. */
+  readonly select: (resources: readonly Resource[]) => (resource: Resource) => boolean;
+  /** Lines of context in diffs. */
+  readonly context: number;
+  readonly signal: AbortSignal;
+  /** Called once all keys have been loaded, before rendering starts. */
+  readonly onKeysLoaded: () => void;
+}
+
+export interface RevisionRange {
+  readonly from: number;
+  readonly to: number;
+}
+
+export interface RenderResult {
+  readonly revision: number;
+  /** In the order of the resources, with the difference if one was requested. */
+  readonly files: readonly { readonly file: PreviewFile; readonly difference: Difference | undefined }[];
+  /** Errors of `for_each` items, which belong to no file. */
+  readonly errors: readonly string[];
+  /** Warnings about keys that a `for_each` skips. */
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Renders the files at one revision (0: the latest), and compares them with the files on disk if `disk` is set.
+ * @throws `source` if the keys can't be loaded.
+ */
+export async function renderAtRevision(
+  { source, previewer, resources, select, context, signal, onKeysLoaded }: RenderRequest,
+  { revision, disk }: { readonly revision: number; readonly disk: boolean },
+): Promise<RenderResult> {
+  const subtrees = combinedSubtrees(resources);
+  const history = revision === 0 ? undefined : requireHistory(source, '--at-revision');
+  const snapshot = await (history?.loadAt(subtrees, revision, signal) ?? source.load(subtrees, signal));
+  onKeysLoaded();
+  const preview = await previewer.at(snapshot, resources);
+  const rendered = await preview.render(select(preview.resources), { disk });
+  const files = rendered.map((file) => ({
+    file,
+    difference: disk ? compareWithDisk(file, { context }) : undefined,
+  }));
+  return { revision: preview.revision, files, errors: preview.errors, warnings: preview.warnings };
+}
+
+/**
+ * Renders the files at two revisions and compares them.
+ * @throws `source` if the keys can't be loaded.
+ */
+export async function renderBetweenRevisions(
+  { source, previewer, resources, select, context, signal, onKeysLoaded }: RenderRequest,
+  { from, to }: RevisionRange,
+): Promise<RenderResult> {
+  const history = requireHistory(source, '--between');
+  const subtrees = combinedSubtrees(resources);
+  const [oldKeys, newKeys] = await Promise.all([
+    history.loadAt(subtrees, from, signal),
+    history.loadAt(subtrees, to, signal),
+  ]);
+  const changes = await withDeletionRevisions(changedKeys(oldKeys, newKeys), history, { from, to, signal });
+  onKeysLoaded();
+  const before = await previewer.at(oldKeys, resources);
+  const after = await previewer.at(newKeys, resources);
+  const isSelected = select([...after.resources, ...before.resources]);
+  const oldFiles = byDest(await before.render(isSelected, { disk: false }));
+  const newFiles = byDest(await after.render(isSelected, { disk: false }));
+  const removedFiles = [...oldFiles].filter(([dest]) => !newFiles.has(dest));
+  const files = [...newFiles, ...removedFiles].map(([dest, file]) => ({
+    file,
+    difference: compareRevisions(oldFiles.get(dest), newFiles.get(dest), changes, { context, from, to }),
+  }));
+  return {
+    revision: to,
+    files,
+    errors: [...new Set([...before.errors, ...after.errors])],
+    warnings: after.warnings,
+  };
+}
+
+export interface RenderOutputOptions {
+  readonly json: boolean;
+  /** Whether to print differences instead of contents. */
+  readonly diff: boolean;
+  /** The revisions that were compared, if any. */
+  readonly between: RevisionRange | undefined;
+  /** The file from which the keys came; '' if they came from a backend. */
+  readonly mockPath: string;
+  /** Whether the user selected some files. Only their problems count then, not those of the rest of conf.d. */
+  readonly hasSelection: boolean;
+  /** Whether the contents of sensitive files are printed as text. */
+  readonly showsSensitive: boolean;
+  /** Whether warnings count as errors. */
+  readonly strict: boolean;
+  readonly color: boolean;
+  readonly isTerminal: boolean;
+}
+
+/** Prints the result. `problems` are those of conf.d. Returns false if something failed or is blocked. */
+export function printRenderResult(
+  result: RenderResult,
+  problems: readonly Problem[],
+  options: RenderOutputOptions,
+): boolean {
+  const { files, errors, revision } = result;
+  const { between, strict } = options;
+  const warnings = [
+    ...result.warnings,
+    ...files.flatMap(({ file }) => file.warnings.map((warning) => `${file.resource.dest}: ${warning}`)),
+  ];
+  const failures = files.flatMap(({ file, difference }) => describeFailure(file, difference) ?? []);
+  const isConfdirBroken = !options.hasSelection && problems.some((problem) => isFatal(problem, strict));
+  const ok =
+    failures.length === 0 && errors.length === 0 && !isConfdirBroken && !(strict && warnings.length > 0);
+  if (options.json) {
+    printDocument({
+      ok,
+      ...(between === undefined ? { revision } : { between }),
+      files: files.map(({ file, difference }) => fileDocument(file, difference, !options.diff)),
+      errors: [...documentProblems(problems, 'error'), ...errors.map(withoutPosition)],
+      warnings: [...documentProblems(problems, 'warning'), ...warnings.map(withoutPosition)],
+    });
+    return ok;
+  }
+  for (const error of errors) writeStderr(`confetd: ${error}\n`);
+  for (const warning of warnings) writeStderr(`confetd: warning: ${warning}\n`);
+  for (const failure of failures) writeStderr(`confetd: ${failure}\n`);
+  if (options.diff) printDifferences(result, ok, options);
+  else printContents(result, options);
+  return ok;
+}
+
+/** The destinations that would be written or removed; empty unless differences were requested. */
+export function changedDests({ files }: RenderResult): readonly string[] {
+  return files
+    .flatMap(({ difference }) => difference ?? [])
+    .filter(({ status }) => status === 'would change' || status === 'would be removed')
+    .map(({ dest }) => dest);
+}
+
+function printDifferences(
+  { files, revision }: RenderResult,
+  ok: boolean,
+  { between, mockPath, color, isTerminal }: RenderOutputOptions,
+): void {
+  const differences = files.flatMap(({ difference }) => difference ?? []);
+  const diffs = differences.map((difference) => formatDifference(difference, { color, isTerminal }));
+  writeStdout(Buffer.from(diffs.filter((diff) => diff !== '').join('\n')));
+  if (!ok || files.length === 0 || differences.some(({ status }) => status !== 'in sync')) return;
+  const filesAre = files.length === 1 ? '1 file is' : `${files.length} files are`;
+  writeStderr(
+    between === undefined
+      ? `confetd: nothing would change: ${filesAre} up to date with ${mockPath || `revision ${revision}`}\n`
+      : `confetd: no file changed: ${filesAre} the same at both revisions\n`,
+  );
+}
+
+function printContents({ files }: RenderResult, { showsSensitive, color }: RenderOutputOptions): void {
+  const shown = files.map(({ file }) => {
+    if (showsSensitive || !file.isSensitive || file.content === undefined) return file;
+    writeStderr(`confetd: ${file.resource.dest} is sensitive: name it, or add --reveal\n`);
+    return { ...file, content: undefined };
+  });
+  writeStdout(formatContents(shown, color));
+}
+
+/** Explains why a file failed to render or is blocked; undefined if neither is the case. */
+function describeFailure(
+  { resource, held, error }: PreviewFile,
+  difference: Difference | undefined,
+): string | undefined {
+  const { status, reason } =
+    difference?.status === 'failed' || difference?.status === 'held'
+      ? difference
+      : { status: error === '' ? 'held' : 'failed', reason: error || held };
+  return reason === '' ? undefined : `${resource.dest}: ${status}: ${reason}`;
+}

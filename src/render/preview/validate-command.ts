@@ -1,0 +1,222 @@
+// The checks and the output of `confetd validate`. Its flags are in main/commands/validate.ts.
+
+import { existsSync } from 'node:fs';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, isAbsolute, join } from 'node:path';
+import { ConfetdError } from '../../lib/index.js';
+import { writeStdout } from '../../lib/node/index.js';
+import { plural } from '../../lib/text/index.js';
+import type { Snapshot, Source } from '../backends/index.js';
+import {
+  formatProblem,
+  isFatal,
+  type LoadOptions,
+  load,
+  type Problem,
+  type Resource,
+} from '../confdir/index.js';
+import type { FileDocument } from './document.js';
+import { documentHeader, documentProblems, fileDocument } from './document.js';
+import { locateError } from './locate-error.js';
+import { printDocument } from './output.js';
+import type { Previewer, PreviewFile, PreviewOptions, RevisionPreview } from './previewer.js';
+import { validateTemplates } from './validation.js';
+
+export interface ValidationRequest {
+  readonly ports: PreviewOptions['ports'];
+  /** An absolute path. */
+  readonly confdir: string;
+  readonly loadOptions: LoadOptions;
+  /** The only file of conf.d to check, absolute or relative to conf.d; '' for all files. */
+  readonly resourceFile: string;
+  /** Whether to check that the directories of the destinations exist. */
+  readonly checksDests: boolean;
+  /** Runs {@link checkBackendKeys} on the backend; undefined to leave the backend alone. */
+  readonly checkBackend: ((resources: readonly Resource[]) => Promise<readonly Problem[]>) | undefined;
+  /** Runs {@link checkMockOutput}; undefined to render nothing. */
+  readonly checkMock: ((resources: readonly Resource[]) => Promise<CheckedFiles>) | undefined;
+}
+
+export interface CheckedFiles {
+  readonly files: readonly FileDocument[];
+  readonly problems: readonly Problem[];
+}
+
+/** The problems are those of conf.d, of the templates and of the rendered files, in this order. */
+export interface ValidationResult extends CheckedFiles {
+  readonly templates: readonly string[];
+}
+
+/**
+ * Checks conf.d and its templates, and runs the optional checks of the request.
+ * @throws `config` if `resourceFile` doesn't exist, and the errors of the optional checks.
+ */
+export async function validateConfdir(request: ValidationRequest): Promise<ValidationResult> {
+  const { ports, confdir, checkBackend, checkMock } = request;
+  const onlyFile =
+    request.resourceFile === '' ? undefined : resolveResourceFile(confdir, request.resourceFile);
+  const isSelected = (file: string): boolean => onlyFile === undefined || file === onlyFile;
+  const generation = await load(confdir, request.loadOptions);
+  const resources = [...generation.resources, ...(generation.rejected ?? [])].filter(({ position }) =>
+    isSelected(position.file),
+  );
+  const {
+    templates,
+    problems: templateProblems,
+    failed,
+  } = await validateTemplates({ ports, confdir, resources, all: onlyFile === undefined });
+  const problems = [...generation.problems.filter(({ file }) => isSelected(file)), ...templateProblems];
+  if (request.checksDests) problems.push(...resources.flatMap(checkDestDirectory));
+  if (checkBackend !== undefined) problems.push(...(await checkBackend(resources)));
+  const invalid = resources.filter((resource) => failed.has(resource));
+  const valid = resources.filter((resource) => !failed.has(resource));
+  const files = invalid.map((resource) => unrenderedFile(resource, 'failed', templateProblems));
+  if (checkMock === undefined) {
+    files.push(...valid.map((resource) => unrenderedFile(resource, 'ok', templateProblems)));
+  } else {
+    const rendered = await checkMock(valid);
+    files.push(...rendered.files);
+    problems.push(...rendered.problems);
+  }
+  return { templates, files, problems };
+}
+
+function resolveResourceFile(confdir: string, name: string): string {
+  const path = isAbsolute(name) ? name : join(confdir, 'conf.d', name);
+  if (existsSync(path)) return path;
+  throw new ConfetdError('config', `resource file not found: ${path}`);
+}
+
+/** Returns an error if the directory of the destination is missing and won't be created. */
+function checkDestDirectory({ position, dest, createDestDirs, forEach }: Resource): readonly Problem[] {
+  const directory = dirname(dest);
+  const dependsOnItem = forEach !== undefined && directory.includes('{{');
+  if (createDestDirs || dependsOnItem || existsSync(directory)) return [];
+  const message = `the directory ${directory} of dest ${dest} doesn't exist: make it, or write create_dest_dirs = true`;
+  return [{ severity: 'error', ...position, message }];
+}
+
+/** The entry for a resource whose template was checked but not rendered. */
+function unrenderedFile(
+  resource: Resource,
+  status: 'ok' | 'failed',
+  templateProblems: readonly Problem[],
+): FileDocument {
+  const problems = templateProblems.filter(({ file }) => file === resource.srcPath);
+  return { ...documentHeader(resource), status, errors: documentProblems(problems, 'error') };
+}
+
+/**
+ * Returns a warning for each resource that has no keys in the backend.
+ * @throws `source` if the keys can't be loaded.
+ */
+export async function checkBackendKeys(
+  source: Source,
+  resources: readonly Resource[],
+  signal: AbortSignal,
+): Promise<readonly Problem[]> {
+  const problems: Problem[] = [];
+  for (const { position, prefix, subtrees } of resources) {
+    const { pairs } = await source.load(subtrees, signal);
+    const message = `no keys found under ${subtrees.join(', ') || prefix || '/'}`;
+    if (pairs.length === 0) problems.push({ severity: 'warning', ...position, message });
+  }
+  return problems;
+}
+
+export interface MockData {
+  /** The file that has the keys, for messages. */
+  readonly path: string;
+  readonly keys: Snapshot;
+  readonly runsCheckCommands: boolean;
+}
+
+/** Stands in for the resource of a message that belongs to none. */
+const NO_RESOURCE = { position: { file: '', line: 0, column: 0 }, srcPath: '' };
+
+/** Renders the resources with mock keys, ignoring the files on disk, and checks the output. */
+export async function checkMockOutput(
+  previewer: Previewer,
+  resources: readonly Resource[],
+  { path, keys, runsCheckCommands }: MockData,
+): Promise<CheckedFiles> {
+  const preview = await previewer.at(keys, resources);
+  const rendered = await preview.render(() => true, { disk: false, alone: true });
+  const files: FileDocument[] = [];
+  const problems = preview.errors.map((message) => locateError(message, NO_RESOURCE));
+  for (const message of preview.warnings)
+    problems.push({ ...locateError(message, NO_RESOURCE), severity: 'warning' });
+  for (const file of rendered) {
+    const check = runsCheckCommands ? await runCheckCommand(preview, file) : undefined;
+    const fileProblems = renderedFileProblems(file, check);
+    const errors = documentProblems(fileProblems, 'error');
+    problems.push(...fileProblems);
+    files.push({
+      ...fileDocument(file, undefined, true),
+      ...(errors.length > 0 && { status: 'failed', errors }),
+      ...(check !== undefined && { check }),
+    });
+  }
+  const namesWithItems = new Set(rendered.map(({ resource }) => resource.item?.of));
+  for (const { forEach, name, position } of resources) {
+    if (forEach === undefined || namesWithItems.has(name)) continue;
+    const message = `${path} has no item for for_each = ${JSON.stringify(forEach.glob)}: nothing was rendered`;
+    problems.push({ severity: 'warning', ...position, message });
+  }
+  return { files, problems };
+}
+
+function renderedFileProblems(
+  { resource, held, error, warnings }: PreviewFile,
+  check: FileDocument['check'],
+): readonly Problem[] {
+  const { dest, position } = resource;
+  const problems: Problem[] = [];
+  if (error !== '') problems.push(locateError(error, resource));
+  else if (held !== '') problems.push({ severity: 'warning', ...position, message: held });
+  else if (check?.ok === false)
+    problems.push({ severity: 'error', ...position, message: `${dest}: ${check.outcome}` });
+  for (const warning of warnings)
+    problems.push({ severity: 'warning', ...position, message: `${dest}: ${warning}` });
+  return problems;
+}
+
+/** Runs the check command on a copy of the file, in a temporary directory that is removed afterwards. */
+async function runCheckCommand(preview: RevisionPreview, file: PreviewFile): Promise<FileDocument['check']> {
+  const { resource, content, held, error } = file;
+  if (resource.checkCmd === undefined || content === undefined || held !== '' || error !== '')
+    return undefined;
+  // A copy keeps the name of its file, and names may be equal, so each copy gets its own directory.
+  const directory = await mkdtemp(join(tmpdir(), 'confetd-validate-'));
+  try {
+    const failure = await preview.check(file, directory);
+    return { ok: failure === '', outcome: failure || 'passed' };
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+}
+
+/** Prints the problems and a summary. Returns false if there is an error or, with `strict`, a warning. */
+export function printValidationResult(
+  { templates, files, problems }: ValidationResult,
+  { json, strict }: { readonly json: boolean; readonly strict: boolean },
+): boolean {
+  const ok = !problems.some((problem) => isFatal(problem, strict));
+  const errors = documentProblems(problems, 'error');
+  const warnings = documentProblems(problems, 'warning');
+  if (json) {
+    printDocument({ ok, files, templates, errors, warnings });
+    return ok;
+  }
+  const lines = problems.map((problem) =>
+    formatProblem({ ...problem, message: `${problem.severity}: ${problem.message}` }),
+  );
+  const counts =
+    problems.length === 0
+      ? 'no problems'
+      : `${plural(errors.length, 'error')}, ${plural(warnings.length, 'warning')}`;
+  lines.push(`${plural(files.length, 'file')} from ${plural(templates.length, 'template')}: ${counts}`);
+  writeStdout(`${lines.join('\n')}\n`);
+  return ok;
+}

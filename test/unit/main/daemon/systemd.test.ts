@@ -1,0 +1,42 @@
+import { expect, test } from 'vitest';
+import { silentLog } from '../../../../src/lib/io/log.js';
+import { connectToSystemd, withStateDirectory } from '../../../../src/main/daemon/systemd.js';
+import { readConfig } from '../../../../src/main/flags/config.js';
+import { ManualClock } from '../../render/engine/rig.js';
+
+test.each([
+  ['60000000', 0, 60_000],
+  ['60000000', 10_000, 20_000],
+  ['60000000', 45_000, 60_000],
+  [undefined, 10_000, undefined],
+])(
+  'a watchdog of %s µs, --watchdog-interval %i ms: a sign of life within half of %s ms',
+  (time, interval, watchdogMs) => {
+    const env = { NOTIFY_SOCKET: '/run/none', ...(time === undefined ? {} : { WATCHDOG_USEC: time }) };
+    const notify = connectToSystemd(env, new ManualClock(), silentLog, interval);
+    expect(notify.watchdogMs).toBe(watchdogMs);
+    // What this process starts can't speak for it.
+    expect(env).toEqual({});
+  },
+);
+
+function flagsOf(argv: readonly string[], STATE_DIRECTORY = '/var/lib/confetd:/var/lib/b') {
+  const config = readConfig(argv, {});
+  if (config === undefined) throw new Error('help was not asked for');
+  return withStateDirectory(config, { STATE_DIRECTORY }).flags;
+}
+
+test('under systemd the data is in the state directory', () => {
+  expect(flagsOf([])['data-dir']).toBe('/var/lib/confetd/default.etcd');
+  expect(flagsOf(['--name', 'a'])['data-dir']).toBe('/var/lib/confetd/a.etcd');
+});
+
+test('a daemon without a member keeps the state of its files in the state directory', () => {
+  expect(flagsOf(['--backend', 'env'])['state-dir']).toBe('/var/lib/confetd/render');
+});
+
+test('nothing changes without systemd, with --data-dir, or without a member', () => {
+  expect(flagsOf([], '')['data-dir']).toBe('');
+  expect(flagsOf(['--data-dir', '/d'])['data-dir']).toBe('/d');
+  expect(flagsOf(['--backend', 'env'])['data-dir']).toBe('');
+});

@@ -1,0 +1,45 @@
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, expect, test } from 'vitest';
+import { silentLog } from '../../../../src/lib/io/log.js';
+import { NodeClock } from '../../../../src/lib/node/clock.js';
+import { loadClientTls } from '../../../../src/main/daemon/tls.js';
+import { readConfig } from '../../../../src/main/flags/config.js';
+
+const DAY_MS = 24 * 60 * 60 * 1000;
+const directory = mkdtempSync(join(tmpdir(), 'confetd-auto-tls-'));
+afterEach(() => rmSync(directory, { recursive: true }));
+
+test('the certificate of --auto-tls is replaced at a start in its last 30 days, as the warning says', async () => {
+  const urls = [
+    '--listen-client-urls=https://127.0.0.1:2379',
+    '--advertise-client-urls=https://127.0.0.1:2379',
+  ];
+  const config = readConfig([...urls, '--auto-tls', '--self-signed-cert-validity=1'], {});
+  if (config === undefined) throw new Error('help was not requested');
+  const clock = new NodeClock();
+  let nowMs = clock.wallMs();
+  clock.wallMs = () => nowMs;
+  const warnings: string[] = [];
+  const log = { ...silentLog, warn: (_fields: object, line: string) => void warnings.push(line) };
+  const start = async () => {
+    const latest = await loadClientTls(config.flags, directory, { clock, log });
+    if (latest === undefined) throw new Error('no TLS');
+    return latest;
+  };
+  const certificate = () => readFileSync(join(directory, 'fixtures/client/cert.pem'), 'utf8');
+  await start();
+  const first = certificate();
+  nowMs += 334 * DAY_MS;
+  const latest = await start();
+  expect([certificate(), warnings]).toEqual([first, []]);
+  nowMs += 2 * DAY_MS;
+  await latest();
+  expect(warnings).toEqual([
+    'the certificate of --auto-tls expires in 29 days: restart confetd, which then generates a new one',
+  ]);
+  await start();
+  expect(certificate()).not.toBe(first);
+  expect(warnings).toHaveLength(1);
+});
