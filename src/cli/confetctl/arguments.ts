@@ -4,7 +4,7 @@ import { EXIT, ExitError } from '../exit-error.js';
 import { badArguments, type Invocation } from './command.js';
 
 /** A key range as in etcd's API: an empty `rangeEnd` selects only `key`, and `\0` all keys from `key` on. */
-export interface KeyRange {
+export interface RangeSelector {
   readonly key: Buffer;
   readonly rangeEnd: Buffer;
 }
@@ -20,12 +20,12 @@ export const RANGE_FLAGS = {
 export type RangeFlags = Partial<FlagValues<typeof RANGE_FLAGS>>;
 
 /** Returns the range of all keys that begin with a prefix. */
-export function prefixRange(key: Buffer): KeyRange {
+export function prefixRange(key: Buffer): RangeSelector {
   return { key: key.length === 0 ? NUL_KEY : key, rangeEnd: toBytes(prefixEnd(toByteString(key))) };
 }
 
 /** Returns the range that `<key> [range_end]` selects, with --prefix or --from-key. Fails if they contradict. */
-export function keyRange(key: Buffer, end: Buffer | undefined, flags: RangeFlags): KeyRange {
+export function keyRange(key: Buffer, end: Buffer | undefined, flags: RangeFlags): RangeSelector {
   const { prefix, 'from-key': fromKey } = flags;
   if (!prefix && !fromKey) return { key, rangeEnd: end ?? EMPTY };
   if (prefix && fromKey)

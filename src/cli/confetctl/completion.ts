@@ -21,12 +21,12 @@ complete -o default -F _${program} ${program}
   zsh: (program) => `#compdef ${program}
 _${program}() {
   local line
-  local -a matches
+  local -a candidates
   for line in "\${(@f)$("$words[1]" __complete "\${(@)words[2,CURRENT]}" 2>/dev/null)}"; do
-    [[ -n $line ]] && matches+=("\${\${line%%$'\\t'*}//:/\\\\:}:\${line#*$'\\t'}")
+    [[ -n $line ]] && candidates+=("\${\${line%%$'\\t'*}//:/\\\\:}:\${line#*$'\\t'}")
   done
-  if (( $#matches )); then
-    _describe ${program} matches
+  if (( $#candidates )); then
+    _describe ${program} candidates
   else
     _files
   fi
@@ -35,9 +35,9 @@ compdef _${program} ${program}
 `,
   fish: (program) => `function __${program}_complete
   set -l words (commandline -opc) (commandline -ct)
-  set -l matches ($words[1] __complete $words[2..] 2>/dev/null)
-  if set -q matches[1]
-    printf '%s\\n' $matches
+  set -l candidates ($words[1] __complete $words[2..] 2>/dev/null)
+  if set -q candidates[1]
+    printf '%s\\n' $candidates
   else
     __fish_complete_path (commandline -ct)
   end

@@ -23,7 +23,7 @@ export interface ApiRequest {
   readonly signal?: AbortSignal;
 }
 
-export interface ClientOptions {
+export interface V2ClientOptions {
   readonly endpoints: readonly string[];
   readonly clock: Clock;
   /** Timeout for the response of one endpoint; 0 means none. */
@@ -37,7 +37,7 @@ export interface ClientOptions {
   readonly trace: ((line: string) => Promise<void>) | undefined;
 }
 
-interface Endpoint {
+interface V2Endpoint {
   /** As given, for messages. */
   readonly text: string;
   readonly url: URL;
@@ -45,15 +45,15 @@ interface Endpoint {
 
 /** A client for etcd's v2 HTTP API. It tries its endpoints in order, starting with the one that responded last. */
 export class V2Client {
-  readonly #options: ClientOptions;
+  readonly #options: V2ClientOptions;
   readonly #transport: HttpTransport;
-  #endpoints: readonly Endpoint[];
+  #endpoints: readonly V2Endpoint[];
 
-  constructor(options: ClientOptions) {
+  constructor(options: V2ClientOptions) {
     this.#options = options;
     this.#transport = createTransport(options.tls);
     const hasCertificates = options.tls?.ca !== undefined || options.tls?.cert !== undefined;
-    this.#endpoints = options.endpoints.map((text) => parseEndpoint(text.trim(), hasCertificates));
+    this.#endpoints = options.endpoints.map((text) => parseV2Endpoint(text.trim(), hasCertificates));
   }
 
   get endpoints(): readonly string[] {
@@ -101,7 +101,7 @@ export class V2Client {
   }
 
   /** Sends a request to one endpoint and follows its redirects. */
-  async #sendTo(endpoint: Endpoint, request: ApiRequest, deadlineMs: number): Promise<HttpResponse> {
+  async #sendTo(endpoint: V2Endpoint, request: ApiRequest, deadlineMs: number): Promise<HttpResponse> {
     const { clock, tls, trace, timeoutMs, totalTimeoutMs, login } = this.#options;
     const { method, signal } = request;
     const { type, body } = requestBody(request);
@@ -141,7 +141,7 @@ export class V2Client {
   }
 }
 
-function parseEndpoint(text: string, hasTls: boolean): Endpoint {
+function parseV2Endpoint(text: string, hasTls: boolean): V2Endpoint {
   const full = /^\w+:\/\//.test(text) ? text : `${hasTls ? 'https' : 'http'}://${text}`;
   if (!/^https?:/i.test(full) || !URL.canParse(full)) {
     throw badArguments(`endpoint ${JSON.stringify(text)}: expected http://host:port or https://host:port`);
@@ -178,7 +178,7 @@ function escapeBytes(value: string | Buffer): string {
     );
 }
 
-function serverError({ text }: Endpoint, status: number): RequestError {
+function serverError({ text }: V2Endpoint, status: number): RequestError {
   return new RequestError(
     status === 500 || status === 503
       ? `client: etcd member ${text} has no leader`

@@ -16,7 +16,7 @@ export interface Timeouts {
   readonly total?: number;
 }
 
-export interface HttpRequest {
+export interface SendOptions {
   /** GET by default. */
   readonly method?: string;
   readonly headers?: Readonly<Record<string, string>>;
@@ -44,7 +44,7 @@ export function createTransport(tls: TlsOptions | undefined): HttpTransport {
 }
 
 /** Sends a request and reads its response, of any status. Rejects with a {@link RequestError}. */
-export async function sendHttp(url: URL, options: HttpRequest): Promise<HttpResponse> {
+export async function sendHttp(url: URL, options: SendOptions): Promise<HttpResponse> {
   const { method = 'GET', headers = {}, body, transport, clock, tls, timeouts, signal } = options;
   const deadline = new AbortController();
   const timer =

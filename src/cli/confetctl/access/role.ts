@@ -4,7 +4,14 @@ import { type AuthRoleGetResponse, AuthService } from '../../../proto/generated/
 import { fieldLine } from '../../output/fields.js';
 import { omitEmpty } from '../../output/json-line.js';
 import { goQuote } from '../../output/text.js';
-import { type KeyRange, keyRange, onlyArgument, RANGE_FLAGS, type RangeFlags, utf8 } from '../arguments.js';
+import {
+  keyRange,
+  onlyArgument,
+  RANGE_FLAGS,
+  type RangeFlags,
+  type RangeSelector,
+  utf8,
+} from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { printMessage, writeAndPrint } from '../request.js';
 
@@ -131,7 +138,7 @@ export const roleRevokePermission = command({
   },
 });
 
-function permittedRange([key = '', end, ...more]: readonly string[], flags: RangeFlags): KeyRange {
+function permittedRange([key = '', end, ...more]: readonly string[], flags: RangeFlags): RangeSelector {
   const { prefix, 'from-key': fromKey } = flags;
   if (prefix && fromKey) throw badArguments('--from-key and --prefix flags are mutually exclusive');
   if (end !== undefined && prefix) throw badArguments('unexpected endkey argument with --prefix flag');

@@ -56,7 +56,7 @@ function selectFiles({ args }: Invocation, response: RenderStatusResponse): Rend
 }
 
 /** The result for one of several endpoints. */
-interface HostResult {
+interface EndpointResult {
   readonly endpoint: string;
   readonly response?: RenderStatusResponse;
   /** Why there is no response. */
@@ -65,7 +65,7 @@ interface HostResult {
   readonly failed: boolean;
 }
 
-async function fetchStatus(invocation: Invocation, endpoint: string): Promise<HostResult> {
+async function fetchStatus(invocation: Invocation, endpoint: string): Promise<EndpointResult> {
   const client = await invocation.createClient([endpoint]);
   try {
     return { endpoint, response: selectFiles(invocation, await client.renderStatus()), failed: false };
@@ -75,7 +75,7 @@ async function fetchStatus(invocation: Invocation, endpoint: string): Promise<Ho
   }
 }
 
-function hostsText(hosts: readonly HostResult[], format: Format, nowMs: number): string {
+function hostsText(hosts: readonly EndpointResult[], format: Format, nowMs: number): string {
   return hosts
     .map(({ endpoint, response, error }) => {
       return `${endpoint}\n${response === undefined ? `${error}\n` : format(response, nowMs)}`;
@@ -83,7 +83,7 @@ function hostsText(hosts: readonly HostResult[], format: Format, nowMs: number):
     .join('\n');
 }
 
-function hostsJson(hosts: readonly HostResult[]): string {
+function hostsJson(hosts: readonly EndpointResult[]): string {
   const list = hosts.map(({ endpoint, response, error }) => ({
     endpoint,
     ...(response === undefined ? { error: error ?? '' } : statusJson(response)),

@@ -44,7 +44,7 @@ export const renderWhy = command({
 /** Formats the text output: a paragraph for the file, one for its last render, and one for each kind of dependency. */
 function whyText(response: RenderWhyResponse, nowMs: number): string {
   return [
-    summaryLines(response),
+    overviewLines(response),
     historyLines(response, nowMs),
     dependencyLines(response),
     diffLines(response),
@@ -60,7 +60,7 @@ function diffLines({ diff }: RenderWhyResponse): string[] {
 
 const STATES: Readonly<Record<string, string>> = { in_sync: 'in sync' };
 
-function summaryLines({ status, file, line, templateFiles, item }: RenderWhyResponse): string[] {
+function overviewLines({ status, file, line, templateFiles, item }: RenderWhyResponse): string[] {
   if (status === undefined) return [];
   const { name, dest, state, appliedRevision, wantedRevision, pending, lastError, warning } = status;
   const [template = status.src, ...partials] = templateFiles;
@@ -182,7 +182,7 @@ const TRIGGERS: Readonly<Record<string, string>> = TRIGGER_TEXT;
 
 /**
  * Describes a pass, such as `written at revision 7, 3m2s ago, took 1.7 ms (keys changed)`. Its reason is omitted if it
- * equals `shownError`, which the summary already shows.
+ * equals `shownError`, which the overview already shows.
  */
 function describePass(pass: RenderPass, shownError: string, nowMs: number): string {
   const at = pass.revision === 0 ? '' : ` at revision ${pass.revision}`;

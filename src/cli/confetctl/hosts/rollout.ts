@@ -10,7 +10,7 @@ import {
 import { printableLine } from '../../../lib/text/index.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine, snakeCase } from '../../output/json-line.js';
-import { labeled, wrap } from '../../output/layout.js';
+import { INDENT, labeled, wrap } from '../../output/layout.js';
 import { textOrJson } from '../../output/printer.js';
 import { onlyArgument } from '../arguments.js';
 import { badArguments, command } from '../command.js';
@@ -40,7 +40,7 @@ function formatText(rollouts: readonly Rollout[]): string {
   if (rollouts.length === 0) return 'there has been no rollout: see `rollout` in docs/resources.md\n';
   const lines = rollouts.flatMap(({ name, revision, state, reason, holders }) => [
     ...labeled(`${name}  rev ${revision}`, activity(state, holders)),
-    ...wrap(reason, '    '),
+    ...wrap(reason, INDENT),
   ]);
   return lines.map((line) => `${printableLine(line)}\n`).join('');
 }

@@ -86,7 +86,7 @@ interface ChangeOptions {
   readonly withKeys: boolean;
 }
 
-/** Says whether there are older changes than those that were read. */
+/** Whether there are older changes than those that were read. */
 interface HistoryEnd {
   readonly more: boolean;
   /** 0 if nothing was compacted. */

@@ -5,7 +5,7 @@ import type { RangeResponse } from '../../../proto/generated/etcd_rpc.js';
 import { deleteOp, modifiedAt, putOp } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine } from '../../output/json-line.js';
-import { type KeyRange, onlyArgument, prefixRange, utf8 } from '../arguments.js';
+import { onlyArgument, prefixRange, type RangeSelector, utf8 } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { ANY_KEY, validateWaitFlags, WAIT_FLAGS, waitIfRequested } from './wait-flags.js';
 
@@ -53,7 +53,11 @@ export const rollback = command({
 });
 
 /** Reads all pairs of a range at one revision; 0 means the newest. */
-async function readRange(client: Client, range: KeyRange, revision: number): Promise<readonly KeyValue[]> {
+async function readRange(
+  client: Client,
+  range: RangeSelector,
+  revision: number,
+): Promise<readonly KeyValue[]> {
   const pairs: KeyValue[] = [];
   for await (const kvs of readPages(client, range, revision)) {
     for (const pair of kvs) pairs.push(pair);
@@ -124,7 +128,7 @@ const MAX_TXN_BYTES = 1024 * 1024;
 /** Reads a range page by page, all at one revision; 0 means the newest. */
 async function* readPages(
   client: Pick<Client, 'range'>,
-  { key, rangeEnd }: KeyRange,
+  { key, rangeEnd }: RangeSelector,
   revision = 0,
 ): AsyncGenerator<RangeResponse['kvs'], void> {
   let [startKey, pinnedRevision] = [key, revision];

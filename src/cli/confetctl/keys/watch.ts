@@ -19,7 +19,7 @@ const WATCH_FLAGS = {
   'progress-notify': flag.boolean('print the revision from time to time while nothing changes'),
 };
 
-interface WatchRequest extends WatchOptions {
+interface WatchSpec extends WatchOptions {
   /** Command to run for each event; empty if there is none. */
   readonly exec: readonly string[];
 }
@@ -49,18 +49,18 @@ export const watch = command({
     if (argsBeforeDashes !== undefined && exec.length === 0) {
       throw badArguments('bad number of arguments (found separator --, but no commands)');
     }
-    const request = watchRequest(keys.length > 0 ? keys.map(utf8) : variables.map(utf8), exec, flags);
-    const end = await startWatch(await invocation.client(), request, printer, ports).ended;
+    const spec = parseWatchSpec(keys.length > 0 ? keys.map(utf8) : variables.map(utf8), exec, flags);
+    const end = await startWatch(await invocation.client(), spec, printer, ports).ended;
     await printEnd(end, printer, ports);
     throw new ExitError(EXIT.interrupted, 'watch is canceled by the server');
   },
 });
 
-function watchRequest(
+function parseWatchSpec(
   keys: readonly Buffer[],
   exec: readonly string[],
   flags: FlagValues<typeof WATCH_FLAGS>,
-): WatchRequest {
+): WatchSpec {
   const [key, end] = keys;
   if (key === undefined || keys.length > 2)
     throw badArguments('watch needs a key, and at most the end of a range: see confetctl watch --help');
@@ -81,7 +81,7 @@ interface ActiveWatch {
 }
 
 /** Prints the events of a watch in order and runs its command. Rejects if printing or the command fails. */
-function startWatch(client: Client, request: WatchRequest, printer: Printer, ports: Ports): ActiveWatch {
+function startWatch(client: Client, spec: WatchSpec, printer: Printer, ports: Ports): ActiveWatch {
   const output = new Mutex();
   let hasFailed = false;
   let handle!: WatchHandle;
@@ -95,8 +95,8 @@ function startWatch(client: Client, request: WatchRequest, printer: Printer, por
           reject(error);
         }
       });
-    handle = client.watch(request, {
-      events: (response) => enqueue(() => handleEvents(response, request.exec, printer, ports)),
+    handle = client.watch(spec, {
+      events: (response) => enqueue(() => handleEvents(response, spec.exec, printer, ports)),
       progress: (response) =>
         void enqueue(() => ports.stdout(`progress notify: ${response.header?.revision ?? 0}\n`)),
       lost: (reason) => void enqueue(() => ports.stderr(`watch interrupted, retrying: ${reason}\n`)),
@@ -170,7 +170,7 @@ async function runInteractive(invocation: Invocation, printer: Printer): Promise
       const { flags, args, argsBeforeDashes } = parseTokens(WATCH_FLAGS, words);
       const keys = args.slice(0, argsBeforeDashes);
       const exec = args.slice(keys.length).map((word) => word.toString('utf8'));
-      const active = startWatch(client, watchRequest(keys, exec, flags), printer, ports);
+      const active = startWatch(client, parseWatchSpec(keys, exec, flags), printer, ports);
       watches.push(active);
       active.ended.then(
         (end) => printEnd(end, printer, ports),

@@ -3,12 +3,12 @@ import { shortenPath, shortenPathsIn } from '../../../../../src/cli/confetctl/fi
 
 afterEach(() => vi.restoreAllMocks());
 
-const ERROR = '/srv/out/a.conf: no answer from http://10.0.0.1:2379';
+const ERROR = '/srv/out/a.conf: no response from http://10.0.0.1:2379';
 
 test('paths below the working directory are shortened', () => {
   vi.spyOn(process, 'cwd').mockReturnValue('/srv');
   expect([shortenPath('/srv/out/a.conf'), shortenPath('/etc/a.conf')]).toEqual(['out/a.conf', '/etc/a.conf']);
-  expect(shortenPathsIn(ERROR)).toBe('out/a.conf: no answer from http://10.0.0.1:2379');
+  expect(shortenPathsIn(ERROR)).toBe('out/a.conf: no response from http://10.0.0.1:2379');
 });
 
 test('in the root directory, where services and containers start, nothing is shortened', () => {
@@ -22,6 +22,6 @@ test('the working directory is removed only from the beginning of a path', () =>
   expect(shortenPathsIn(`can't back up /srv/out/a to /srv/data/backup/srv/out/a.1: open '/srv/data/x'`)).toBe(
     "can't back up out/a to data/backup/srv/out/a.1: open 'data/x'",
   );
-  for (const error of ['/mnt/srv/a is missing', 'no answer from http://srv/health', '/srv/ is read-only'])
+  for (const error of ['/mnt/srv/a is missing', 'no response from http://srv/health', '/srv/ is read-only'])
     expect(shortenPathsIn(error)).toBe(error);
 });
