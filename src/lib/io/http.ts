@@ -7,7 +7,9 @@ export interface HttpRequest {
   readonly form?: Readonly<Record<string, string>>;
   /** Time limit for the whole response, in milliseconds. */
   readonly timeoutMs: number;
-  /** Whether to resolve as soon as the first response's headers arrive: redirects aren't followed, and `text` is empty. */
+  /**
+   * Whether to resolve as soon as the first response's headers arrive: redirects aren't followed, and `text` is empty.
+   */
   readonly headersOnly?: boolean;
 }
 
@@ -19,7 +21,7 @@ export interface HttpResponse {
 }
 
 /**
- * Sends a request and follows redirects. Resolves with undefined if the request times out, and rejects if the request fails or
- * the signal aborts.
+ * Sends a request and follows redirects. Resolves with undefined if the request times out, and rejects if the request
+ * fails or the signal aborts.
  */
 export type SendHttp = (request: HttpRequest, signal: AbortSignal) => Promise<HttpResponse | undefined>;

@@ -84,7 +84,8 @@ export class HttpTransport {
 
   /**
    * Sends a request and reads the response, whatever its status.
-   * @throws {@link HttpTimeoutError}, a system or TLS error, or an Error if the response is too long or the signal aborts.
+   * @throws {@link HttpTimeoutError}, a system or TLS error, or an Error if the response is too long or the signal
+   * aborts.
    */
   async roundTrip(request: TransportRequest, signal?: AbortSignal): Promise<HttpResponse> {
     const { maxResponseBytes = DEFAULT_MAX_RESPONSE_BYTES } = this.#options;

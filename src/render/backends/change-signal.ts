@@ -23,7 +23,9 @@ export class ChangeSignal {
     this.#events.emit('wake');
   }
 
-  /** Resolves when more than `count` changes have been signalled, or when the signal aborts; rejects after a failure. */
+  /**
+   * Resolves when more than `count` changes have been signalled, or when the signal aborts; rejects after a failure.
+   */
   async after(count: number, signal: AbortSignal): Promise<void> {
     while (this.#count === count && !signal.aborted) {
       if (this.#failure !== undefined) throw this.#failure;

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import type { Login } from '../../client/index.js';
 import { ConfetdError, parseDuration } from '../../lib/index.js';
-import { parseBool, parseJson } from '../../lib/text/index.js';
+import { isRecord, parseBool, parseJson } from '../../lib/text/index.js';
 import type { SourceTiming } from './source.js';
 import type { TlsFiles } from './tls.js';
 
@@ -133,12 +133,7 @@ function parseHeaders(text: string | undefined): Readonly<Record<string, string>
   const json = parseJson(text);
   const isHeader = ([name, value]: [string, unknown]): boolean =>
     /^[\w!#$%&'*+.^`|~-]+$/.test(name) && !/^x-vault-/i.test(name) && typeof value === 'string';
-  if (
-    typeof json !== 'object' ||
-    json === null ||
-    Array.isArray(json) ||
-    !Object.entries(json).every(isHeader)
-  )
+  if (!isRecord(json) || !Object.entries(json).every(isHeader))
     throw invalid('VAULT_HEADERS', 'a JSON object of strings, without names that begin with X-Vault-');
   return json as Record<string, string>;
 }

@@ -46,7 +46,9 @@ const SYSTEM_ERROR_MESSAGES: Readonly<Record<string, string>> = {
   ECONNRESET: 'the connection was reset',
 };
 
-/** Failover between the nodes of one store: requests go to the node that responded last, and to the next if it fails. */
+/**
+ * Failover between the nodes of one store: requests go to the node that responded last, and to the next if it fails.
+ */
 export class HttpNodes {
   readonly #nodes: readonly URL[];
   readonly #transport: HttpTransport;
@@ -145,8 +147,8 @@ export function encodePath(path: string): string {
 }
 
 /**
- * A schema that reads a missing or malformed value as undefined. A response may come from any version of a store or from
- * a proxy in front of it, and one unexpected field must not hide the others.
+ * A schema that reads a missing or malformed value as undefined. A response may come from any version of a store or
+ * from a proxy in front of it, and one unexpected field must not hide the others.
  */
 export function lenient<Schema extends v.GenericSchema>(schema: Schema) {
   return v.fallback(v.optional(schema), undefined);

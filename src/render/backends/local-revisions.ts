@@ -2,8 +2,8 @@ import type { Change, Pair, Snapshot, Subtree } from './source.js';
 import { inSubtrees } from './subtree.js';
 
 /**
- * Assigns revisions to the keys of a store that has none. They count the changes that this process has seen, from 1, and
- * mean nothing to another process.
+ * Assigns revisions to the keys of a store that has none. They count the changes that this process has seen, from 1,
+ * and mean nothing to another process.
  */
 export class LocalRevisions {
   readonly #origin: string;

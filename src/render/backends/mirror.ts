@@ -4,8 +4,8 @@ import type { ChangeBatch, Pair, Snapshot } from './source.js';
 import { cleanKey, keyOfChange } from './subtree.js';
 
 /**
- * Names directly under a directory, each list sorted. A name is in both lists if `directory/name` and `directory/name/…` both
- * exist.
+ * Names directly under a directory, each list sorted. A name is in both lists if `directory/name` and
+ * `directory/name/…` both exist.
  */
 export interface Children {
   readonly leaves: readonly string[];
@@ -181,7 +181,10 @@ export class Mirror {
     for (const pair of unclean) this.#set(pair.key, pair);
   }
 
-  /** Puts a key, or deletes it if there is no pair. Returns its name, unless the pair under that name is certainly unchanged. */
+  /**
+   * Puts a key, or deletes it if there is no pair. Returns its name, unless the pair under that name is certainly
+   * unchanged.
+   */
   #set(key: string, pair: Pair | undefined): string | undefined {
     const name = cleanKey(key);
     if (isHidden(name)) return undefined;
@@ -218,7 +221,9 @@ const NODE_SIZE = 64;
 /** The character after the slash: `/a0` is the first name after everything under `/a/`. */
 const AFTER_SLASH = '0';
 
-/** Hides confetd's own keys, and keys with `..`: a template that joins such a name to a path would leave its directory. */
+/**
+ * Hides confetd's own keys, and keys with `..`: a template that joins such a name to a path would leave its directory.
+ */
 function isHidden(name: string): boolean {
   return name.startsWith(RESERVED_DIRECTORY) || name.includes('/../') || name.endsWith('/..');
 }

@@ -198,8 +198,8 @@ async function untilChanged(
 }
 
 /**
- * The origin must not look like a cluster ID: another process counts revisions from 1 again, which doesn't mean that the history
- * went back.
+ * The origin must not look like a cluster ID: another process counts revisions from 1 again, which doesn't mean that
+ * the history went back.
  */
 function localOrigin({ name, nodes }: KeyStore): string {
   return `${name}:${nodes}`;

@@ -1,6 +1,9 @@
 import type { Backoff } from '../../lib/index.js';
 
-/** A key and its value as text, for templates and hooks. lib/text/byte-text.ts describes how bytes that aren't UTF-8 are represented. */
+/**
+ * A key and its value as text, for templates and hooks. lib/text/byte-text.ts describes how bytes that aren't UTF-8 are
+ * represented.
+ */
 export interface Pair {
   readonly key: string;
   readonly value: string;

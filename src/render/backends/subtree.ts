@@ -82,7 +82,9 @@ export function combinedSubtrees(
   return outermost(consumers.flatMap(({ subtrees }) => subtrees));
 }
 
-/** Returns non-overlapping etcd ranges that cover the subtrees: for each, the key itself and everything under `key/`. */
+/**
+ * Returns non-overlapping etcd ranges that cover the subtrees: for each, the key itself and everything under `key/`.
+ */
 export function keyRanges(subtrees: readonly Subtree[]): readonly KeyRange[] {
   return outermost(subtrees).flatMap((subtree) => {
     if (subtree === '') return [ALL_KEYS];

@@ -26,7 +26,10 @@ export interface TlsFiles {
   readonly skipVerify?: boolean;
 }
 
-/** Returns the current TLS settings. Called before each connection, because certificates may be renewed while this process runs. */
+/**
+ * Returns the current TLS settings. Called before each connection, because certificates may be renewed while this
+ * process runs.
+ */
 export type TlsProvider = () => Promise<TlsOptions>;
 
 /** The flags that the files were given by, for messages. */

@@ -8,7 +8,10 @@ export const CONFD_DIRECTORY = '/etc/confd';
 /** Bounds the search, because symbolic links may form a loop. */
 const MAX_DEPTH = 8;
 
-/** Returns the configuration directory to use without --confdir: confd's if only that has resources, otherwise confetd's. */
+/**
+ * Returns the configuration directory to use without --confdir: confd's if only that has resources, otherwise
+ * confetd's.
+ */
 export function defaultDirectory(): { readonly directory: string; readonly warnings: readonly string[] } {
   const hasResources = (directory: string): boolean => hasTomlFile(join(directory, 'conf.d'), MAX_DEPTH);
   if (!hasResources(CONFD_DIRECTORY)) return { directory: CONFETD_DIRECTORY, warnings: [] };

@@ -64,7 +64,7 @@ async function listEntries(directory: string) {
 }
 
 /** Returns the bytes of a configuration file, or the reason why it can't be read. */
-export async function readConfigFile(path: string): Promise<Buffer | string> {
+export async function readTomlFile(path: string): Promise<Buffer | string> {
   try {
     // Without O_NONBLOCK, opening a named pipe would block until it has a writer.
     const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);

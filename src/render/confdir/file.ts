@@ -84,7 +84,10 @@ function readHook(fields: Fields, number: number, context: FileContext): Hook | 
   };
 }
 
-/** Reads a `[[register]]`. `number` counts these tables in the file, from 1. Returns undefined if `key` or `value` is missing. */
+/**
+ * Reads a `[[register]]`. `number` counts these tables in the file, from 1. Returns undefined if `key` or `value` is
+ * missing.
+ */
 function readRegister(fields: Fields, number: number, context: FileContext): Register | undefined {
   const { env } = context;
   const prefix = readPrefix(fields, context);

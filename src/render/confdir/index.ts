@@ -1,10 +1,10 @@
 /**
- * Reads the configuration directory: the resources, hooks and registrations in conf.d, and the recipes in services/. The
- * result is a `Generation` (types.ts), with absolute paths, defaults applied and recipes filled in.
+ * Reads the configuration directory: the resources, hooks and registrations in conf.d, and the recipes in services/.
+ * The result is a `Generation` (types.ts), with absolute paths, defaults applied and recipes filled in.
  *
- * Invalid input never throws. It becomes a `Problem` that says what was expected and, where that is known, at which line
- * and column. An invalid file doesn't affect the others, its last valid version stays in effect, and no two resources in
- * effect have the same destination (the items of a `for_each` are expanded later, by the engine).
+ * Invalid input never throws. It becomes a `Problem` that says what was expected and, where that is known, at which
+ * line and column. An invalid file doesn't affect the others, its last valid version stays in effect, and no two
+ * resources in effect have the same destination (the items of a `for_each` are expanded later, by the engine).
  *
  * Start with load.ts, which lists the files. file.ts and resource.ts read their tables through toml/fields.ts, and
  * resolve.ts decides which version of each file is in effect. watch.ts reports changes on disk.

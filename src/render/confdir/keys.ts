@@ -45,7 +45,8 @@ export function readSubtrees(
     const path = normalize(joinKey(prefix, key.replace(/\/\*$/, '')));
     return path === '' || path === prefix || selection === 'paths' ? path : `${path}//`;
   });
-  // No key from the environment begins with a prefix such as `/My_App`, so, as in confd, it isn't removed from the keys.
+  // No key from the environment begins with a prefix such as `/My_App`, so, as in confd, it isn't removed from the
+  // keys.
   return { prefix: normalize(prefix) === prefix ? prefix : '', subtrees: [...new Set(subtrees)] };
 }
 
@@ -63,7 +64,9 @@ export function joinKey(prefix: string, key: string): string {
   return cleanPrefix(posix.join('/', prefix, key));
 }
 
-/** Returns the key under which the env backend has a variable: `/My_App` and `/my/app` both mean MY_APP, or `/my/app`. */
+/**
+ * Returns the key under which the env backend has a variable: `/My_App` and `/my/app` both mean MY_APP, or `/my/app`.
+ */
 function variableKey(key: string): string {
   return cleanPrefix(key.toLowerCase().replaceAll('_', '/'));
 }

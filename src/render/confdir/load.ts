@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path';
 import { mapConcurrently, messageOf, systemCode } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
-import { findTomlFiles, MAX_CONCURRENT_READS, readConfigFile } from './directory.js';
+import { findTomlFiles, MAX_CONCURRENT_READS, readTomlFile } from './directory.js';
 import { type Environment, recordingEnvironment } from './environment.js';
 import { parseFile } from './file.js';
 import type { PrefixMode, Selection } from './keys.js';
@@ -74,7 +74,7 @@ export async function readFiles(
   const files: ConfdFile[] = [...custom.files];
   const problems: Problem[] = [...custom.problems, ...listing.problems];
   const results = await mapConcurrently(listing.files, MAX_CONCURRENT_READS, async (name) => {
-    const bytes = await readConfigFile(join(directory, name));
+    const bytes = await readTomlFile(join(directory, name));
     if (typeof bytes !== 'string') return parse(name, bytes, recipes, confdir, options);
     return { problems: [fileProblem(join(directory, name), bytes)], file: undefined };
   });

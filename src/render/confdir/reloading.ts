@@ -80,8 +80,9 @@ export function readReloading(fields: Fields, context: ReloadingContext): Reload
 }
 
 /**
- * Chooses the commands that check one file of a service. The main file is checked before the swap. Any other file is only
- * a part of the configuration, which is verified as a whole after the swap. `overrides` are the resource's own commands.
+ * Chooses the commands that check one file of a service. The main file is checked before the swap. Any other file is
+ * only a part of the configuration, which is verified as a whole after the swap. `overrides` are the resource's own
+ * commands.
  */
 export function checkCommands(
   recipe: FilledRecipe,

@@ -20,8 +20,8 @@ export interface FileContext extends KeysContext, ReloadingContext {
 }
 
 /**
- * Overrides the default of `sensitive`. With `all`, the backend stores secrets, so resources and hooks are sensitive unless
- * they set otherwise. With `none`, the user wants to see everything, and `sensitive` is ignored.
+ * Overrides the default of `sensitive`. With `all`, the backend stores secrets, so resources and hooks are sensitive
+ * unless they set otherwise. With `none`, the user wants to see everything, and `sensitive` is ignored.
  */
 export type Secrets = 'all' | 'none';
 
@@ -165,7 +165,8 @@ function readOwnership(fields: Fields, env: Environment): Pick<Resource, 'owner'
 }
 
 /**
- * Reads the resources of a `[[group]]` from its `[[group.template]]` tables. `number` counts the groups in the file, from 1.
+ * Reads the resources of a `[[group]]` from its `[[group.template]]` tables. `number` counts the groups in the file,
+ * from 1.
  */
 export function readGroup(
   fields: Fields,

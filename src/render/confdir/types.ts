@@ -2,8 +2,8 @@ import type { CommandSpec } from '../../lib/subprocess/index.js';
 import type { Probe, ServiceSpec } from '../service/index.js';
 
 /**
- * A position in a file. Line and column start at 1; 0 means unknown. In a resource, hook or registration they are getters
- * that load a parser, so read or copy them only for a message.
+ * A position in a file. Line and column start at 1; 0 means unknown. In a resource, hook or registration they are
+ * getters that load a parser, so read or copy them only for a message.
  */
 export interface Position {
   readonly file: string;
@@ -54,8 +54,9 @@ export interface Resource extends ReloadingSettings {
   /** Whether its content and values are kept out of logs and reports. If undefined, that depends on who may read it. */
   readonly sensitive: boolean | undefined;
   /**
-   * The working directory if `dest` was written as a relative path, otherwise the templates directory. Its mode, and those
-   * of the directories above it, don't make the file sensitive: in a home or temporary directory, everything is private.
+   * The working directory if `dest` was written as a relative path, otherwise the templates directory. Its mode, and
+   * those of the directories above it, don't make the file sensitive: in a home or temporary directory, everything is
+   * private.
    */
   readonly workspace: string;
   /** If undefined, the existing destination's owner is kept; a new file belongs to the process's user. */
@@ -67,7 +68,9 @@ export interface Resource extends ReloadingSettings {
   readonly renderTimeoutMs: number;
   readonly maxOutputBytes: number;
   readonly checkCmd: CommandSpec | undefined;
-  /** Advice to show if `checkCmd` fails because the file was assumed to be the main file, but is only included by it. */
+  /**
+   * Advice to show if `checkCmd` fails because the file was assumed to be the main file, but is only included by it.
+   */
   readonly partHint?: string | undefined;
   readonly checkTimeoutMs: number;
   /**

@@ -125,7 +125,8 @@ export class ConsulStore implements KeyStore {
       const current = await withDeadline(this.#clock, BLOCKING_TIMEOUT_MS, signal, (deadline) =>
         this.#listSubtree(subtree, deadline, index),
       );
-      // The index goes back after a restore. It may stay the same after a change of an ACL, or a recursive delete of a parent.
+      // The index goes back after a restore. It may stay the same after a change of an ACL, or a recursive delete of a
+      // parent.
       if (current.index !== index || current.pairs.size !== pairs.size) return;
     }
   }

@@ -40,8 +40,8 @@ const SNAPSHOT_BACKOFF: Backoff = { initialMs: 100, maxMs: 5_000 };
 const NEWEST_RETRY_MS = 5_000;
 
 /**
- * The main thread's side of embedded sources. It sends snapshots and changes with flow control, and yields often, so that
- * it doesn't block the event loop.
+ * The main thread's side of embedded sources. It sends snapshots and changes with flow control, and yields often, so
+ * that it doesn't block the event loop.
  */
 export class FeedServer {
   readonly #feed: EmbeddedFeed;

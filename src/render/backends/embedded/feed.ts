@@ -3,8 +3,8 @@ import type { NamedAuthor } from '../../../lib/text/index.js';
 import type { ChangeBatch, Pair } from '../source.js';
 
 /**
- * A pair as the store has it. The types below repeat those of store/, which the renderer doesn't import; this one has the
- * shape of KeyValue, so it is passed on without conversion.
+ * A pair as the store has it. The types below repeat those of store/, which the renderer doesn't import; this one has
+ * the shape of KeyValue, so it is passed on without conversion.
  */
 export interface FeedPair {
   readonly key: ByteString;
@@ -54,8 +54,8 @@ export interface EmbeddedFeed {
   /** The cluster ID in hex. */
   readonly origin: string;
   /**
-   * False during an election or while the member is partitioned from its cluster: there are no new changes, but the existing state can still
-   * be read.
+   * False during an election or while the member is partitioned from its cluster: there are no new changes, but the
+   * existing state can still be read.
    */
   readonly leaderKnown: boolean;
   /** The name of a member of the cluster; its ID in hex if it has none. */

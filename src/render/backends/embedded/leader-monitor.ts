@@ -1,8 +1,8 @@
 import type { Clock, Timer } from '../../../lib/io/index.js';
 
 /**
- * Whether a member knows its leader: `unknown` during an election or just after the start, `partitioned` when that lasts
- * longer.
+ * Whether a member knows its leader: `unknown` during an election or just after the start, `partitioned` when that
+ * lasts longer.
  */
 type LeaderState = 'known' | 'unknown' | 'partitioned';
 
@@ -32,7 +32,7 @@ export class LeaderMonitor {
     return this.#state;
   }
 
-  /** Clock.wallMs() since when no leader has been known; undefined while one is known. */
+  /** The Clock.wallMs() of the first poll that found no leader; undefined while a leader is known. */
   get sinceMs(): number | undefined {
     return this.#unknownSince?.wallMs;
   }

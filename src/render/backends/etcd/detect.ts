@@ -23,7 +23,9 @@ const VERSION_RESPONSE = v.object({ etcdserver: v.string() });
 /** Limits the wait for the other nodes if one has its v2 API disabled. */
 const PROBE_TIMEOUT_MS = 5_000;
 
-/** Probes all nodes concurrently, because each has its own --enable-v2. Rejects with their errors if all probes fail. */
+/**
+ * Probes all nodes concurrently, because each has its own --enable-v2. Rejects with their errors if all probes fail.
+ */
 export async function detectKeyspaces(
   nodes: readonly string[],
   options: HttpNodesOptions,

@@ -146,7 +146,8 @@ export class EtcdSource implements Source {
     const { endpoints, login } = this.#spec;
     try {
       const keyspaces = await detectKeyspaces(endpoints, this.#http, login, signal);
-      // This result isn't cached: after the error that v3 has no keys, the operator may restart etcd with --enable-v2.
+      // `v2 disabled` isn't cached: after the error that v3 has no keys, the operator may restart etcd with
+      // --enable-v2.
       if (keyspaces !== 'v2 disabled') this.#keyspaces ??= keyspaces;
       return this.#keyspaces ?? keyspaces;
     } catch (error) {

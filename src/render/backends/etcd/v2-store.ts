@@ -56,7 +56,9 @@ interface SubtreeListing {
   readonly node: string;
 }
 
-/** The keys of etcd's v2 API (etcd.io/docs/v2.3/api), read as confd 0.16 reads them: recursively, through the quorum. */
+/**
+ * The keys of etcd's v2 API (etcd.io/docs/v2.3/api), read as confd 0.16 reads them: recursively, through the quorum.
+ */
 export class EtcdV2Store implements KeyStore {
   readonly name = 'etcd';
   readonly nodes: string;

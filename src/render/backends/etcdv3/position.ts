@@ -7,7 +7,10 @@ import { inKeyRanges, keyRanges } from '../subtree.js';
 
 export const MAX_CONCURRENT_RANGES = 8;
 
-/** Tracks the revision that one watch has reached since its snapshot, and delivers each newer revision to the listener once. */
+/**
+ * Tracks the revision that one watch has reached since its snapshot, and delivers each newer revision to the listener
+ * once.
+ */
 export class WatchPosition {
   readonly #subtrees: readonly Subtree[];
   readonly #listener: Pick<SourceListener, 'changes'>;
@@ -29,7 +32,10 @@ export class WatchPosition {
     return this.#delivered;
   }
 
-  /** Delivers the events of a watch response. Revisions that touch none of the subtrees become batches without changes, because callers may be waiting for them. */
+  /**
+   * Delivers the events of a watch response. Revisions that touch none of the subtrees become batches without changes,
+   * because callers may be waiting for them.
+   */
   events(events: readonly Event[]): void {
     const changes: Change[] = [];
     let { revision, count } = this.#watched;
@@ -58,8 +64,8 @@ export class WatchPosition {
 
   /**
    * Returns the store's newest revision if the keys are still those that the watch has reported: none has been modified
-   * since, and there are as many. A progress request would be cheaper, but older versions of etcd respond to it ahead of
-   * pending events.
+   * since, and there are as many. A progress request would be cheaper, but older versions of etcd respond to it ahead
+   * of pending events.
    */
   async unchangedUntil(client: Pick<Client, 'range'>, signal: AbortSignal): Promise<number | undefined> {
     const watched = this.#watched;

@@ -150,7 +150,10 @@ interface ClusterSnapshot {
   readonly raftTerm: number;
 }
 
-/** Reads subtrees at the newest revision. Starts over if the revision is compacted, or the cluster replaced, during the read. */
+/**
+ * Reads subtrees at the newest revision. Starts over if the revision is compacted, or the cluster replaced, during the
+ * read.
+ */
 async function readNewest(
   cluster: Cluster,
   subtrees: readonly Subtree[],
@@ -177,7 +180,7 @@ async function readAt(
 ): Promise<ClusterSnapshot> {
   const page = ({ key, end }: KeyRange, revision: number): Promise<PairsPage> => {
     const request = RangeRequest.fromPartial({ key: toBytes(key), rangeEnd: toBytes(end), limit, revision });
-    // Doesn't read from a member that is cut off: that could block, or return older data than was seen before.
+    // Doesn't read from a partitioned member: that could block, or return older data than was seen before.
     return client.call(RANGE_PAIRS, request, 'read', { signal, requireLeader: true });
   };
   const [first = NO_KEY, ...others] = keyRanges(subtrees);
@@ -210,8 +213,8 @@ async function readAt(
 }
 
 /**
- * Runs one subscription: loads a snapshot, then watches the range that spans the subtrees, and starts over when the watch
- * can't continue. `onWatch` gets the position of each watch, and undefined when it has ended.
+ * Runs one subscription: loads a snapshot, then watches the range that spans the subtrees, and starts over when the
+ * watch can't continue. `onWatch` gets the position of each watch, and undefined when it has ended.
  */
 async function listAndWatch(
   cluster: Cluster,
@@ -295,7 +298,9 @@ async function listAndWatch(
   }
 }
 
-/** Implements {@link SourceSubscription.catchUp}. `position` returns the position of the current watch, if there is one. */
+/**
+ * Implements {@link SourceSubscription.catchUp}. `position` returns the position of the current watch, if there is one.
+ */
 async function catchUp(
   { client, clock, random }: Cluster,
   position: () => WatchPosition | undefined,
@@ -317,7 +322,7 @@ async function catchUp(
  * Returns etcd's message for an authentication or permission error, together with advice on how to fix it. Returns
  * undefined for any other error.
  */
-export function explainAuthError(
+function explainAuthError(
   reason: string,
   subtrees: readonly Subtree[],
   login: Login | undefined,

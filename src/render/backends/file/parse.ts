@@ -70,8 +70,8 @@ const INTEGER = /^([-+]?)(0[xX][\da-fA-F]+|0[bB][01]+|0[oO]?[0-7]+|0|[1-9]\d*)$/
 const FLOAT = /^[-+]?(?:\.\d+|\d+\.?\d*)(?:[eE][-+]?\d+)?$/;
 
 /**
- * Returns the value that a plain (unquoted) YAML scalar gives its key, or null for YAML's null. Follows confd's parser, which
- * mixes YAML 1.1 and 1.2: `yes` is true and `0777` is 511, but `1:30` is text.
+ * Returns the value that a plain (unquoted) YAML scalar gives its key, or null for YAML's null. Follows confd's parser,
+ * which mixes YAML 1.1 and 1.2: `yes` is true and `0777` is 511, but `1:30` is text.
  */
 function plainScalar(text: string): string | null {
   if (NULL.has(text)) return null;

@@ -30,7 +30,7 @@ export async function readKeys(paths: readonly string[], names = ANY_NAME): Prom
   /** The path that is being read, and the one of `paths` that it belongs to. */
   let current = '';
   let root = '';
-  // A directory may hold other files, such as a README.
+  // A directory may contain other files, such as a README.
   const hint = (): string =>
     current === root || /\.(?:ya?ml|json)$/.test(current)
       ? ''
@@ -56,8 +56,8 @@ export async function readKeys(paths: readonly string[], names = ANY_NAME): Prom
 }
 
 /**
- * Returns the file itself, or the files of a directory whose names match, sorted by name. Hidden files need a pattern that
- * begins with a dot. Hidden directories and the backups of editors are skipped.
+ * Returns the file itself, or the files of a directory whose names match, sorted by name. Hidden files need a pattern
+ * that begins with a dot. Hidden directories and the backups of editors are skipped.
  */
 async function listFiles(path: string, names: Glob): Promise<string[]> {
   if (!(await stat(path)).isDirectory()) return [path];

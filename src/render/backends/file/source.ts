@@ -129,7 +129,9 @@ export class FileSource implements Source {
     return undefined;
   }
 
-  /** `isFileLost`: a file has vanished or was truncated, so its keys weren't necessarily deleted on purpose. */
+  /**
+   * `isFileLost` means that a file has vanished or was truncated, so its keys weren't necessarily deleted on purpose.
+   */
   #notify(subscriber: Subscriber, changes: readonly Change[], isFileLost: boolean): void {
     const { subtrees, listener, started, disconnected } = subscriber;
     if (disconnected || !started) listener.connected(this.#paths.join(', '));

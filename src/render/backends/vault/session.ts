@@ -51,7 +51,10 @@ const ERROR_RESPONSE = v.object({ errors: v.array(lenient(v.string())) });
 const MIN_RENEWAL_MS = 250;
 const MAX_RENEWAL_MS = 3_600_000;
 
-/** The token for Vault: logs in, sends requests with it, and renews it (developer.hashicorp.com/vault/api-docs/auth/token). */
+/**
+ * The token for Vault: logs in, sends requests with it, and renews it
+ * (developer.hashicorp.com/vault/api-docs/auth/token).
+ */
 export class VaultSession {
   readonly #http: HttpNodes;
   readonly #spec: VaultSpec;

@@ -206,16 +206,10 @@ export class VaultStore implements KeyStore {
     if (depth > MAX_DEPTH)
       throw new Error(`${mount.path}${directory}: nested deeper than ${MAX_DEPTH} directories`);
     for (const path of names.map((name) => directory + name)) {
-      if (path.endsWith('/'))
-        await this.#readEntries(
-          mount,
-          path,
-          await this.#listDirectory(mount, path, signal),
-          keys,
-          depth + 1,
-          signal,
-        );
-      else await this.#readSecret(mount, path, keys, signal);
+      if (path.endsWith('/')) {
+        const children = await this.#listDirectory(mount, path, signal);
+        await this.#readEntries(mount, path, children, keys, depth + 1, signal);
+      } else await this.#readSecret(mount, path, keys, signal);
     }
   }
 
@@ -260,8 +254,8 @@ function parseMount(subtree: Subtree, response: NodeResponse): Mount {
 }
 
 /**
- * Returns the mounts to try if Vault doesn't reveal the real one: version 1, whose paths don't depend on where the mount
- * ends, and then version 2 at each ancestor of the subtree.
+ * Returns the mounts to try if Vault doesn't reveal the real one: version 1, whose paths don't depend on where the
+ * mount ends, and then version 2 at each ancestor of the subtree.
  */
 function possibleMounts(subtree: Subtree): readonly Mount[] {
   const segments = subtree.split('/').slice(1);

@@ -33,7 +33,8 @@ export function fillRecipe(recipe: Recipe, values: SettingValues): FilledRecipe 
       (checkCmd && config && substitute(checkCmd, { src: config, dest: config })),
     spec: {
       name: recipe.name,
-      // Two running services with the same recipe differ in at least one setting. With all defaults, the ID is the name.
+      // Two running services with the same recipe differ in at least one setting. With all defaults, the ID is the
+      // name.
       id: [recipe.name, ...changed.map(([name]) => `${name}=${values.get(name)}`)].join(' '),
       config,
       programs: recipe.programs.map((program) => fillText(program, values)),

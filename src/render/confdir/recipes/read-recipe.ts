@@ -24,8 +24,8 @@ export interface ParsedRecipe {
 }
 
 /**
- * Parses the file of a recipe. With a `base`, the file extends that recipe: keys that it doesn't set are inherited. Never
- * throws.
+ * Parses the file of a recipe. With a `base`, the file extends that recipe: keys that it doesn't set are inherited.
+ * Never throws.
  */
 export function readRecipe(bytes: Buffer, file: string, name: string, base?: Recipe): ParsedRecipe {
   const problems: Problem[] = [];

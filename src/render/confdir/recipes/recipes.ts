@@ -3,7 +3,7 @@ import { stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { mapConcurrently, messageOf, PACKAGE_ROOT, systemCode } from '../../../lib/index.js';
 import { closestMatch } from '../../../lib/text/index.js';
-import { findTomlFiles, MAX_CONCURRENT_READS, readConfigFile } from '../directory.js';
+import { findTomlFiles, MAX_CONCURRENT_READS, readTomlFile } from '../directory.js';
 import { type ConfdFile, fileProblem, NOTHING_DEFINED, type Problem } from '../types.js';
 import { type ParsedRecipe, readRecipe } from './read-recipe.js';
 import type { Recipe, RecipeOrError } from './types.js';
@@ -96,7 +96,7 @@ export async function readCustomRecipes(
   const files: ConfdFile[] = [];
   const custom = new Map<string, Recipe | undefined>();
   const read = await mapConcurrently(names, MAX_CONCURRENT_READS, (name) =>
-    readConfigFile(join(directory, name)),
+    readTomlFile(join(directory, name)),
   );
   for (const [index, name] of names.entries()) {
     const file = join(directory, name);

@@ -74,7 +74,8 @@ function resolveSettings({ settings }: Recipe, given: SettingValues, cwd: string
 
 /**
  * Finds the main file of a separate instance, such as `nginx -p /srv/web -c nginx.conf`: a destination with the default
- * name in another directory. A file below the default directory doesn't count, because the default main file includes it.
+ * name in another directory. A file below the default directory doesn't count, because the default main file includes
+ * it.
  */
 function findSeparateMainFile(defaultConfig: string, dests: readonly string[]): string | undefined {
   // With a placeholder of for_each, each item has a file of its own, but all belong to one service.
@@ -87,7 +88,9 @@ function findSeparateMainFile(defaultConfig: string, dests: readonly string[]): 
   );
 }
 
-/** Returns the settings of a separate instance. Its files are expected next to its main file, not at the default paths. */
+/**
+ * Returns the settings of a separate instance. Its files are expected next to its main file, not at the default paths.
+ */
 function separateInstanceSettings(
   main: string,
   { settings }: Recipe,

@@ -64,14 +64,19 @@ export class Fields {
     this.#written = new Map(Object.keys(table).map((key) => [key.toLowerCase(), key]));
   }
 
-  /** Whether a function that reads a table knows a key. It is run on an empty table, which records the keys requested. */
+  /**
+   * Whether a function that reads a table knows a key. It is run on an empty table, which records the keys requested.
+   */
   static isReadBy(read: (fields: Fields) => unknown, key: string): boolean {
     const empty = new Fields({}, [], '', new Positions(''), []);
     read(empty);
     return empty.#known.has(key);
   }
 
-  /** The position of the table's header. Its line and column are looked up only when they are read: see {@link Positions}. */
+  /**
+   * The position of the table's header. Its line and column are looked up only when they are read, because that loads
+   * a second parser.
+   */
   get position(): Position {
     const header = (): TextPosition => this.#headerPosition();
     return {

@@ -48,8 +48,8 @@ export class Positions {
 }
 
 /**
- * Returns the top-level statements of a text. @iarna/toml accepts a few things that toml-eslint-parser rejects, such
- * as the date 1979-02-30. The value on such a line is replaced by 0 or, if that doesn't help, the line is emptied, so that
+ * Returns the top-level statements of a text. @iarna/toml accepts a few things that toml-eslint-parser rejects, such as
+ * the date 1979-02-30. The value on such a line is replaced by 0 or, if that doesn't help, the line is emptied, so that
  * all other lines keep their positions.
  */
 function parseLeniently(text: string): TomlParser.AST.TOMLTopLevelTable['body'] {

@@ -141,7 +141,7 @@ test.each([
   ['VAULT_DISABLE_REDIRECTS', 'false'],
   ['VAULT_HEADERS', '{"X-Vault-Token":"t"}'],
   ['VAULT_CLIENT_TIMEOUT', 'soon'],
-])('%s=%s is refused, but only for its own backend', (name, value) => {
+])('%s=%s is rejected, but only for its own backend', (name, value) => {
   const env = { VAULT_TOKEN: 't', [name]: value };
   const [own, other] = name.startsWith('VAULT') ? ['vault', 'consul'] : ['consul', 'vault'];
   expect(() => specOf(own, env)).toThrow(name);

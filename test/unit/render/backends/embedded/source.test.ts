@@ -11,7 +11,9 @@ import { Mirror } from '../../../../../src/render/backends/mirror.js';
 import type { ChangeBatch, Snapshot } from '../../../../../src/render/backends/source.js';
 import { FeedStore } from './feed-store.js';
 
-/** The leader is polled when a test advances the time; all other timers fire in the next iteration of the event loop. */
+/**
+ * The leader is polled when a test advances the time; all other timers fire in the next iteration of the event loop.
+ */
 let poll = (): void => {};
 let nowMs = 0;
 const clock: Clock = {

@@ -31,12 +31,12 @@ describe('Positions', () => {
   );
   const positions = new Positions(text);
   const key = (...path: KeyPath) => {
-    const place = positions.key(path);
-    return place === undefined ? undefined : [place.line, place.column];
+    const position = positions.key(path);
+    return position === undefined ? undefined : [position.line, position.column];
   };
   const value = (...path: KeyPath) => {
-    const place = positions.value(path);
-    return place === undefined ? undefined : [place.line, place.column];
+    const position = positions.value(path);
+    return position === undefined ? undefined : [position.line, position.column];
   };
 
   it('finds keys past comments, strings and multi-line values', () => {
@@ -87,11 +87,11 @@ describe('Positions', () => {
       '[ a . "b" ]\nc = 1979-05-27T07:32:00Z # x\nd = 07:32:00\n',
       'a.b = 1\na.c = 2\n[d.e]\nf = 1\n[d]\ng = 1',
     ];
-    const walk = (value: unknown, path: KeyPath, places: Positions) => {
-      if (path.length > 0) expect(places.key(path), JSON.stringify(path)).toBeDefined();
-      if (Array.isArray(value)) for (const [at, item] of value.entries()) walk(item, [...path, at], places);
+    const walk = (value: unknown, path: KeyPath, index: Positions) => {
+      if (path.length > 0) expect(index.key(path), JSON.stringify(path)).toBeDefined();
+      if (Array.isArray(value)) for (const [at, item] of value.entries()) walk(item, [...path, at], index);
       else if (typeof value === 'object' && value !== null && !(value instanceof Date)) {
-        for (const [name, item] of Object.entries(value)) walk(item, [...path, name], places);
+        for (const [name, item] of Object.entries(value)) walk(item, [...path, name], index);
       }
     };
     for (const document of documents) {
