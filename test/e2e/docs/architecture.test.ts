@@ -19,26 +19,24 @@ interface Coverage {
 }
 
 /** Files and directories of src/ that a part of the page names. */
-function placesIn(text: string): readonly string[] {
-  return [...text.matchAll(/`((?:[\w-]+\/)+(?:[\w-]+\.ts)?)`/g)].map(([, place = '']) => place);
+function pathsIn(text: string): readonly string[] {
+  return [...text.matchAll(/`((?:[\w-]+\/)+(?:[\w-]+\.ts)?)`/g)].map(([, path = '']) => path);
 }
 
 test('every file and directory that ARCHITECTURE.md names is there', () => {
   const known = readdirSync('src', { recursive: true }).map(String);
-  const gone = placesIn(page).filter(
-    (place) =>
-      !known.some((file) => file === place || `${file}/`.endsWith(place)) &&
-      !['src/', 'test/sim/', 'decisions/'].includes(place),
+  const missing = pathsIn(page).filter(
+    (path) =>
+      !known.some((file) => file === path || `${file}/`.endsWith(path)) &&
+      !['src/', 'decisions/'].includes(path),
   );
-  expect(gone).toEqual([]);
+  expect(missing).toEqual([]);
 });
 
 test('a put runs through every module that ARCHITECTURE.md names on its way', async () => {
-  const [, way = ''] = /^## Follow a put\n([\s\S]*?)^## /m.exec(page) ?? [];
-  const places = placesIn(way).filter(
-    (place) => !['grpc/', 'v3/', 'http/', 'v2/', 'gateway/'].includes(place),
-  );
-  expect(places.length).toBeGreaterThan(10);
+  const [, section = ''] = /^## Follow a put\n([\s\S]*?)^## /m.exec(page) ?? [];
+  const paths = pathsIn(section);
+  expect(paths.length).toBeGreaterThan(10);
 
   const root = scratch();
   const coverage = join(root, 'coverage');
@@ -74,6 +72,6 @@ test('a put runs through every module that ARCHITECTURE.md names on its way', as
       }
     }
   }
-  const missed = places.filter((place) => ![...ran].some((file) => file.startsWith(place)));
+  const missed = paths.filter((path) => ![...ran].some((file) => file.startsWith(path)));
   expect(missed).toEqual([]);
 });
