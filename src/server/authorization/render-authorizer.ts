@@ -2,9 +2,18 @@ import { ConfetdError, FROM_KEY_END, isLoopback, utf8ToByteString } from '../../
 import type { Caller } from '../../store/auth/index.js';
 import { ANONYMOUS, type Author, type KeyAccess } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
-import { type MemberGate, method } from '../methods/method.js';
-import type { RenderAuthorizer } from '../methods/render.js';
+import { type MemberGate, type Method, method, type UnarySpec } from '../methods/method.js';
 import { denyIfRestricted } from './restricted-callers.js';
+
+/** Decides who may inspect and control the renderer. */
+export interface RenderAuthorizer {
+  /** Creates a method that is available in any state of the cluster. */
+  method<Request, Response>(spec: UnarySpec<Request, Response>): Method<Request, Response>;
+  /** Whether the author may access everything that a template with these subtrees may see. */
+  allows(author: Author, subtrees: readonly string[], access: KeyAccess['access']): boolean;
+  /** False if a caller may be anyone who reaches the port. */
+  authenticatesCallers(): boolean;
+}
 
 /** Authorizes by the cluster's users and roles, in a daemon with a member. */
 export function memberRenderAuthorizer(

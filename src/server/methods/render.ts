@@ -1,9 +1,9 @@
 import { ConfetdError, codeOf, etcdError } from '../../lib/index.js';
 import { byteText } from '../../lib/text/index.js';
 import type { RenderPreviewRequest, RenderService, ResourceStatus } from '../../proto/generated/render.js';
-import type { Author, Caller, KeyAccess } from '../../store/auth/index.js';
-import { isRootOrOwnAccount } from '../authorization/render-authorizer.js';
-import type { Method, ServiceMethods, UnarySpec } from './method.js';
+import type { Author, Caller } from '../../store/auth/index.js';
+import { isRootOrOwnAccount, type RenderAuthorizer } from '../authorization/render-authorizer.js';
+import type { ServiceMethods } from './method.js';
 import type { RenderControl } from './render-control.js';
 
 /** As many keys as etcd allows in a transaction by default. */
@@ -16,16 +16,6 @@ const REVEAL_DENIED =
   "confetd: --reveal is for root and the daemon's own account, with a user who may read all keys: run the command on the host of the file, without a proxy";
 
 export type RenderMethods = ServiceMethods<typeof RenderService>;
-
-/** Decides who may inspect and control the renderer. Implemented in authorization/render-authorizer.ts. */
-export interface RenderAuthorizer {
-  /** Creates a method that is available in any state of the cluster. */
-  method<Request, Response>(spec: UnarySpec<Request, Response>): Method<Request, Response>;
-  /** Whether the author may access everything that a template with these subtrees may see. */
-  allows(author: Author, subtrees: readonly string[], access: KeyAccess['access']): boolean;
-  /** False if a caller may be anyone who reaches the port. */
-  authenticatesCallers(): boolean;
-}
 
 /**
  * The Render service. Access to a file follows access to its keys: a user who may read them may see what is rendered

@@ -28,7 +28,7 @@ import { method } from '../methods/method.js';
 import type { RenderControl } from '../methods/render-control.js';
 import { registerRenderMetrics } from './render.js';
 
-/** What the listener reports on. */
+/** The components whose health and metrics the listener serves. */
 export interface MetricsListenerOptions {
   /** Undefined if this daemon renders nothing. */
   readonly render: RenderControl | undefined;
@@ -37,14 +37,14 @@ export interface MetricsListenerOptions {
   readonly member?: MemberService | undefined;
   /** Whether a daemon without a member needs credentials for its keys. */
   readonly logsIn: boolean;
-  /** Whether --admin-group keeps some accounts from the keys. */
+  /** Whether --admin-group denies some local accounts access to the keys. */
   readonly hasAdminGroup?: boolean;
   readonly clock: Clock;
   readonly log: Log;
 }
 
 /** A renderer that is busy with a template responds late; after this time it is reported as not ready. */
-const PATIENCE_MS = 5_000;
+const STATUS_TIMEOUT_MS = 5_000;
 const MAX_BODY_BYTES = 64 * 1024;
 const MAX_CONNECTIONS = 256;
 const LIMITS = { headersTimeout: 10_000, requestTimeout: 30_000, maxHeaderSize: 16 * 1024 } as const;
@@ -56,7 +56,7 @@ const LIMITS = { headersTimeout: 10_000, requestTimeout: 30_000, maxHeaderSize: 
 export interface MetricsListener {
   /** The bound address. */
   readonly address: string;
-  /** Cuts off responses in progress: nobody needs the metrics of a daemon that has ended. */
+  /** Closes the listener without waiting for responses in progress. */
   close(): Promise<void>;
 }
 
@@ -67,15 +67,15 @@ export interface MetricsListener {
 export async function openMetricsListeners(
   address: string,
   urls: readonly string[],
-  subjects: MetricsListenerOptions,
+  options: MetricsListenerOptions,
   tls?: () => Promise<ListenerTls>,
 ): Promise<readonly MetricsListener[]> {
   const opened: MetricsListener[] = [];
   try {
-    if (address !== '') opened.push(await openMetricsListener(address, subjects));
+    if (address !== '') opened.push(await openMetricsListener(address, options));
     for (const url of urls) {
       const secure = url.startsWith('https://') ? tls : undefined;
-      opened.push(await openMetricsListener(addressOf(url), subjects, '--listen-metrics-urls', secure));
+      opened.push(await openMetricsListener(urlAddress(url), options, '--listen-metrics-urls', secure));
     }
     return opened;
   } catch (error) {
@@ -88,20 +88,20 @@ export async function openMetricsListeners(
 export function metricsAddresses(address: string, urls: readonly string[]): ConfiguredAddress[] {
   return [
     ...(address === '' ? [] : [{ flag: '--metrics-addr', ...parseMetricsAddress(address) }]),
-    ...urls.map((url) => ({ flag: '--listen-metrics-urls', ...parseMetricsAddress(addressOf(url)) })),
+    ...urls.map((url) => ({ flag: '--listen-metrics-urls', ...parseMetricsAddress(urlAddress(url)) })),
   ];
 }
 
 /** Fails with `usage` for a bad address, with `unavailable` or with `port_in_use`; `flag` is named in the message. */
 export async function openMetricsListener(
-  wanted: string,
-  subjects: MetricsListenerOptions,
+  configured: string,
+  options: MetricsListenerOptions,
   flag = '--metrics-addr',
   tls?: () => Promise<ListenerTls>,
 ): Promise<MetricsListener> {
-  const { host, port } = parseMetricsAddress(wanted);
-  const { clock, log } = subjects;
-  const router = httpRouter(routesOf(subjects, flag), { maxBodyBytes: MAX_BODY_BYTES, log });
+  const { host, port } = parseMetricsAddress(configured);
+  const { clock, log } = options;
+  const router = httpRouter(createRoutes(options, flag), { maxBodyBytes: MAX_BODY_BYTES, log });
   const server =
     tls === undefined
       ? http.createServer(LIMITS, router)
@@ -109,7 +109,7 @@ export async function openMetricsListener(
   server.maxConnections = MAX_CONNECTIONS;
   server.listen({ port, ...(host === '' ? {} : { host }) });
   await once(server, 'listening').catch((error) => {
-    throw refusal(`${flag} ${wanted}`, error);
+    throw listenError(`${flag} ${configured}`, error);
   });
   server.on('error', (error) => log.error({ error: messageOf(error) }, 'the metrics listener failed'));
   const bound = server.address() as AddressInfo;
@@ -126,12 +126,16 @@ export async function openMetricsListener(
 async function secureServer(
   latest: () => Promise<ListenerTls>,
   router: http.RequestListener,
-  refusals: HandshakeErrorLog,
+  handshakeErrors: HandshakeErrorLog,
 ): Promise<https.Server> {
   const tls = await latest();
-  const options = { ...LIMITS, ...tlsServerOptions(tls, LIMITS.headersTimeout), ALPNProtocols: ['http/1.1'] };
-  const server = https.createServer(options, router);
-  manageCertificates(server, tls, latest, refusals);
+  const serverOptions = {
+    ...LIMITS,
+    ...tlsServerOptions(tls, LIMITS.headersTimeout),
+    ALPNProtocols: ['http/1.1'],
+  };
+  const server = https.createServer(serverOptions, router);
+  manageCertificates(server, tls, latest, handshakeErrors);
   return server;
 }
 
@@ -153,7 +157,7 @@ export function parseMetricsAddress(text: string): { readonly host: string; read
 }
 
 /** HOST:PORT of a URL. Fails with `usage`. */
-function addressOf(url: string): string {
+function urlAddress(url: string): string {
   const [, address] = /^https?:\/\/([^/]+:\d{1,5})\/?$/.exec(url) ?? [];
   if (address !== undefined) return address;
   throw new ConfetdError(
@@ -162,8 +166,8 @@ function addressOf(url: string): string {
   );
 }
 
-/** `setting`: the flag and its value. */
-function refusal(setting: string, error: Error): ConfetdError {
+/** Explains a failure to listen. `setting` is the flag with its value. */
+function listenError(setting: string, error: Error): ConfetdError {
   const missing = unavailableAddressReason(systemCode(error));
   if (missing !== undefined)
     return new ConfetdError('unavailable', `${setting}: ${missing}`, { cause: error });
@@ -176,13 +180,13 @@ function refusal(setting: string, error: Error): ConfetdError {
   );
 }
 
-interface Answers extends Pick<PathResults, '/metrics' | '/readyz/render'> {
+interface MetricsPathResults extends Pick<PathResults, '/metrics' | '/readyz/render'> {
   readonly '/health': unknown;
-  readonly '/ready': Health | undefined;
-  readonly '/ready/detailed': Health;
+  readonly '/ready': BackendHealth | undefined;
+  readonly '/ready/detailed': BackendHealth;
 }
 
-const WORDS: PathFormatters<Answers> = {
+const FORMATTERS: PathFormatters<MetricsPathResults> = {
   '/metrics': PATH_FORMATTERS['/metrics'],
   '/health': () => text(200, 'ok'),
   // If nothing is watched, there is no backend that could be unhealthy.
@@ -195,9 +199,9 @@ const WORDS: PathFormatters<Answers> = {
 };
 
 /** As in etcd, --listen-metrics-urls also serves the probes that say whether the member serves reads and writes. */
-function routesOf(subjects: MetricsListenerOptions, flag: string): Route[] {
-  const routes = pathRoutes(methodsOf(subjects), WORDS);
-  const { member, clock } = subjects;
+function createRoutes(options: MetricsListenerOptions, flag: string): Route[] {
+  const routes = pathRoutes(createMethods(options), FORMATTERS);
+  const { member, clock } = options;
   if (flag === '--metrics-addr' || member === undefined) return routes;
   const health = pathRoutes(
     { '/health': memberHealth(member, clock), ...checkPaths(member, clock) },
@@ -206,21 +210,21 @@ function routesOf(subjects: MetricsListenerOptions, flag: string): Route[] {
   return [...routes.filter(({ path }) => path !== '/health'), ...health];
 }
 
-function methodsOf({
+function createMethods({
   render,
   registry,
   clock,
   member,
   logsIn,
   hasAdminGroup,
-}: MetricsListenerOptions): PathMethods<Answers> {
-  const always = { '/metrics': metrics(registry ?? registryOf(render, clock)), '/health': livez };
+}: MetricsListenerOptions): PathMethods<MetricsPathResults> {
+  const always = { '/metrics': metrics(registry ?? createRegistry(render, clock)), '/health': livez };
   if (render === undefined)
     return { ...always, '/ready': method({ permission: 'none', run: async () => undefined }) };
   const redactsErrors = () => hasAdminGroup === true || (member?.rules.isEnabled ?? logsIn);
   const health = method({
     permission: 'none',
-    run: () => healthOf(publicStatus(render, redactsErrors), clock),
+    run: () => checkBackend(publicStatus(render, redactsErrors), clock),
   });
   return {
     ...always,
@@ -230,15 +234,15 @@ function methodsOf({
   };
 }
 
-function registryOf(render: RenderControl | undefined, clock: Clock): Registry {
+function createRegistry(render: RenderControl | undefined, clock: Clock): Registry {
   const registry = new Registry();
   collectDefaultMetrics({ register: registry });
   if (render !== undefined) registerRenderMetrics(registry, render, clock);
   return registry;
 }
 
-/** The fork's field names. */
-interface Health {
+/** The response of `/ready/detailed`, with the field names of confd's fork. */
+interface BackendHealth {
   readonly healthy: boolean;
   readonly message: string;
   readonly duration_ms: number;
@@ -246,9 +250,9 @@ interface Health {
   readonly details: Readonly<Record<string, string>>;
 }
 
-async function healthOf(render: Pick<RenderControl, 'status'>, clock: Clock): Promise<Health> {
+async function checkBackend(render: Pick<RenderControl, 'status'>, clock: Clock): Promise<BackendHealth> {
   const startMs = clock.monotonicMs();
-  const { status, message } = await answerOf(render, clock);
+  const { status, message } = await requestStatus(render, clock);
   const source = status?.source ?? '';
   // A source that no resource wants to watch counts as healthy.
   const healthy = status !== undefined && ['connected', 'idle'].includes(status.sourceState);
@@ -265,14 +269,14 @@ async function healthOf(render: Pick<RenderControl, 'status'>, clock: Clock): Pr
 }
 
 /** The renderer's status, or the reason why there is none. */
-async function answerOf(
+async function requestStatus(
   render: Pick<RenderControl, 'status'>,
   clock: Clock,
 ): Promise<{ readonly status?: RenderStatusResponse; readonly message: string }> {
   try {
-    const status = await withTimeout(clock, PATIENCE_MS, render.status());
+    const status = await withTimeout(clock, STATUS_TIMEOUT_MS, render.status());
     if (status !== undefined) return { status, message: '' };
-    return { message: `the renderer did not respond within ${PATIENCE_MS / 1000} s` };
+    return { message: `the renderer did not respond within ${STATUS_TIMEOUT_MS / 1000} s` };
   } catch (error) {
     return { message: messageOf(error) };
   }

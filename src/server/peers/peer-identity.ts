@@ -18,12 +18,12 @@ export function peerListenerAccess(
   return admitsClients ? 'open' : 'authenticated';
 }
 
-/** A member accepts the same certificates from those it connects to as from those who connect to it. */
+/** Checks the certificate of a peer that this member connects to, by the same rules as for incoming connections. */
 export function checkPeerIdentity(
   host: string,
   certificate: PeerCertificate,
   tls: ListenerTls,
 ): Error | undefined {
-  const refusal = certificateRejection(new X509Certificate(certificate.raw), tls, "the member's");
-  return refusal === undefined ? checkServerIdentity(host, certificate) : new Error(refusal);
+  const rejection = certificateRejection(new X509Certificate(certificate.raw), tls, "the member's");
+  return rejection === undefined ? checkServerIdentity(host, certificate) : new Error(rejection);
 }

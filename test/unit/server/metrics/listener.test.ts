@@ -17,7 +17,7 @@ const clock = new NodeClock();
 let listener: MetricsListener | undefined;
 afterEach(() => listener?.close());
 
-/** A renderer that answers as `status` says. */
+/** A renderer whose status comes from `status`. */
 function renderer(status: () => Promise<Partial<RenderStatusResponse>>): RenderControl {
   const unused = () => Promise.reject(new Error('not used'));
   return {
@@ -36,17 +36,17 @@ async function open(render: RenderControl | undefined, registry?: Registry, logs
   listener = await openMetricsListener('127.0.0.1:0', { render, registry, clock, log: silentLog, logsIn });
   const url = `http://${listener.address}`;
   return async (path: string) => {
-    const answer = await fetch(url + path);
-    return [answer.status, await answer.text()] as const;
+    const response = await fetch(url + path);
+    return [response.status, await response.text()] as const;
   };
 }
 
-const well = { source: 'etcdv3', sourceState: 'connected', sourceWhere: 'h:2379', filesKnown: true };
+const healthy = { source: 'etcdv3', sourceState: 'connected', sourceWhere: 'h:2379', filesKnown: true };
 
 describe('--metrics-addr', () => {
-  it('tells of a process that runs, a backend that answers and files that are in sync', async () => {
+  it('reports a live process, a reachable backend and files that are up to date', async () => {
     const resources = [ResourceStatus.fromPartial({ name: 'a', dest: '/a', state: 'in_sync' })];
-    const get = await open(renderer(async () => ({ ...well, sourceRevision: 7, resources })));
+    const get = await open(renderer(async () => ({ ...healthy, sourceRevision: 7, resources })));
     expect(await get('/health')).toEqual([200, 'ok']);
     expect(await get('/ready')).toEqual([200, 'ok']);
     expect(await get('/readyz/render')).toEqual([200, 'ok\n']);
@@ -67,13 +67,13 @@ describe('--metrics-addr', () => {
     expect((await get('/v2/keys'))[0]).toBe(404);
   });
 
-  it('is not ready while the backend is away, and says which files are not in sync', async () => {
+  it('is not ready while the backend is unreachable, and lists the files that are not up to date', async () => {
     const resources = [
       ResourceStatus.fromPartial({ dest: '/a', state: 'in_sync' }),
       ResourceStatus.fromPartial({ dest: '/b', state: 'failed', lastError: 'one\n  two' }),
       ResourceStatus.fromPartial({ dest: '/c', state: 'pending', pending: 'reload' }),
     ];
-    const lost = { ...well, sourceState: 'lost', sourceError: 'connection refused', resources };
+    const lost = { ...healthy, sourceState: 'lost', sourceError: 'connection refused', resources };
     const get = await open(renderer(async () => lost));
     expect(await get('/health')).toEqual([200, 'ok']);
     expect(await get('/ready')).toEqual([503, 'backend unhealthy: connection refused']);
@@ -85,10 +85,10 @@ describe('--metrics-addr', () => {
   });
 
   it('is not ready before the keys were loaded, nor with a renderer that has ended', async () => {
-    let answer = () => Promise.resolve({ ...well, filesKnown: false });
-    const get = await open(renderer(() => answer()));
+    let status = () => Promise.resolve({ ...healthy, filesKnown: false });
+    const get = await open(renderer(() => status()));
     expect(await get('/readyz/render')).toEqual([503, 'the keys are not loaded yet\n']);
-    answer = () => Promise.reject(new Error('the renderer is not running'));
+    status = () => Promise.reject(new Error('the renderer is not running'));
     expect(await get('/readyz/render')).toEqual([503, 'see confetctl render status\n']);
     expect(await get('/ready')).toEqual([503, 'backend unhealthy: the renderer is not running']);
     expect(await get('/health')).toEqual([200, 'ok']);
@@ -112,29 +112,29 @@ describe('--metrics-addr', () => {
     expect(parseMetricsAddress(text)).toEqual({ host, port });
   });
 
-  it.each(['9100', 'http://a:1', ':65536', '::1:80', 'a:b', ':'])('%s is none', (text) => {
+  it.each(['9100', 'http://a:1', ':65536', '::1:80', 'a:b', ':'])('%s is not an address', (text) => {
     expect(() => parseMetricsAddress(text)).toThrow(`--metrics-addr ${text}: expected HOST:PORT or :PORT`);
   });
 
-  it('rejects a port that is taken, and a host that isn’t this one’s', async () => {
+  it('rejects a port that is in use, and an address of another host', async () => {
     const other = createServer();
     await new Promise<void>((resolve) => {
       other.listen(0, '127.0.0.1', resolve);
     });
     const { port } = other.address() as { port: number };
-    const subjects = { render: undefined, registry: undefined, clock, log: silentLog, logsIn: false };
-    await expect(openMetricsListener(`127.0.0.1:${port}`, subjects)).rejects.toMatchObject({
+    const options = { render: undefined, registry: undefined, clock, log: silentLog, logsIn: false };
+    await expect(openMetricsListener(`127.0.0.1:${port}`, options)).rejects.toMatchObject({
       code: 'port_in_use',
       message: `--metrics-addr 127.0.0.1:${port}: the port is in use: choose another port, or stop the process that uses it`,
     });
-    await expect(openMetricsListener('192.0.2.1:1', subjects)).rejects.toMatchObject({ code: 'unavailable' });
+    await expect(openMetricsListener('192.0.2.1:1', options)).rejects.toMatchObject({ code: 'unavailable' });
     other.close();
   });
 
   it('doesn’t say why a file isn’t ready, with or without users', async () => {
     const member = new FakeMember();
     const resources = [ResourceStatus.fromPartial({ dest: '/a', state: 'failed', lastError: 'secret' })];
-    const render = renderer(async () => ({ ...well, resources }));
+    const render = renderer(async () => ({ ...healthy, resources }));
     listener = await openMetricsListener('127.0.0.1:0', {
       render,
       registry: undefined,
@@ -151,7 +151,7 @@ describe('--metrics-addr', () => {
 
   it('has etcd’s /health and probes on --listen-metrics-urls', async () => {
     const member = new FakeMember();
-    const subjects = {
+    const options = {
       render: undefined,
       registry: new Registry(),
       member,
@@ -159,7 +159,7 @@ describe('--metrics-addr', () => {
       log: silentLog,
       logsIn: false,
     };
-    const [fork, etcd] = await openMetricsListeners('127.0.0.1:0', ['http://127.0.0.1:0'], subjects);
+    const [fork, etcd] = await openMetricsListeners('127.0.0.1:0', ['http://127.0.0.1:0'], options);
     const health = async (of: MetricsListener | undefined) =>
       (await fetch(`http://${of?.address}/health`)).text();
     expect([await health(fork), await health(etcd)]).toEqual(['ok', '{"health":"true"}']);
@@ -172,19 +172,19 @@ describe('--metrics-addr', () => {
   });
 
   it('also listens on --listen-metrics-urls, or on none of the addresses', async () => {
-    const subjects = { render: undefined, registry: new Registry(), clock, log: silentLog, logsIn: false };
-    const opened = await openMetricsListeners('127.0.0.1:0', ['http://127.0.0.1:0'], subjects);
+    const options = { render: undefined, registry: new Registry(), clock, log: silentLog, logsIn: false };
+    const opened = await openMetricsListeners('127.0.0.1:0', ['http://127.0.0.1:0'], options);
     for (const { address } of opened) expect((await fetch(`http://${address}/health`)).status).toBe(200);
     const [free = '', taken = ''] = opened.map(({ address }) => address);
     await opened[0]?.close();
-    await expect(openMetricsListeners(free, [`http://${taken}`], subjects)).rejects.toThrow(
+    await expect(openMetricsListeners(free, [`http://${taken}`], options)).rejects.toThrow(
       `--listen-metrics-urls ${taken}: the port is in use`,
     );
-    await expect(openMetricsListeners('', ['ftp://a:1'], subjects)).rejects.toThrow(
+    await expect(openMetricsListeners('', ['ftp://a:1'], options)).rejects.toThrow(
       '--listen-metrics-urls ftp://a:1: expected http://HOST:PORT or https://HOST:PORT',
     );
     // The first one was closed again.
-    listener = await openMetricsListener(free, subjects);
+    listener = await openMetricsListener(free, options);
     await opened[1]?.close();
   });
 });
