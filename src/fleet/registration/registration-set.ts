@@ -8,7 +8,7 @@ import { Registration, type RegistrationPorts } from './registration.js';
 import type { RegistrationState } from './state.js';
 import { describeFailedRemoval, describeRegistration } from './state.js';
 
-export interface RegistrationSetPorts extends Omit<RegistrationPorts, 'onChange'> {
+interface RegistrationSetPorts extends Omit<RegistrationPorts, 'onChange'> {
   readonly log: Log;
   readonly check: (probe: Probe) => HealthCheck;
 }

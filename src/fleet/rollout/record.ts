@@ -26,6 +26,7 @@ const RolloutRecordSchema = v.object({
 export type RolloutRecord = Readonly<v.InferOutput<typeof RolloutRecordSchema>>;
 
 export const ROLLOUTS_PREFIX = `${RESERVED_DIRECTORY}rollouts/`;
+/** In the store, slots are called turns: in this prefix, and in the field `turns` of a record. */
 const SLOTS_PREFIX = `${RESERVED_DIRECTORY}turns/`;
 
 /** The key that exists while a host holds a slot. Its lease limits how long that can be. */

@@ -17,9 +17,7 @@ export interface SlotPorts {
 }
 
 const RETRY_MS = 1_000;
-/**
- * Retry interval while the rollout is watched. The watch may be broken, or a host may have died while holding a slot.
- */
+/** Retry interval despite the watch, which may be broken, and doesn't show a host that has died in its slot. */
 const WATCHED_RETRY_MS = 15_000;
 const RELEASE_BACKOFF: Backoff = { initialMs: RETRY_MS, maxMs: 10_000 };
 const MAX_REASON_LENGTH = 1_000;

@@ -73,10 +73,14 @@ async function findEntry(lookup: Lookup, key: number | string): Promise<Buffers 
 }
 
 function findNameSync(lookup: Lookup, id: number): string | undefined {
-  for (const bytes of BUFFER_BYTES) {
-    const buffers = allocate(bytes);
-    const errno: number = libc()[lookup](id, buffers.entry, buffers.strings, bytes, buffers.result);
-    if (errno !== constants.errno.ERANGE) return buffers.result[0] === 0n ? undefined : decodeName(buffers);
+  try {
+    for (const bytes of BUFFER_BYTES) {
+      const buffers = allocate(bytes);
+      const errno: number = libc()[lookup](id, buffers.entry, buffers.strings, bytes, buffers.result);
+      if (errno !== constants.errno.ERANGE) return buffers.result[0] === 0n ? undefined : decodeName(buffers);
+    }
+  } catch {
+    // If libc can't be loaded, that must not replace the error that the caller is describing.
   }
   return undefined;
 }

@@ -9,7 +9,7 @@ import type { Hook } from '../confdir/index.js';
 import type { HookBatch } from './input.js';
 import { HookRunner } from './runner.js';
 
-export interface HookSetPorts {
+interface HookSetPorts {
   readonly source: Source;
   readonly run: RunCommand;
   readonly clock: Clock;

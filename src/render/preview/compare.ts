@@ -8,7 +8,7 @@ export interface Difference {
   readonly dest: string;
   readonly resource: string;
   readonly status: 'in sync' | 'would change' | 'would be removed' | 'held' | 'failed';
-  /** Why the file is held or failed. */
+  /** Why the file is blocked (`held`) or has failed. */
   readonly reason: string;
   /** Changes of mode, owner and group, and whether the file is new, with one sentence for each. */
   readonly attributes: readonly string[];
@@ -23,16 +23,17 @@ type Context = Pick<DiffOptions, 'context'>;
 
 /** Compares a file with its destination on disk. The destination must have been inspected. */
 export function compareWithDisk(file: PreviewFile, options: Context): Difference {
-  const { resource, content, held, error, look } = file;
+  const { resource, content, blockedReason, error, observed } = file;
   const common = { dest: resource.dest, resource: resource.name, keys: [], moreKeys: 0 };
   const unchanged = { ...common, attributes: [], diff: '' };
   if (error !== '') return { ...unchanged, status: 'failed', reason: error };
-  if (held !== '') return { ...unchanged, status: 'held', reason: held };
-  if (look === undefined || (content === undefined && look.now === undefined))
+  if (blockedReason !== '') return { ...unchanged, status: 'held', reason: blockedReason };
+  if (observed === undefined || (content === undefined && observed.now === undefined))
     return { ...unchanged, status: 'in sync', reason: '' };
-  const before = look.now?.content;
+  const before = observed.now?.content;
   const diff = contentDiff(file, before, content, options);
-  const attributes = content === undefined ? ['is removed with its item'] : describeAttributeChanges(look);
+  const attributes =
+    content === undefined ? ['is removed with its item'] : describeAttributeChanges(observed);
   const status =
     content === undefined
       ? 'would be removed'
@@ -75,7 +76,7 @@ export function compareRevisions(
   ] as const;
   for (const status of ['failed', 'held'] as const) {
     for (const [file, revision] of sides) {
-      const reason = status === 'failed' ? file?.error : file?.held;
+      const reason = status === 'failed' ? file?.error : file?.blockedReason;
       if (reason !== undefined && reason !== '')
         return { ...common, status, reason: `at revision ${revision}: ${reason}`, diff: '' };
     }

@@ -16,7 +16,7 @@ export interface FileDocument {
   readonly line: number;
   readonly template: string;
   readonly status: Difference['status'] | 'rendered' | 'ok';
-  /** Why the file is held. */
+  /** Why the file is blocked (`held`). */
   readonly reason?: string;
   /** Set if the text and the diff are left out. */
   readonly sensitive?: true;
@@ -35,12 +35,12 @@ export interface FileDocument {
 
 /** Converts a file and its comparison to a document. */
 export function fileDocument(
-  { resource, content, held, error, isSensitive }: PreviewFile,
+  { resource, content, blockedReason, error, isSensitive }: PreviewFile,
   difference: Difference | undefined,
   withText: boolean,
 ): FileDocument {
-  const plainStatus = error !== '' ? 'failed' : held !== '' ? 'held' : 'rendered';
-  const reason = difference?.status === 'held' ? difference.reason : held;
+  const plainStatus = error !== '' ? 'failed' : blockedReason !== '' ? 'held' : 'rendered';
+  const reason = difference?.status === 'held' ? difference.reason : blockedReason;
   const failure = difference?.status === 'failed' ? difference.reason : error;
   return {
     ...documentHeader(resource),

@@ -44,7 +44,7 @@ export interface PreviewFile {
   /** Undefined if rendering failed, or if the file would be removed with its item. */
   readonly content: Buffer | undefined;
   /** Why the update of the destination would be blocked; empty if it wouldn't. */
-  readonly held: string;
+  readonly blockedReason: string;
   /** The error; empty if there is none. */
   readonly error: string;
   /** Warnings about keys that the template has skipped. */
@@ -52,18 +52,18 @@ export interface PreviewFile {
   /** The keys that the render looked up; undefined if it failed before that. */
   readonly dependencies: Dependencies | undefined;
   /** The observed state of the destination; undefined if it wasn't requested or can't be inspected. */
-  readonly look: Look | undefined;
+  readonly observed: Look | undefined;
   /** Whether the content may include secrets of the host, as far as that is known. */
   readonly isPrivate: boolean;
   /** Whether the content is shown only on explicit request. The error is already redacted. */
   readonly isSensitive: boolean;
 }
 
-export interface RenderOptions {
+interface RenderOptions {
   /** Whether to inspect the destinations, for a comparison. */
   readonly disk: boolean;
   /** Whether to ignore groups, so that one file's failure doesn't block the other files of its group. */
-  readonly alone?: boolean;
+  readonly ignoreGroups?: boolean;
 }
 
 /** Maximum number of concurrent renders and comparisons. */
@@ -147,7 +147,7 @@ export class RevisionPreview {
     const files = await mapConcurrently(needed, RENDER_CONCURRENCY, (resource) =>
       this.#render(resource, options.disk),
     );
-    const results = options.alone === true ? files : files.map((file) => blockWithGroup(file, files));
+    const results = options.ignoreGroups === true ? files : files.map((file) => blockWithGroup(file, files));
     return results.filter(({ resource }) => isSelected(resource));
   }
 
@@ -173,31 +173,31 @@ export class RevisionPreview {
     const context = this.#context;
     const template = await this.#templates.usable(resource.srcPath);
     const target = await createTarget(resource, template, context.states);
-    let held = context.pauses.reason(resource.dest) ?? '';
-    let found = await examine(target, context, { disk });
-    if (found.draft === undefined && found.obstacle instanceof Hold && !resource.absent) {
-      held ||= found.obstacle.message;
+    let blockedReason = context.pauses.reason(resource.dest) ?? '';
+    let examined = await examine(target, context, { disk });
+    if (examined.draft === undefined && examined.obstacle instanceof Hold && !resource.absent) {
+      blockedReason ||= examined.obstacle.message;
       // A guard blocks the file, but its content is still worth showing. If rendering fails without the guard, the
       // guard's reason is the better message.
       const unguarded = new Target({ ...resource, minEntries: 0 }, newState(resource.dest));
       unguarded.template = target.template;
       const unguardedResult = await examine(unguarded, context, { disk });
-      if (unguardedResult.draft !== undefined) found = unguardedResult;
+      if (unguardedResult.draft !== undefined) examined = unguardedResult;
     }
-    const { draft, look, obstacle } = found;
-    const keptBecause = look && reasonToKeep(target, look);
-    if (keptBecause !== undefined) held ||= `no longer wanted, but stays: ${keptBecause}`;
-    if (obstacle instanceof Hold) held ||= obstacle.message;
-    const error = obstacle === undefined || obstacle instanceof Hold ? '' : messageOf(obstacle);
-    const isPrivate = target.inputs.isPrivate || look === undefined;
+    const { draft, look: observed, obstacle: thrown } = examined;
+    const keptBecause = observed && reasonToKeep(target, observed);
+    if (keptBecause !== undefined) blockedReason ||= `no longer wanted, but stays: ${keptBecause}`;
+    if (thrown instanceof Hold) blockedReason ||= thrown.message;
+    const error = thrown === undefined || thrown instanceof Hold ? '' : messageOf(thrown);
+    const isPrivate = target.inputs.isPrivate || observed === undefined;
     return {
       resource,
       content: draft?.content,
-      held,
+      blockedReason,
       error,
       warnings: draft?.warnings ?? [],
       dependencies: target.dependencies,
-      look,
+      observed,
       isPrivate,
       isSensitive: context.sensitivity.isSensitive(resource),
     };
@@ -211,12 +211,12 @@ export function byDest(files: readonly PreviewFile[]): ReadonlyMap<string, Previ
 /** Blocks a file if another file of its group can't be installed, because a group is swapped as a whole. */
 function blockWithGroup(file: PreviewFile, all: readonly PreviewFile[]): PreviewFile {
   const { groupName, dest } = file.resource;
-  if (groupName === undefined || file.held !== '' || file.error !== '') return file;
+  if (groupName === undefined || file.blockedReason !== '' || file.error !== '') return file;
   const blocker = all.find(
-    ({ resource, held, error }) =>
-      resource.groupName === groupName && resource.dest !== dest && (held !== '' || error !== ''),
+    ({ resource, blockedReason, error }) =>
+      resource.groupName === groupName && resource.dest !== dest && (blockedReason !== '' || error !== ''),
   );
   if (blocker === undefined) return file;
-  const held = `its group waits for ${blocker.resource.dest}: ${blocker.error || blocker.held}`;
-  return { ...file, held };
+  const blockedReason = `its group waits for ${blocker.resource.dest}: ${blocker.error || blocker.blockedReason}`;
+  return { ...file, blockedReason };
 }

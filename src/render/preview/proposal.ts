@@ -38,7 +38,7 @@ export async function previewProposedKeys(
   const before = await previewer.at(snapshot, affected);
   const after = await previewer.at(changed, affected);
   // Groups are ignored, so that each file is reported with its own problem only.
-  const options = { disk: changedAt > 0, alone: true };
+  const options = { disk: changedAt > 0, ignoreGroups: true };
   const oldFiles = byDest(await before.render(() => true, options));
   const newFiles = byDest(await after.render(() => true, options));
   const files: PreviewedFile[] = [];
@@ -72,7 +72,7 @@ function compareFiles(
   const diffIsPrivate = before?.isPrivate === true || after?.isPrivate === true;
   const sensitive = file.isSensitive;
   const common = { dest, subtrees, diffIsPrivate, sensitive };
-  const { error = '', held = '', content } = after ?? {};
+  const { error = '', blockedReason = '', content } = after ?? {};
   if (error !== '') return { ...common, status: 'failed', reason: error, diff: '' };
   // A file that can't be rendered at present has nothing to compare with.
   const isKnown = before === undefined || before.error === '';
@@ -80,7 +80,7 @@ function compareFiles(
   if (isKnown && (oldContent === undefined ? content === undefined : content?.equals(oldContent) === true))
     return undefined;
   const diff = isKnown && !sensitive ? unifiedDiff(dest, oldContent, content) : '';
-  if (held !== '') return { ...common, status: 'held', reason: held, diff };
+  if (blockedReason !== '') return { ...common, status: 'held', reason: blockedReason, diff };
   const status = content === undefined ? 'removed' : before === undefined ? 'new' : 'changed';
   return { ...common, status, reason: '', diff };
 }

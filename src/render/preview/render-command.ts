@@ -185,12 +185,12 @@ function printContents({ files }: RenderResult, { showsSensitive, color }: Rende
 
 /** Explains why a file failed to render or is blocked; undefined if neither is the case. */
 function describeFailure(
-  { resource, held, error }: PreviewFile,
+  { resource, blockedReason, error }: PreviewFile,
   difference: Difference | undefined,
 ): string | undefined {
   const { status, reason } =
     difference?.status === 'failed' || difference?.status === 'held'
       ? difference
-      : { status: error === '' ? 'held' : 'failed', reason: error || held };
+      : { status: error === '' ? 'held' : 'failed', reason: error || blockedReason };
   return reason === '' ? undefined : `${resource.dest}: ${status}: ${reason}`;
 }

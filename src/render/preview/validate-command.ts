@@ -142,7 +142,7 @@ export async function checkMockOutput(
   { path, keys, runsCheckCommands }: MockData,
 ): Promise<CheckedFiles> {
   const preview = await previewer.at(keys, resources);
-  const rendered = await preview.render(() => true, { disk: false, alone: true });
+  const rendered = await preview.render(() => true, { disk: false, ignoreGroups: true });
   const files: FileDocument[] = [];
   const problems = preview.errors.map((message) => locateError(message, NO_RESOURCE));
   for (const message of preview.warnings)
@@ -168,13 +168,13 @@ export async function checkMockOutput(
 }
 
 function renderedFileProblems(
-  { resource, held, error, warnings }: PreviewFile,
+  { resource, blockedReason, error, warnings }: PreviewFile,
   check: FileDocument['check'],
 ): readonly Problem[] {
   const { dest, position } = resource;
   const problems: Problem[] = [];
   if (error !== '') problems.push(locateError(error, resource));
-  else if (held !== '') problems.push({ severity: 'warning', ...position, message: held });
+  else if (blockedReason !== '') problems.push({ severity: 'warning', ...position, message: blockedReason });
   else if (check?.ok === false)
     problems.push({ severity: 'error', ...position, message: `${dest}: ${check.outcome}` });
   for (const warning of warnings)
@@ -184,8 +184,8 @@ function renderedFileProblems(
 
 /** Runs the check command on a copy of the file, in a temporary directory that is removed afterwards. */
 async function runCheckCommand(preview: RevisionPreview, file: PreviewFile): Promise<FileDocument['check']> {
-  const { resource, content, held, error } = file;
-  if (resource.checkCmd === undefined || content === undefined || held !== '' || error !== '')
+  const { resource, content, blockedReason, error } = file;
+  if (resource.checkCmd === undefined || content === undefined || blockedReason !== '' || error !== '')
     return undefined;
   // A copy keeps the name of its file, and names may be equal, so each copy gets its own directory.
   const directory = await mkdtemp(join(tmpdir(), 'confetd-validate-'));

@@ -11,7 +11,7 @@ import { checkReference, type KeyReference } from './references.js';
 const MAX_FILES = 10_000;
 const MAX_DEPTH = 32;
 
-export interface ValidationOptions {
+interface ValidationOptions {
   readonly ports: RenderPorts;
   /** The directory that contains conf.d and templates. */
   readonly confdir: string;
@@ -20,7 +20,7 @@ export interface ValidationOptions {
   readonly all: boolean;
 }
 
-export interface Validation {
+interface Validation {
   /** All checked templates and partials, sorted. */
   readonly templates: readonly string[];
   readonly problems: readonly Problem[];

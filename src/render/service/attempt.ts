@@ -38,7 +38,7 @@ export interface ServiceState {
   portsBeforeChange: ReadonlySet<number>;
 }
 
-export interface AttemptOptions {
+interface AttemptOptions {
   readonly spec: ServiceSpec;
   readonly host: Host;
   readonly strategy: ProofStrategy;
@@ -240,10 +240,10 @@ export class Attempt {
     hadPidFile = false,
   ): AttemptResult {
     const { state } = this.#options;
-    const looksStopped = lookup.state === 'stopped';
-    if (looksStopped && (lookup.unit === undefined ? hadPidFile : lookup.unit.state === 'inactive'))
+    const appearsStopped = lookup.state === 'stopped';
+    if (appearsStopped && (lookup.unit === undefined ? hadPidFile : lookup.unit.state === 'inactive'))
       return { ...result, status: 'stopped', reason: describeStopped(lookup) };
-    state.hasCrashed = looksStopped;
+    state.hasCrashed = appearsStopped;
     return { ...result, status: 'rejected' };
   }
 
@@ -457,7 +457,7 @@ function unverifiablePoll(cause: string): ProofPoll {
 }
 
 /** Records what was done to a service, and how long it took. */
-export class StepRecorder {
+class StepRecorder {
   readonly recorded: ServiceStep[] = [];
   readonly #clock: Clock;
 

@@ -83,7 +83,7 @@ export interface Sockets {
   connect(host: string, port: number, signal: AbortSignal): Promise<void>;
 }
 
-export interface HostFile {
+interface HostFile {
   readonly text: string;
   /** Modification time in milliseconds since the Unix epoch. */
   readonly changedMs: number;

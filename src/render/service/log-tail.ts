@@ -5,7 +5,7 @@ const MAX_LINES = 20;
 const JOURNAL_TIMEOUT_MS = 5_000;
 
 /** Reads the last lines that a service has logged since {@link markLogEnd}. */
-export type ReadLogTail = () => Promise<string>;
+type ReadLogTail = () => Promise<string>;
 
 /** Remembers the current end of a service's log file or journal. */
 export async function markLogEnd(spec: ServiceSpec, host: Host): Promise<ReadLogTail> {

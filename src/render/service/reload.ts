@@ -11,7 +11,7 @@ import type { FileChange, ServiceChange, ServiceSpec } from './types.js';
 /** Time for a new process to install its signal handlers. nginx first spends 2.5 s retrying a port that is in use. */
 const SIGNAL_HANDLER_TIMEOUT_MS = 3_000;
 
-export interface ReloadResult {
+interface ReloadResult {
   readonly ok: boolean;
   /** Such as `nginx -s reload: exit 0`. */
   readonly text: string;

@@ -132,14 +132,14 @@ class ManagedService implements Service {
   #inspect<T>(
     action: (main: ProcessInfo | undefined, signal: AbortSignal) => Promise<T | undefined>,
   ): Promise<T | undefined> {
-    const inspect = async (deadline: AbortSignal): Promise<T | undefined> => {
+    const findAndRun = async (deadline: AbortSignal): Promise<T | undefined> => {
       const lookup = await findMainProcess(this.#spec, this.#host, this.#state.lastMain, deadline);
       if (lookup.state === 'running') return action(lookup.main, deadline);
       return lookup.state === 'crashed' ? action(undefined, deadline) : undefined;
     };
     const inspectWithTimeout = (): Promise<T | undefined> =>
       withDeadline(this.#host.clock, INSPECT_TIMEOUT_MS, undefined, (deadline) =>
-        unlessAborted(inspect(deadline), deadline),
+        unlessAborted(findAndRun(deadline), deadline),
       );
     return this.#locks.run(this.#spec, inspectWithTimeout).catch(() => undefined);
   }

@@ -159,7 +159,7 @@ test(`one of ${HOSTS} hosts refuses a change: at most ${PARALLEL} others change 
   await Promise.all(
     rigs.map(async (rig) => {
       await rig.renderer.idle();
-      // Whoever waits for its turn asks again when its clock says so.
+      // Whoever waits for a rollout slot asks again when its clock says so.
       await eventually(
         async () => {
           await rig.advance(2_000);

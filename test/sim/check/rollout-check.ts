@@ -6,7 +6,7 @@ import type { Model } from './model.js';
 /** A change of a host's service, from the reload until the service has been healthy for a while, or is restored. */
 interface Change {
   readonly content: string;
-  /** End of the turn. If the host is still changing then, it is down or hangs, and the others needn't wait any longer. */
+  /** End of the slot. If the host is still changing then, it is down or hangs, and the others needn't wait any longer. */
   readonly untilMs: number;
   isOver: boolean;
 }
@@ -14,13 +14,13 @@ interface Change {
 interface Host {
   /** The file with which confetd was started: the change to it began earlier, or the whole host has started with it. */
   found: string | undefined;
-  /** When its last turn began, and when the lease ends. */
+  /** When its last slot began, and when the lease ends. */
   grantedMs: number;
   untilMs: number;
   change: Change | undefined;
   /**
    * What its service has refused, when, and how many others began later. A host that was disturbed since then, or whose
-   * turn was over, may not have told the others.
+   * slot was over, may not have told the others.
    */
   refused: { readonly content: string; readonly atMs: number; later: number } | undefined;
 }

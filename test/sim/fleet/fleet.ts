@@ -19,11 +19,11 @@ const CHANGE_MS = 9_000;
 const PUT_MS = 3_000;
 const BAD = 0.3;
 const FAULT_MS = 3_000;
-/** Some hosts are away for longer than a turn may take. */
+/** Some hosts are away for longer than a slot may be held. */
 const MAX_AWAY_MS = 30_000;
 /** Steps of a change, in most of which something can be lost. */
 const STEPS = 60;
-/** Time until all hosts have the last change, including the turns of hosts that were down. */
+/** Time until all hosts have the last change, including the slots of hosts that were down. */
 const SETTLE_MS = 200_000;
 const LOOK_MS = 1_000;
 
@@ -154,7 +154,7 @@ export class Fleet {
       await this.#resume();
       if (clock.monotonicMs() > untilMs) {
         const behind = this.#hosts.filter(isBehind).map(({ label, file }) => `${label} has ${file}`);
-        findings.add('no turn is lost for ever', `${DIRECTORY} is ${value()}, but ${behind.join(', ')}`);
+        findings.add('no slot is lost for ever', `${DIRECTORY} is ${value()}, but ${behind.join(', ')}`);
         return;
       }
       await sleep(clock, LOOK_MS);

@@ -47,7 +47,7 @@ interface Life {
 
 /**
  * A host outside of the cluster, with a service and with confetd's real renderer, which asks the cluster for the host's
- * turns. The service goes on running when confetd ends.
+ * slots. The service goes on running when confetd ends.
  */
 export class RenderingHost {
   readonly label: string;
@@ -115,14 +115,12 @@ export class RenderingHost {
       acquire: async (request) => {
         const askedMs = clock.monotonicMs();
         const admission = await slots.acquire(request);
-        this.#say(
-          admission.status === 'granted' ? 'has its turn' : `${admission.status}: ${admission.reason}`,
-        );
+        this.#say(admission.status === 'granted' ? 'has a slot' : `${admission.status}: ${admission.reason}`);
         if (admission.status === 'granted') this.#check.granted(this.label, askedMs + request.limitMs);
         return admission;
       },
       release: (rollout, failure) => {
-        this.#say(`ends its turn ${failure}`);
+        this.#say(`releases its slot ${failure}`);
         return slots.release(rollout, failure);
       },
     };
@@ -270,7 +268,7 @@ export class RenderingHost {
     this.#end();
   }
 
-  /** Confetd is started again later, at times long after its turn. */
+  /** Confetd is started again later, at times long after its slot. */
   #end(): void {
     if (this.#life === undefined) return;
     this.#life.process.die();

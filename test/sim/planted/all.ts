@@ -4,12 +4,12 @@ import { applyBeforeSync } from './apply-before-sync.js';
 import { countLearner } from './count-learner.js';
 import { countStall } from './count-stall.js';
 import { dropSegmentEarly } from './drop-segment-early.js';
-import { endTurnEarly } from './end-turn-early.js';
 import { expireOnFollower } from './expire-on-follower.js';
 import { goOnAfterFailedSync } from './go-on-after-failed-sync.js';
 import { keepFailureSecret } from './keep-failure-secret.js';
 import { letWipedMemberVote } from './let-wiped-member-vote.js';
 import { readWithoutRound } from './read-without-round.js';
+import { releaseSlotEarly } from './release-slot-early.js';
 import { reuseReadContext } from './reuse-read-context.js';
 import { showHalfAnEntry } from './show-half-an-entry.js';
 import { skipVoteSync } from './skip-vote-sync.js';
@@ -33,7 +33,7 @@ export const PLANTED: readonly Planted[] = [
   expireOnFollower,
   countStall,
   showHalfAnEntry,
-  endTurnEarly,
+  releaseSlotEarly,
   trustOldKeys,
   keepFailureSecret,
 ];

@@ -11,7 +11,7 @@ export interface ProcessList {
 }
 
 /** The state of a server in the running process. */
-export interface RunningServer {
+interface RunningServer {
   readonly address: string;
   readonly port: number;
   readonly weight: number;

@@ -136,7 +136,7 @@ async function runInSlices<Item, Result>(
   return results;
 }
 
-/** Returns '' if the process has ended. */
+/** Returns '' if the process has exited. */
 function read(path: string): string {
   return orElse(() => readFileSync(path, 'utf8'), '');
 }

@@ -3,7 +3,7 @@ import { MIN_RELOAD_INTERVAL_MS } from '../types.js';
 import type { ChildExit, ExecChild, StartChild } from './child.js';
 import type { ExecSettings } from './settings.js';
 
-export interface SupervisorPorts {
+interface SupervisorPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -21,8 +21,8 @@ const ORPHAN_GRACE_MS = 1_000;
 
 /**
  * Supervises one child that uses the files: starts it when they are complete, signals or restarts it when they change,
- * and terminates it with the daemon. If the child exits by itself, the daemon exits as well, so that whoever started the
- * daemon can react.
+ * and terminates it with the daemon. If the child exits by itself, the daemon exits as well, so that whoever started
+ * the daemon can react.
  */
 export class Supervisor {
   readonly #settings: ExecSettings;

@@ -10,24 +10,32 @@ import { Rig, resource, sourceOf } from '../engine/rig.js';
 interface Setup {
   readonly stateDirectory?: string;
   readonly disk?: boolean;
-  readonly alone?: boolean;
+  readonly ignoreGroups?: boolean;
   readonly only?: string;
 }
 
 async function preview(
   rig: Rig,
   resources: readonly Resource[],
-  { stateDirectory, disk = true, alone = false, only }: Setup = {},
+  { stateDirectory, disk = true, ignoreGroups = false, only }: Setup = {},
 ): Promise<{ readonly files: readonly PreviewFile[]; readonly errors: readonly string[] }> {
   const { signal } = new AbortController();
   const previewer = new Previewer({ ports: rig.ports, confdir: '/c', stateDirectory, strict: false, signal });
   const revision = await previewer.at(await rig.source.load(), resources);
-  const files = await revision.render(({ dest }) => only === undefined || dest === only, { disk, alone });
+  const files = await revision.render(({ dest }) => only === undefined || dest === only, {
+    disk,
+    ignoreGroups,
+  });
   return { files, errors: revision.errors };
 }
 
 const texts = (files: readonly PreviewFile[]): unknown[] =>
-  files.map(({ resource: { dest }, content, held, error }) => [dest, content?.toString(), held, error]);
+  files.map(({ resource: { dest }, content, blockedReason, error }) => [
+    dest,
+    content?.toString(),
+    blockedReason,
+    error,
+  ]);
 
 const FOR_EACH = {
   for_each: { glob: '/sites/*', root: '/sites', subtrees: ['/sites'], prune: true },
@@ -101,8 +109,8 @@ describe('a preview', () => {
     expect(texts(files)).toEqual([
       ['/out/x', '1', 'its group waits for /out/y: /c/templates/y.hbs:1:1: key does not exist: /none', ''],
     ]);
-    const { files: alone } = await preview(rig, group, { only: '/out/x', alone: true });
-    expect(texts(alone)).toEqual([['/out/x', '1', '', '']]);
+    const { files: ungrouped } = await preview(rig, group, { only: '/out/x', ignoreGroups: true });
+    expect(texts(ungrouped)).toEqual([['/out/x', '1', '', '']]);
   });
 
   it('rejects two items that claim one file, like the engine', async () => {

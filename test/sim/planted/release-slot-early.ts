@@ -2,9 +2,9 @@ import { SlotCoordinator } from '../../../src/fleet/rollout/slot-coordinator.js'
 import { wrap } from '../wrap.js';
 import type { Planted } from './types.js';
 
-/** A host gives its turn back as soon as it has it, instead of after the service has been healthy for a while. */
-export const endTurnEarly: Planted = {
-  name: 'end a turn early',
+/** A host releases its slot as soon as it has it, instead of after the service has been healthy for a while. */
+export const releaseSlotEarly: Planted = {
+  name: 'release a slot early',
   profile: 'rollouts',
   seeds: 5,
   plant: () =>
