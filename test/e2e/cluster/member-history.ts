@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import * as mvcc from '../../../src/proto/generated/etcd_kv.js';
 import { bytes, Rpc, type Watching } from '../../compat/etcd/rpc.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
-import type { Value } from '../../support/linearizability/types.js';
+import type { Value } from '../../support/linearizability/history.js';
 
 /** A change as a watch tells it. */
 export interface Change {

@@ -8,8 +8,8 @@ import {
 } from '../../../src/proto/generated/etcd_rpc.js';
 import { bytes, put, range } from '../../compat/etcd/rpc.js';
 import type { Cluster } from '../../support/cluster.js';
-import { History, type Pending } from '../../support/linearizability/history.js';
-import type { Action, Answer, Value } from '../../support/linearizability/types.js';
+import type { Action, Output, Value } from '../../support/linearizability/history.js';
+import { History, type PendingCall } from '../../support/linearizability/history.js';
 import { NIGHTLY } from '../../support/nightly.js';
 import { type Answered, channelTo, unary } from '../../support/unary.js';
 
@@ -175,7 +175,7 @@ export class Workload {
     key: string,
     action: Action,
     patienceMs: number,
-  ): Promise<Answer | undefined> {
+  ): Promise<Output | undefined> {
     const { members } = this.#cluster;
     const endpoint = members[at % members.length]?.endpoint ?? '';
     let channel = this.#channels.get(endpoint);
@@ -187,7 +187,7 @@ export class Workload {
     const done = await perform(channel, key, action, patienceMs);
     if ('response' in done) {
       const { answer, written } = done.response;
-      pending.answered(answer);
+      pending.ok(answer);
       if (written !== undefined) this.#acknowledge(written);
       return answer;
     }
@@ -195,10 +195,10 @@ export class Workload {
     return undefined;
   }
 
-  #failed(pending: Pending, action: Action, { code, details }: { code: number; details: string }): void {
+  #failed(pending: PendingCall, action: Action, { code, details }: { code: number; details: string }): void {
     const neverSent = details.includes('No connection established');
     if (action.kind === 'get' || neverSent || CERTAIN_REFUSALS.includes(code)) {
-      pending.refused();
+      pending.fail();
       return;
     }
     this.unknown++;
@@ -217,7 +217,7 @@ export class Workload {
 }
 
 interface Done {
-  readonly answer: Answer;
+  readonly answer: Output;
   /** What it changed, if it did. */
   readonly written: Acknowledged | undefined;
 }

@@ -1,6 +1,6 @@
 import type * as rpc from '../../../src/proto/generated/etcd_rpc.js';
 import { checkLinearizable } from '../../support/linearizability/check.js';
-import type { Action, Answer, Operation as Call } from '../../support/linearizability/types.js';
+import type { Action, Operation as Call, Output } from '../../support/linearizability/history.js';
 import type { Findings } from '../findings.js';
 import { isLinearizable, type Operation } from './operation.js';
 
@@ -25,8 +25,8 @@ function toCall(operation: Operation): Call | undefined {
     const { key, rangeEnd } = request.range;
     if (rangeEnd.length > 0 || response === undefined || !isRegister(key)) return undefined;
     const [kv] = (response as rpc.RangeResponse).kvs;
-    const answer: Answer = { kind: 'found', value: kv?.value.toString('latin1') ?? null };
-    return { client, key: key.toString(), action: { kind: 'get' }, called, returned, answer };
+    const output: Output = { kind: 'found', value: kv?.value.toString('latin1') ?? null };
+    return { client, key: key.toString(), action: { kind: 'get' }, called, returned, output };
   }
   const mutation = mutationOf(operation);
   return mutation === undefined ? undefined : { client, called, returned, ...mutation };
@@ -35,18 +35,18 @@ function toCall(operation: Operation): Call | undefined {
 function mutationOf({
   request,
   response,
-}: Operation): { key: string; action: Action; answer: Answer | undefined } | undefined {
+}: Operation): { key: string; action: Action; output: Output | undefined } | undefined {
   if (request.kind === 'put' && isRegister(request.put.key)) {
     const { key, value } = request.put;
-    const answer: Answer | undefined = response && { kind: 'done' };
-    return { key: key.toString(), action: { kind: 'put', value: value.toString('latin1') }, answer };
+    const output: Output | undefined = response && { kind: 'done' };
+    return { key: key.toString(), action: { kind: 'put', value: value.toString('latin1') }, output };
   }
   if (request.kind === 'delete' && isRegister(request.delete.key)) {
-    const answer: Answer | undefined = response && {
+    const output: Output | undefined = response && {
       kind: 'changed',
       changed: (response as rpc.DeleteRangeResponse).deleted > 0,
     };
-    return { key: request.delete.key.toString(), action: { kind: 'delete' }, answer };
+    return { key: request.delete.key.toString(), action: { kind: 'delete' }, output };
   }
   if (request.kind !== 'txn') return undefined;
   const { compare, success } = request.txn;
@@ -58,11 +58,11 @@ function mutationOf({
     expected: guard?.$case === 'value' ? guard.value.toString('latin1') : null,
     value: swap.value.value.toString('latin1'),
   };
-  const answer: Answer | undefined = response && {
+  const output: Output | undefined = response && {
     kind: 'changed',
     changed: (response as rpc.TxnResponse).succeeded,
   };
-  return { key: swap.value.key.toString(), action, answer };
+  return { key: swap.value.key.toString(), action, output };
 }
 
 function isRegister(key: Buffer): boolean {

@@ -1,28 +1,28 @@
-import type { Action, Answer, Value } from './types.js';
+import type { Action, Output, Value } from './history.js';
 
-/** The answer doesn't fit what the key held. Not a {@link Value}. */
+/** Returned by {@link step} if a register with that value can't produce the output. */
 export const IMPOSSIBLE = Symbol('impossible');
 
 /**
- * The sequential specification: what a key holds after an action that found `held` and was answered so; without an
- * answer whatever it would have been told is right.
+ * The sequential specification of a register: returns its value after `action`. An unknown output is consistent with
+ * any value.
  */
-export function step(held: Value, action: Action, answer: Answer | undefined): Value | typeof IMPOSSIBLE {
+export function step(current: Value, action: Action, output: Output | undefined): Value | typeof IMPOSSIBLE {
   switch (action.kind) {
     case 'put':
       return action.value;
     case 'get':
-      return answer?.kind === 'found' && answer.value !== held ? IMPOSSIBLE : held;
+      return output?.kind === 'found' && output.value !== current ? IMPOSSIBLE : current;
     case 'delete':
-      return fits(answer, held !== null) ? null : IMPOSSIBLE;
+      return isConsistent(output, current !== null) ? null : IMPOSSIBLE;
     case 'compareAndSwap': {
-      const swapped = held === action.expected;
-      if (!fits(answer, swapped)) return IMPOSSIBLE;
-      return swapped ? action.value : held;
+      const swapped = current === action.expected;
+      if (!isConsistent(output, swapped)) return IMPOSSIBLE;
+      return swapped ? action.value : current;
     }
   }
 }
 
-function fits(answer: Answer | undefined, changed: boolean): boolean {
-  return answer?.kind !== 'changed' || answer.changed === changed;
+function isConsistent(output: Output | undefined, changed: boolean): boolean {
+  return output?.kind !== 'changed' || output.changed === changed;
 }

@@ -1,27 +1,27 @@
+import type { Operation, Value } from './history.js';
 import { IMPOSSIBLE, step } from './register.js';
-import type { Operation, Value } from './types.js';
 
 export interface SearchResult {
-  /** Undefined: the steps didn't suffice. */
+  /** Undefined if the limit of steps was reached. */
   readonly linearizable: boolean | undefined;
   readonly steps: number;
 }
 
-/** A place in the search: what the operations taken so far leave, and what may be taken next. */
+/** A state of the depth-first search: the register's value so far, and the operations that may be linearized next. */
 interface Frame {
-  readonly held: Value;
-  /** Known operations, by their call, that are all taken below this one. */
+  readonly value: Value;
+  /** All completed operations below this index are linearized. */
   readonly low: number;
   readonly candidates: readonly number[];
   next: number;
-  /** The candidate that the frame above this one has taken. */
-  taken: number;
+  /** The candidate that led to the next frame, to be undone when backtracking. */
+  linearized: number;
 }
 
 /**
- * Whether the operations of one key can be put into an order that the register explains and that keeps every operation
- * which ended before another was called in front of it. Wing and Gong's search (1993) with Lowe's memory of the places
- * it has been to (2017, section 3): a place is the set of operations taken and the value they left.
+ * Searches for a linearization of one key's operations: a total order that is valid for a register and respects real
+ * time. This is Wing and Gong's algorithm (1993) with Lowe's cache of visited states (2017, section 3). A state is the
+ * set of linearized operations and the resulting value.
  */
 export function searchOrder(
   operations: readonly Operation[],
@@ -32,27 +32,27 @@ export function searchOrder(
 }
 
 class Search {
-  /** By their call. */
+  /** Completed operations, sorted by call time. */
   readonly #known: readonly Operation[];
-  /** These may be left out. By their call. */
+  /** Operations with an unknown outcome, sorted by call time. A linearization may omit them. */
   readonly #unknown: readonly Operation[];
-  /** Of the known, then of the unknown. */
-  readonly #taken: Uint8Array;
+  /** One flag per operation: first those of `#known`, then those of `#unknown`. */
+  readonly #linearized: Uint8Array;
   readonly #initial: Value;
   readonly #maxSteps: number;
-  readonly #seen = new Set<string>();
+  readonly #visited = new Set<string>();
 
   constructor(operations: readonly Operation[], initial: Value, maxSteps: number) {
     const byCall = [...operations].sort((a, b) => a.called - b.called);
-    this.#known = byCall.filter(({ answer }) => answer !== undefined);
-    this.#unknown = byCall.filter(({ answer }) => answer === undefined);
-    this.#taken = new Uint8Array(this.#known.length + this.#unknown.length);
+    this.#known = byCall.filter(({ output }) => output !== undefined);
+    this.#unknown = byCall.filter(({ output }) => output === undefined);
+    this.#linearized = new Uint8Array(this.#known.length + this.#unknown.length);
     this.#initial = initial;
     this.#maxSteps = maxSteps;
   }
 
   run(): SearchResult {
-    const taken = this.#taken;
+    const linearized = this.#linearized;
     let steps = 0;
     const frames: Frame[] = [this.#frame(this.#initial, 0)];
     for (;;) {
@@ -62,21 +62,21 @@ class Search {
       const candidate = frame.candidates[frame.next++];
       if (candidate === undefined) {
         frames.pop();
-        const below = frames.at(-1);
-        if (below !== undefined) taken[below.taken] = 0;
+        const parent = frames.at(-1);
+        if (parent !== undefined) linearized[parent.linearized] = 0;
         continue;
       }
       if (++steps > this.#maxSteps) return { linearizable: undefined, steps };
-      const { action, answer } = this.#operation(candidate);
-      const held = step(frame.held, action, answer);
-      if (held === IMPOSSIBLE) continue;
-      taken[candidate] = 1;
-      const low = this.#lowFrom(frame.low);
-      if (this.#isNew(low, held)) {
-        frame.taken = candidate;
-        frames.push(this.#frame(held, low));
+      const { action, output } = this.#operation(candidate);
+      const value = step(frame.value, action, output);
+      if (value === IMPOSSIBLE) continue;
+      linearized[candidate] = 1;
+      const low = this.#firstRemaining(frame.low);
+      if (this.#visit(low, value)) {
+        frame.linearized = candidate;
+        frames.push(this.#frame(value, low));
       } else {
-        taken[candidate] = 0;
+        linearized[candidate] = 0;
       }
     }
   }
@@ -86,85 +86,89 @@ class Search {
   }
 
   /**
-   * May be taken next: whatever was called before the first return of those not taken. Most orders are by return, but what
-   * leaves the value that another one found comes before that one: so the most likely is tried first.
+   * The candidates are the operations that were called before the earliest return of any remaining operation. They are
+   * sorted so that the likeliest is tried first: by return time, except that a write precedes the reads of its value.
    */
-  #frame(held: Value, low: number): Frame {
+  #frame(value: Value, low: number): Frame {
     const known: number[] = [];
     let firstReturn = Number.POSITIVE_INFINITY;
     for (let index = low; index < this.#known.length; index++) {
       const operation = this.#operation(index);
       if (operation.called > firstReturn) break;
-      if (this.#taken[index] === 1) continue;
+      if (this.#linearized[index] === 1) continue;
       known.push(index);
       firstReturn = Math.min(firstReturn, operation.returned);
     }
     const open = known.filter((index) => this.#operation(index).called <= firstReturn);
-    for (let index = this.#known.length; index < this.#taken.length; index++) {
+    for (let index = this.#known.length; index < this.#linearized.length; index++) {
       if (this.#operation(index).called > firstReturn) break;
-      if (this.#taken[index] === 0) open.push(index);
+      if (this.#linearized[index] === 0) open.push(index);
     }
     const waiting = open
       .map((index) => this.#operation(index))
-      .filter((operation) => !awaits(operation, held));
+      .filter((operation) => !dependsOn(operation, value));
     const candidates = open
-      .map((index) => ({ index, rank: this.#rank(index, held, waiting) }))
+      .map((index) => ({ index, rank: this.#rank(index, value, waiting) }))
       .filter(({ rank }) => rank !== undefined)
       .sort((a, b) => Number(a.rank) - Number(b.rank))
       .map(({ index }) => index);
-    return { held, low, candidates, next: 0, taken: -1 };
+    return { value, low, candidates, next: 0, linearized: -1 };
   }
 
   /**
-   * When this operation, or the first one that waits for what it leaves, returned; undefined if it isn't worth trying.
+   * The earliest return time of this operation and of those that depend on the value it writes; undefined if it needn't
+   * be tried.
    *
-   * Each operation of unknown outcome would double the places to be searched. But from an order that explains a history
-   * one without effect can be left out, and so can one whose effect the next one doesn't look at, for that then is a
-   * write: only those are tried whose effect another candidate is waiting for.
+   * Each operation with an unknown outcome would double the search space. But a linearization remains valid without
+   * such an operation if it has no effect, or if its effect is overwritten unobserved. So it is tried only if another
+   * candidate depends on its value.
    */
-  #rank(index: number, held: Value, waiting: readonly Operation[]): number | undefined {
-    const { action, answer, returned } = this.#operation(index);
-    const left = step(held, action, answer);
-    if (left === IMPOSSIBLE) return undefined;
-    if (left === held) return answer === undefined ? undefined : returned;
+  #rank(index: number, value: Value, waiting: readonly Operation[]): number | undefined {
+    const { action, output, returned } = this.#operation(index);
+    const nextValue = step(value, action, output);
+    if (nextValue === IMPOSSIBLE) return undefined;
+    if (nextValue === value) return output === undefined ? undefined : returned;
     let rank = returned;
-    let awaited = false;
+    let isNeeded = false;
     for (const other of waiting) {
-      if (!awaits(other, left)) continue;
-      awaited = true;
+      if (!dependsOn(other, nextValue)) continue;
+      isNeeded = true;
       rank = Math.min(rank, other.returned);
     }
-    return answer === undefined && !awaited ? undefined : rank;
+    return output === undefined && !isNeeded ? undefined : rank;
   }
 
-  #lowFrom(low: number): number {
+  #firstRemaining(low: number): number {
     let index = low;
-    while (index < this.#known.length && this.#taken[index] === 1) index++;
+    while (index < this.#known.length && this.#linearized[index] === 1) index++;
     return index;
   }
 
-  /** Exact, not a digest: a collision would call a bad history bad wrongly. */
-  #isNew(low: number, held: Value): boolean {
-    // Beyond `low` only what overlaps its operation can be taken.
+  /**
+   * Marks a state as visited, and returns whether it is new. The key is exact, because a hash collision could make a
+   * valid history fail.
+   */
+  #visit(low: number, value: Value): boolean {
+    // Beyond `low`, only operations that are concurrent with that one can be linearized already.
     const limit = this.#known[low]?.returned ?? Number.NEGATIVE_INFINITY;
-    let place = `${low}`;
+    let key = `${low}`;
     for (let index = low + 1; index < this.#known.length; index++) {
       if (this.#operation(index).called > limit) break;
-      if (this.#taken[index] === 1) place += `,${index - low}`;
+      if (this.#linearized[index] === 1) key += `,${index - low}`;
     }
-    place += '?';
-    for (let index = this.#known.length; index < this.#taken.length; index++) {
-      if (this.#taken[index] === 1) place += `${index - this.#known.length},`;
+    key += '?';
+    for (let index = this.#known.length; index < this.#linearized.length; index++) {
+      if (this.#linearized[index] === 1) key += `${index - this.#known.length},`;
     }
-    place += held === null ? '' : `=${held}`;
-    const { size } = this.#seen;
-    return this.#seen.add(place).size > size;
+    key += value === null ? '' : `=${value}`;
+    const { size } = this.#visited;
+    return this.#visited.add(key).size > size;
   }
 }
 
-/** Whether `held` is what this operation may find, where it matters to it what it finds. */
-function awaits({ action, answer }: Operation, held: Value): boolean {
+/** Whether the operation reads the register, and is consistent with this value. */
+function dependsOn({ action, output }: Operation, value: Value): boolean {
   if (action.kind === 'put') return false;
-  if (answer === undefined) return action.kind === 'compareAndSwap' && action.expected === held;
-  return step(held, action, answer) !== IMPOSSIBLE;
+  if (output === undefined) return action.kind === 'compareAndSwap' && action.expected === value;
+  return step(value, action, output) !== IMPOSSIBLE;
 }

@@ -2,23 +2,23 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Prng } from '../../../../src/lib/prng.js';
 import { checkLinearizable } from '../../../support/linearizability/check.js';
+import type { Action, Operation, Output } from '../../../support/linearizability/history.js';
 import { History } from '../../../support/linearizability/history.js';
-import type { Action, Answer, Operation } from '../../../support/linearizability/types.js';
 import { anyHistory, bruteForce, followedBy, KEY, registerHistory } from './histories.js';
 
-const DONE: Answer = { kind: 'done' };
+const DONE: Output = { kind: 'done' };
 const GET: Action = { kind: 'get' };
 const put = (value: string): Action => ({ kind: 'put', value });
-const found = (value: string | null): Answer => ({ kind: 'found', value });
+const found = (value: string | null): Output => ({ kind: 'found', value });
 const known = (history: readonly Operation[]): Operation[] =>
-  history.filter(({ answer }) => answer !== undefined);
+  history.filter(({ output }) => output !== undefined);
 
 function verdict(history: readonly Operation[]): string {
   return checkLinearizable(history).verdict;
 }
 
-describe('what a register did is linearizable', () => {
-  test('calls that overlap at random, some of unknown outcome', () => {
+describe('histories of a real register are linearizable', () => {
+  test('random concurrent calls, some with an unknown outcome', () => {
     fc.assert(
       fc.property(registerHistory(60), (history) => verdict(history) === 'linearizable'),
       { numRuns: 500 },
@@ -40,9 +40,9 @@ describe('what a register did is linearizable', () => {
         const lost = random.chance(0.03);
         underWay.push(() => {
           if (writes && !(lost && random.chance(0.5))) held = value;
-          const answer = writes ? DONE : found(held);
+          const output = writes ? DONE : found(held);
           if (lost) call.unknown();
-          else call.answered(answer);
+          else call.ok(output);
           free.push(client);
         });
       }
@@ -55,13 +55,13 @@ describe('what a register did is linearizable', () => {
   });
 });
 
-describe('what no register does is not', () => {
+describe('anomalies are not linearizable', () => {
   const fails = (change: (history: Operation[]) => Operation[]): void => {
     fc.assert(
       fc.property(registerHistory(40), (history) => {
-        // A call without an answer may take effect at any time, also after what is added: that would explain it.
+        // A call with an unknown outcome could take effect after the appended calls, and so explain them.
         const result = checkLinearizable(change(known(history)));
-        // Without them a history may be wrong already: either way it must not pass.
+        // Without those calls the history may already be invalid. It must fail in either case.
         return result.verdict === 'not linearizable';
       }),
       { numRuns: 300 },
@@ -76,7 +76,7 @@ describe('what no register does is not', () => {
     fails((history) => followedBy(history, [{ kind: 'delete' }, DONE], [put('x'), DONE], [GET, found(null)]));
   });
 
-  test('a swap that was answered but not made', () => {
+  test('an acknowledged compare-and-swap without effect', () => {
     const swap: Action = { kind: 'compareAndSwap', expected: 'x', value: 'y' };
     fails((history) =>
       followedBy(history, [put('x'), DONE], [swap, { kind: 'changed', changed: true }], [GET, found('x')]),
@@ -100,7 +100,7 @@ describe('what no register does is not', () => {
           action: put(value),
           called: start,
           returned: start + 90,
-          answer: DONE,
+          output: DONE,
         }),
       );
       return [...sequential, ...overlapping];
@@ -116,7 +116,7 @@ describe('what no register does is not', () => {
           action: GET,
           called: at,
           returned: at + 5,
-          answer: found('ghost'),
+          output: found('ghost'),
         };
         const result = checkLinearizable([...history, ghost]);
         return result.verdict === 'not linearizable' && result.prefix.some(({ client }) => client === 'g');
@@ -125,7 +125,7 @@ describe('what no register does is not', () => {
   });
 });
 
-test('the verdict is that of every order tried', () => {
+test('agrees with a brute-force search', () => {
   const verdicts = { true: 0, false: 0 };
   fc.assert(
     fc.property(fc.oneof(anyHistory(6), anyHistory(4), registerHistory(7)), (history) => {
@@ -135,11 +135,11 @@ test('the verdict is that of every order tried', () => {
     }),
     { numRuns: 10_000 },
   );
-  // Otherwise this has compared little.
+  // Both verdicts must be frequent, or the comparison would prove little.
   expect(Math.min(verdicts.true, verdicts.false)).toBeGreaterThan(300);
 });
 
-test('the prefix it tells fails, and without its last answer passes', () => {
+test('reports the shortest prefix that is not linearizable', () => {
   let failures = 0;
   fc.assert(
     fc.property(anyHistory(12), (history) => {
@@ -149,7 +149,7 @@ test('the prefix it tells fails, and without its last answer passes', () => {
       const last = known(result.prefix).reduce((a, b) => (b.returned >= a.returned ? b : a));
       expect(bruteForce(result.prefix)).toBe(false);
       const before = result.prefix.map((one) =>
-        one === last ? { ...one, returned: Number.POSITIVE_INFINITY, answer: undefined } : one,
+        one === last ? { ...one, returned: Number.POSITIVE_INFINITY, output: undefined } : one,
       );
       expect(bruteForce(before)).toBe(true);
     }),
@@ -165,7 +165,7 @@ describe('unknown outcomes', () => {
     action,
     called,
     returned: Number.POSITIVE_INFINITY,
-    answer: undefined,
+    output: undefined,
   });
 
   test('take effect long after the call', () => {
@@ -194,7 +194,7 @@ describe('unknown outcomes', () => {
   });
 });
 
-test('keys are checked apart: a history is wrong if one key is', () => {
+test('checks keys separately, and fails if any key fails', () => {
   const good = followedBy([], [put('x'), DONE], [GET, found('x')]);
   const other = good.map((operation) => ({ ...operation, key: 'other' }));
   expect(verdict([...good, ...other])).toBe('linearizable');
@@ -205,13 +205,13 @@ test('keys are checked apart: a history is wrong if one key is', () => {
   expect(result).toMatchObject({ verdict: 'not linearizable', key: 'other' });
 });
 
-test('keys begin with what they are said to hold', () => {
+test('starts from the given initial values', () => {
   const history = followedBy([], [GET, found('x')]);
   expect(verdict(history)).toBe('not linearizable');
   expect(checkLinearizable(history, { initial: new Map([[KEY, 'x']]) }).verdict).toBe('linearizable');
 });
 
-test('a failure is told one line an operation, with an arrow at the answer that fits no order', () => {
+test('explains a failure with one line per operation, and an arrow at the culprit', () => {
   const history = followedBy(
     [],
     [put('old'), DONE],
@@ -222,7 +222,7 @@ test('a failure is told one line an operation, with an arrow at the answer that 
   const result = checkLinearizable(history);
   expect('explanation' in result ? result.explanation : '').toBe(
     [
-      'key "k": no order explains the answer marked by an arrow',
+      'key "k": no linearization explains the operation marked by an arrow',
       '  after0 1–1.5 put "old": done',
       '  after1 3–3.5 put "new": done',
       '→ after2 5–5.5 get: "old"',
@@ -234,7 +234,7 @@ test('a failure is told one line an operation, with an arrow at the answer that 
   );
 });
 
-test('a search beyond its limit says so instead of hanging', () => {
+test('is undecided if the search exceeds its limit', () => {
   const writes = Array.from(
     { length: 30 },
     (_, index): Operation => ({
@@ -243,19 +243,19 @@ test('a search beyond its limit says so instead of hanging', () => {
       action: put(`${index}`),
       called: 0,
       returned: Number.POSITIVE_INFINITY,
-      answer: undefined,
+      output: undefined,
     }),
   );
   // Each of them matters to some read, and the last read fits none.
-  const reads = writes.map((_, index): [Action, Answer] => [GET, found(`${index}`)]);
+  const reads = writes.map((_, index): [Action, Output] => [GET, found(`${index}`)]);
   const history = followedBy(writes, ...reads, [GET, found('0')]);
   const limited = checkLinearizable(history.toReversed(), { maxSteps: 20 });
   expect(limited).toMatchObject({ verdict: 'undecided', key: KEY });
   expect(checkLinearizable(history).verdict).toBe('not linearizable');
 });
 
-test('an answer that doesn’t fit its call, or its time, is an error of whoever recorded it', () => {
-  expect(() => verdict(followedBy([], [GET, DONE]))).toThrow('done is no answer to a get');
+test('throws if an output doesn’t fit its action, or precedes its call', () => {
+  expect(() => verdict(followedBy([], [GET, DONE]))).toThrow('done is not a valid output of a get');
   const [backwards] = followedBy([], [GET, found(null)]);
   expect(() => verdict(backwards === undefined ? [] : [{ ...backwards, called: 99 }])).toThrow(
     'before it was called',
@@ -263,30 +263,30 @@ test('an answer that doesn’t fit its call, or its time, is an error of whoever
 });
 
 describe('History', () => {
-  test('keeps times apart under a clock that stands still, and at the size of a date', () => {
+  test('keeps timestamps distinct if the clock stands still, even at the size of Date.now()', () => {
     for (const now of [0, Date.UTC(2030, 0)]) {
       const history = new History(() => now);
-      for (let count = 0; count < 3; count++) history.call('c', KEY, GET).answered(found(null));
+      for (let count = 0; count < 3; count++) history.call('c', KEY, GET).ok(found(null));
       const times = history.operations.flatMap(({ called, returned }) => [called, returned]);
       expect(new Set(times).size).toBe(6);
       expect(times).toEqual(times.toSorted((a, b) => a - b));
     }
   });
 
-  test('forgets what was refused, keeps what has no answer as unknown', () => {
+  test('drops failed calls, and keeps pending ones with an unknown outcome', () => {
     const history = new History(() => 0);
-    history.call('a', KEY, put('1')).refused();
+    history.call('a', KEY, put('1')).fail();
     history.call('b', KEY, put('2')).unknown();
     history.call('c', KEY, put('3'));
-    expect(history.operations.map(({ client, answer, returned }) => [client, answer, returned])).toEqual([
+    expect(history.operations.map(({ client, output, returned }) => [client, output, returned])).toEqual([
       ['b', undefined, Number.POSITIVE_INFINITY],
       ['c', undefined, Number.POSITIVE_INFINITY],
     ]);
   });
 
-  test('a call ends once', () => {
+  test('a call can be completed only once', () => {
     const call = new History(() => 0).call('a', KEY, GET);
-    call.answered(found(null));
+    call.ok(found(null));
     expect(() => call.unknown()).toThrow('ended already');
   });
 });

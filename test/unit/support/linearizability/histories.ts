@@ -1,16 +1,16 @@
 import fc from 'fast-check';
+import type { Action, Operation, Output, Value } from '../../../support/linearizability/history.js';
 import { IMPOSSIBLE, step } from '../../../support/linearizability/register.js';
-import type { Action, Answer, Operation, Value } from '../../../support/linearizability/types.js';
 
 export const KEY = 'k';
 
-/** A call of a register that takes effect at `called + before`, if `effect`, and is answered `after` that, if `answered`. */
+/** A call that takes effect at `called + before` (if `effect`), and returns `after` later (if `completes`). */
 interface Plan {
   readonly action: Action;
   readonly called: number;
   readonly before: number;
   readonly after: number;
-  readonly answered: boolean;
+  readonly completes: boolean;
   readonly effect: boolean;
 }
 
@@ -27,14 +27,14 @@ export const action: fc.Arbitrary<Action> = fc.oneof(
   }),
 );
 
-/** What a real register did: calls overlap at random, some without an answer, of those some without effect. */
+/** Histories of a real register: calls overlap at random; some have an unknown outcome, and some of those no effect. */
 export function registerHistory(maxLength: number): fc.Arbitrary<Operation[]> {
   const plan: fc.Arbitrary<Plan> = fc.record({
     action,
     called: fc.nat(maxLength * 3),
     before: fc.nat(12),
     after: fc.nat(12),
-    answered: fc.integer({ min: 0, max: 9 }).map((ten) => ten > 0),
+    completes: fc.integer({ min: 0, max: 9 }).map((ten) => ten > 0),
     effect: fc.boolean(),
   });
   return fc.array(plan, { maxLength }).map(run);
@@ -46,22 +46,22 @@ function run(plans: readonly Plan[]): Operation[] {
   return [...plans]
     .sort((a, b) => point(a) - point(b))
     .map((plan, index) => {
-      const { action, called, after, answered, effect } = plan;
+      const { action, called, after, completes, effect } = plan;
       const before = held;
-      const answer = answerOf(before, action);
-      if (answered || effect) {
-        const next = step(before, action, answer);
+      const output = answerOf(before, action);
+      if (completes || effect) {
+        const next = step(before, action, output);
         if (next === IMPOSSIBLE) throw new Error('a register answers what is possible');
         held = next;
       }
-      const rest = answered
-        ? { returned: point(plan) + after, answer }
-        : { returned: Number.POSITIVE_INFINITY, answer: undefined };
+      const rest = completes
+        ? { returned: point(plan) + after, output }
+        : { returned: Number.POSITIVE_INFINITY, output: undefined };
       return { client: `c${index}`, key: KEY, action, called, ...rest };
     });
 }
 
-export function answerOf(held: Value, action: Action): Answer {
+export function answerOf(held: Value, action: Action): Output {
   switch (action.kind) {
     case 'put':
       return { kind: 'done' };
@@ -74,7 +74,7 @@ export function answerOf(held: Value, action: Action): Answer {
   }
 }
 
-/** Answers at random: most such histories are wrong. */
+/** Operations with random outputs. Most such histories aren't linearizable. */
 export function anyHistory(maxLength: number): fc.Arbitrary<Operation[]> {
   const operation = fc
     .record({
@@ -83,48 +83,48 @@ export function anyHistory(maxLength: number): fc.Arbitrary<Operation[]> {
       took: fc.nat(8),
       found: fc.option(value, { nil: null }),
       changed: fc.boolean(),
-      told: fc.boolean(),
-      answered: fc.integer({ min: 0, max: 3 }).map((four) => four > 0),
+      reportsChange: fc.boolean(),
+      completes: fc.integer({ min: 0, max: 3 }).map((four) => four > 0),
     })
-    .map(({ action, called, took, found, changed, told, answered }): Operation => {
-      const answers: Record<Action['kind'], Answer> = {
+    .map(({ action, called, took, found, changed, reportsChange, completes }): Operation => {
+      const answers: Record<Action['kind'], Output> = {
         put: { kind: 'done' },
         get: { kind: 'found', value: found },
-        delete: told ? { kind: 'changed', changed } : { kind: 'done' },
+        delete: reportsChange ? { kind: 'changed', changed } : { kind: 'done' },
         compareAndSwap: { kind: 'changed', changed },
       };
-      const rest = answered
-        ? { returned: called + took, answer: answers[action.kind] }
-        : { returned: Number.POSITIVE_INFINITY, answer: undefined };
+      const rest = completes
+        ? { returned: called + took, output: answers[action.kind] }
+        : { returned: Number.POSITIVE_INFINITY, output: undefined };
       return { client: 'c', key: KEY, action, called, ...rest };
     });
   return fc.array(operation, { maxLength });
 }
 
-/** Every order of every choice of the unknown: what linearizable means, and nothing clever. */
+/** The definition of linearizability by brute force: tries every order, with every subset of the unknown outcomes. */
 export function bruteForce(operations: readonly Operation[], held: Value = null): boolean {
-  if (operations.every(({ answer }) => answer === undefined)) return true;
+  if (operations.every(({ output }) => output === undefined)) return true;
   return operations.some((operation) => {
     const others = operations.filter((other) => other !== operation);
-    if (others.some((other) => other.answer !== undefined && other.returned < operation.called)) return false;
-    const next = step(held, operation.action, operation.answer);
+    if (others.some((other) => other.output !== undefined && other.returned < operation.called)) return false;
+    const next = step(held, operation.action, operation.output);
     return next !== IMPOSSIBLE && bruteForce(others, next);
   });
 }
 
-/** One after the other, after all of `history`. */
+/** Appends sequential calls that begin after all of `history`. */
 export function followedBy(
   history: readonly Operation[],
-  ...calls: readonly [Action, Answer][]
+  ...calls: readonly [Action, Output][]
 ): Operation[] {
   let time = Math.max(
     0,
-    ...history.filter(({ answer }) => answer !== undefined).map(({ returned }) => returned),
+    ...history.filter(({ output }) => output !== undefined).map(({ returned }) => returned),
   );
   time = Math.max(time, ...history.map(({ called }) => called));
-  const more = calls.map(([action, answer], index): Operation => {
+  const more = calls.map(([action, output], index): Operation => {
     time += 2;
-    return { client: `after${index}`, key: KEY, action, called: time - 1, returned: time - 0.5, answer };
+    return { client: `after${index}`, key: KEY, action, called: time - 1, returned: time - 0.5, output };
   });
   return [...history, ...more];
 }
