@@ -52,7 +52,7 @@ await build({
     /^(?!@grpc\/grpc-js|@js-sdsl\/ordered-map|prom-client|@opentelemetry\/api|tdigest|bintrees|p-limit|yocto-queue|valibot)[^./]/,
   platform: 'node',
   treeshake,
-  // The check takes each line of an index.ts for an import. test/e2e/render/onetime-start.test.ts sees what is loaded.
+  // The check takes each line of an index.ts for an import. test/e2e/render/onetime-imports.test.ts sees what is loaded.
   checks: { ineffectiveDynamicImport: false },
   output: {
     // Node.js loads CommonJS faster, and version 20 can keep only its compiled code: see bin/compile-cache-node20.cjs.

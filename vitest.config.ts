@@ -69,7 +69,7 @@ export default defineConfig({
           exclude: [UNIT],
           testTimeout: 120_000,
           hookTimeout: 120_000,
-          globalSetup: 'test/support/runner/reference.ts',
+          globalSetup: 'test/support/runner/report-etcd-version.ts',
           setupFiles: ['test/support/runner/after-file.ts'],
         },
       },

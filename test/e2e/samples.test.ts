@@ -2,7 +2,7 @@ import { cpSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { run } from '../support/child.js';
-import { confetctl, Daemon, eventually, fileThat, scratch } from '../support/daemon.js';
+import { confetctl, Daemon, eventually, scratch, waitForFile } from '../support/daemon.js';
 import { peer } from '../support/peers.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
@@ -45,8 +45,8 @@ describe('the samples', () => {
   };
 
   test('both files appear from an empty store, and nginx and haproxy accept them', async () => {
-    expect(await fileThat(nginx, (text) => text.includes('no such service'))).not.toContain('upstream');
-    await fileThat(haproxy, (text) => text.includes('frontend confetd'));
+    expect(await waitForFile(nginx, (text) => text.includes('no such service'))).not.toContain('upstream');
+    await waitForFile(haproxy, (text) => text.includes('frontend confetd'));
     await accepted();
   });
 
@@ -59,14 +59,14 @@ describe('the samples', () => {
       expect([code, stderr]).toEqual([0, '']);
     };
     await put('/services/web/a', '127.0.0.1:8001');
-    await fileThat(nginx, (text) => text.includes('server 127.0.0.1:8001; # a'));
-    await fileThat(haproxy, (text) => text.includes('server a 127.0.0.1:8001 check'));
+    await waitForFile(nginx, (text) => text.includes('server 127.0.0.1:8001; # a'));
+    await waitForFile(haproxy, (text) => text.includes('server a 127.0.0.1:8001 check'));
     await put('/services/web/b', '127.0.0.1:8002');
     await put('/services/api/x', '127.0.0.1:9001');
-    const text = await fileThat(nginx, (now) => now.includes('127.0.0.1:9001'));
+    const text = await waitForFile(nginx, (now) => now.includes('127.0.0.1:9001'));
     expect(text).toContain('upstream api {');
     expect(text).toContain('server 127.0.0.1:8002; # b');
-    await fileThat(
+    await waitForFile(
       haproxy,
       (now) => now.includes('backend api') && now.includes('server b 127.0.0.1:8002 check'),
     );
@@ -145,8 +145,8 @@ describe('the samples', () => {
 
   test('emptied again, both files are accepted again', async () => {
     expect((await daemon.confetctl('del', '--prefix', '/services')).stdout).toBe('4\n');
-    await fileThat(nginx, (text) => !text.includes('upstream'));
-    await fileThat(haproxy, (text) => !text.includes('backend web'));
+    await waitForFile(nginx, (text) => !text.includes('upstream'));
+    await waitForFile(haproxy, (text) => !text.includes('backend web'));
     await accepted();
     expect(existsSync(join(directory, 'data/member/wal'))).toBe(true);
   });

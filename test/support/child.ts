@@ -26,7 +26,7 @@ export interface ChildOptions {
 const alive = new Set<Child>();
 
 /** Ends whatever the tests of a file forgot, or could not end because they failed. */
-export async function endChildren(): Promise<void> {
+export async function killChildren(): Promise<void> {
   await Promise.all([...alive].map((child) => child.end('SIGKILL')));
 }
 process.on('exit', () => {
@@ -40,7 +40,7 @@ export class Child {
   readonly #name: string;
   #stdout = '';
   #stderr = '';
-  #waiting = new Set<() => void>();
+  #listeners = new Set<() => void>();
 
   constructor(program: string, args: readonly string[], options: ChildOptions = {}) {
     this.#name = [program, ...args].join(' ');
@@ -53,20 +53,20 @@ export class Child {
     if (options.open !== true) this.#process.stdin?.end(options.input);
     this.#process.stdout?.setEncoding('utf8').on('data', (text: string) => {
       this.#stdout += text;
-      this.#wake();
+      this.#notify();
     });
     this.#process.stderr?.setEncoding('utf8').on('data', (text: string) => {
       this.#stderr += text;
-      this.#wake();
+      this.#notify();
     });
     alive.add(this);
     this.exited = new Promise((resolve, reject) => {
-      const gone = (): void => {
+      const onExit = (): void => {
         alive.delete(this);
-        this.#wake();
+        this.#notify();
       };
       this.#process.once('error', (error) => {
-        gone();
+        onExit();
         reject(error);
       });
       this.#process.once('exit', (code, signal) => {
@@ -74,7 +74,7 @@ export class Child {
         setTimeout(() => this.#process.stdout?.destroy(), 2_000).unref();
         setTimeout(() => this.#process.stderr?.destroy(), 2_000).unref();
         this.#process.once('close', () => {
-          gone();
+          onExit();
           resolve({ code, signal });
         });
       });
@@ -118,7 +118,7 @@ export class Child {
 
   /** Resolves with the match once either stream holds it; rejects when the process ends first, or after the bound. */
   async printed(what: string | RegExp, timeoutMs = WAIT_MS): Promise<string> {
-    const found = (): string | undefined => {
+    const findMatch = (): string | undefined => {
       for (const text of [this.#stdout, this.#stderr]) {
         if (typeof what === 'string' ? text.includes(what) : what.test(text)) {
           return typeof what === 'string' ? what : (what.exec(text)?.[0] ?? '');
@@ -126,32 +126,32 @@ export class Child {
       }
       return undefined;
     };
-    await this.until(() => found() !== undefined, String(what), timeoutMs);
-    return found() ?? '';
+    await this.until(() => findMatch() !== undefined, String(what), timeoutMs);
+    return findMatch() ?? '';
   }
 
   /** As {@link printed}, for any condition on what was printed. */
-  until(holds: () => boolean, what: string, timeoutMs = WAIT_MS): Promise<void> {
+  until(condition: () => boolean, what: string, timeoutMs = WAIT_MS): Promise<void> {
     return new Promise((resolve, reject) => {
       const done = (finish: () => void): void => {
         clearTimeout(timer);
-        this.#waiting.delete(look);
+        this.#listeners.delete(check);
         finish();
       };
-      const fail = (why: string): void =>
-        done(() => reject(new Error(`${this.#name}: ${why} before ${what}:\n${this.output}`)));
-      const look = (): void => {
-        if (holds()) done(resolve);
+      const fail = (reason: string): void =>
+        done(() => reject(new Error(`${this.#name}: ${reason} before ${what}:\n${this.output}`)));
+      const check = (): void => {
+        if (condition()) done(resolve);
         else if (!alive.has(this)) fail('ended');
       };
       const timer = setTimeout(() => fail(`${timeoutMs} ms passed`), timeoutMs);
-      this.#waiting.add(look);
-      look();
+      this.#listeners.add(check);
+      check();
     });
   }
 
-  #wake(): void {
-    for (const look of [...this.#waiting]) look();
+  #notify(): void {
+    for (const check of [...this.#listeners]) check();
   }
 }
 

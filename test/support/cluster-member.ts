@@ -7,7 +7,7 @@ import {
 import { Child, type Exit } from './child.js';
 import { eventually, spawnConfetd } from './daemon.js';
 import { peer } from './peers.js';
-import { type Answered, channelTo, unary } from './unary.js';
+import { channelTo, type UnaryResult, unary } from './unary.js';
 
 export type ClusterKind = 'confetd' | 'etcd';
 
@@ -134,18 +134,18 @@ export class ClusterMember {
   }
 
   status(timeoutMs = 1_000): Promise<StatusResponse> {
-    return this.ask(MaintenanceService.status, StatusRequest.create(), timeoutMs);
+    return this.call(MaintenanceService.status, StatusRequest.create(), timeoutMs);
   }
 
   /** Its answer, over a channel of its own; rejects with the refusal. */
-  async ask<Q, R>(method: MethodDefinition<Q, R>, request: Q, timeoutMs = 10_000): Promise<R> {
-    const answered = await this.outcome(method, request, timeoutMs);
-    if ('response' in answered) return answered.response;
-    throw new Error(`${method.path} of ${this.name}: ${answered.code} ${answered.details}`);
+  async call<Q, R>(method: MethodDefinition<Q, R>, request: Q, timeoutMs = 10_000): Promise<R> {
+    const result = await this.tryCall(method, request, timeoutMs);
+    if ('response' in result) return result.response;
+    throw new Error(`${method.path} of ${this.name}: ${result.code} ${result.details}`);
   }
 
   /** As {@link ask}, but a refusal is an answer. */
-  outcome<Q, R>(method: MethodDefinition<Q, R>, request: Q, timeoutMs = 10_000): Promise<Answered<R>> {
+  tryCall<Q, R>(method: MethodDefinition<Q, R>, request: Q, timeoutMs = 10_000): Promise<UnaryResult<R>> {
     return unary(this.#client, method, request, timeoutMs);
   }
 

@@ -3,14 +3,14 @@ import { ClusterService, type Member, MemberAddRequest } from '../../src/proto/g
 import { type Result, run } from './child.js';
 import { type ClusterKind, ClusterMember } from './cluster-member.js';
 import { claimPort, eventually, scratch } from './daemon.js';
+import { PeerNetwork } from './peer-network.js';
 import { peer } from './peers.js';
-import { Wires } from './proxy.js';
 
 /** Whose clusters the tests run: `TEST_E2E_PEER=etcd` shows that what they ask for is no more than etcd does. */
 export const CLUSTER_KIND: ClusterKind = process.env.TEST_E2E_PEER === 'etcd' ? 'etcd' : 'confetd';
 
 /** Of a test with a cluster: for machines on which others work too. On a quiet one none takes ten seconds. */
-export const PATIENCE_MS = 90_000;
+export const CLUSTER_TEST_TIMEOUT_MS = 90_000;
 
 export interface ClusterOptions {
   readonly kind?: ClusterKind;
@@ -19,7 +19,7 @@ export interface ClusterOptions {
   readonly heartbeatMs?: number;
   readonly electionMs?: number;
   /** Puts {@link Cluster.wires} between the members. */
-  readonly wired?: boolean;
+  readonly proxied?: boolean;
   readonly token?: string;
   /** Our members also render; unless asked for, they don't. */
   readonly renders?: boolean;
@@ -34,7 +34,7 @@ export class Cluster {
   readonly kind: ClusterKind;
   readonly electionMs: number;
   /** Between the members, where asked for. */
-  readonly wires: Wires;
+  readonly network: PeerNetwork;
   readonly #options: ClusterOptions;
   readonly #members: ClusterMember[] = [];
 
@@ -42,17 +42,17 @@ export class Cluster {
     this.kind = options.kind ?? CLUSTER_KIND;
     this.electionMs = options.electionMs ?? 500;
     this.#options = options;
-    this.wires = new Wires(() => new Map(this.#members.map((member) => [member.pid, member.name])));
+    this.network = new PeerNetwork(() => new Map(this.#members.map((member) => [member.pid, member.name])));
   }
 
   /** Resolves once every member knows the leader. */
   static async start(options: ClusterOptions = {}): Promise<Cluster> {
     const cluster = new Cluster(options);
     const { size = 3 } = options;
-    for (let number = 1; number <= size; number++) await cluster.make(`m${number}`);
+    for (let number = 1; number <= size; number++) await cluster.createMember(`m${number}`);
     for (const member of cluster.members) member.start('new');
     try {
-      await cluster.settled();
+      await cluster.waitForStableLeader();
     } catch (error) {
       await cluster.close();
       throw error;
@@ -81,16 +81,16 @@ export class Cluster {
   }
 
   /** Resolves once all these members (unless given: those that run) know the same one of them as leader. */
-  async settled(among?: readonly ClusterMember[], timeoutMs = 30_000): Promise<ClusterMember> {
+  async waitForStableLeader(among?: readonly ClusterMember[], timeoutMs = 30_000): Promise<ClusterMember> {
     return eventually(
       async () => {
-        const asked = among ?? this.#members.filter(({ running }) => running);
-        const states = await Promise.all(asked.map((member) => member.status()));
+        const candidates = among ?? this.#members.filter(({ running }) => running);
+        const states = await Promise.all(candidates.map((member) => member.status()));
         const leaders = new Set(states.map(({ leader }) => leader));
         const [leader] = leaders;
         if (leaders.size !== 1 || leader === undefined || leader === 0n) throw new Error('no agreement');
         const at = states.findIndex(({ header }) => header?.memberId === leader);
-        const found = asked[at];
+        const found = candidates[at];
         if (found === undefined) throw new Error('the leader is none of them');
         return found;
       },
@@ -108,8 +108,10 @@ export class Cluster {
           const { header, leader, raftTerm } = state.value;
           if (leader === 0n || header?.memberId !== leader) continue;
           const votes = states.filter(
-            (one) =>
-              one.status === 'fulfilled' && one.value.leader === leader && one.value.raftTerm === raftTerm,
+            (entry) =>
+              entry.status === 'fulfilled' &&
+              entry.value.leader === leader &&
+              entry.value.raftTerm === raftTerm,
           );
           const found = this.#members[at];
           if (found !== undefined && votes.length > this.#members.length / 2) return found;
@@ -129,16 +131,16 @@ export class Cluster {
    * Asks `by` to add a member with this name; its first start, with an empty directory, is the caller's. Asks again while the
    * cluster is "unhealthy": until all have been connected for 5 s.
    */
-  async add(name: string, by: ClusterMember, isLearner = false): Promise<ClusterMember> {
-    const member = await this.make(name);
+  async add(name: string, via: ClusterMember, isLearner = false): Promise<ClusterMember> {
+    const member = await this.createMember(name);
     const request = MemberAddRequest.fromPartial({ peerURLs: [member.peerUrl], isLearner });
     const added = await eventually(
       async () => {
-        const answered = await by.outcome(ClusterService.memberAdd, request);
-        if (!('response' in answered) && answered.details.includes('unhealthy cluster')) {
-          throw new Error(answered.details);
+        const result = await via.tryCall(ClusterService.memberAdd, request);
+        if (!('response' in result) && result.details.includes('unhealthy cluster')) {
+          throw new Error(result.details);
         }
-        return answered;
+        return result;
       },
       { timeoutMs: 20_000 },
     );
@@ -147,9 +149,9 @@ export class Cluster {
   }
 
   /** Asks `by` to remove it. Its process and directory stay as they are. */
-  async remove(member: ClusterMember, by: ClusterMember): Promise<void> {
-    const ID = await this.idOf(member, by);
-    await by.ask(ClusterService.memberRemove, { ID });
+  async remove(member: ClusterMember, via: ClusterMember): Promise<void> {
+    const ID = await this.idOf(member, via);
+    await via.call(ClusterService.memberRemove, { ID });
     this.forget(member);
   }
 
@@ -159,9 +161,9 @@ export class Cluster {
   }
 
   /** As the members' list has it: by its peer URL, which it has before its name. */
-  async idOf(member: ClusterMember, by: ClusterMember): Promise<bigint> {
-    const { members } = await by.ask(ClusterService.memberList, { linearizable: true });
-    const found = members.find((one: Member) => one.peerURLs.includes(member.peerUrl));
+  async idOf(member: ClusterMember, via: ClusterMember): Promise<bigint> {
+    const { members } = await via.call(ClusterService.memberList, { linearizable: true });
+    const found = members.find((entry: Member) => entry.peerURLs.includes(member.peerUrl));
     if (found === undefined) throw new Error(`${member.name} is not in the members' list`);
     return found.ID;
   }
@@ -182,14 +184,14 @@ export class Cluster {
   /** Kills what runs. */
   async close(): Promise<void> {
     await Promise.all(this.#members.map((member) => member.close()));
-    await this.wires.close();
+    await this.network.close();
   }
 
   /** A member with ports and a directory, which nobody knows yet. */
-  async make(name: string): Promise<ClusterMember> {
+  async createMember(name: string): Promise<ClusterMember> {
     const [clientPort, peerPort] = [await claimPort(), await claimPort()];
-    const wired = this.#options.wired === true;
-    const advertised = wired ? await this.wires.listen({ name, port: peerPort }) : peerPort;
+    const proxied = this.#options.proxied === true;
+    const advertised = proxied ? await this.network.listen({ name, port: peerPort }) : peerPort;
     const cwd = scratch();
     const member = new ClusterMember({
       name,

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { fileThat, runConfetd, scratch, spawnConfetd, writeFiles } from './daemon.js';
+import { runConfetd, scratch, spawnConfetd, waitForFile, writeFiles } from './daemon.js';
 
 /** What someone who has replaced the word `confd` meets. */
 export function confdir(resource = '', extra: Readonly<Record<string, string>> = {}): string {
@@ -35,7 +35,7 @@ export function daemonIn(
     if (child.running) await child.end('SIGKILL');
   });
   const renders = (text: string) =>
-    fileThat(join(directory, 'app.out'), (now) => now === text, { what: () => child.output });
+    waitForFile(join(directory, 'app.out'), (now) => now === text, { what: () => child.output });
   return Object.assign(child, { renders });
 }
 

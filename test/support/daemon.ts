@@ -33,14 +33,14 @@ export function writeFiles(directory: string, files: Readonly<Record<string, str
 }
 
 // Below the range from which the kernel takes ports for outgoing connections, and each worker its own.
-const PORTS = 2_500;
-const FIRST_PORT = 12_000 + Number(process.env.VITEST_POOL_ID ?? '1') * PORTS;
-let claimed = Math.floor(Math.random() * PORTS);
+const PORTS_PER_WORKER = 2_500;
+const BASE_PORT = 12_000 + Number(process.env.VITEST_POOL_ID ?? '1') * PORTS_PER_WORKER;
+let claimed = Math.floor(Math.random() * PORTS_PER_WORKER);
 
 /** A TCP port on loopback that nothing listens on, and that no other test of this worker is given soon. */
 export async function claimPort(): Promise<number> {
-  for (let tries = 0; tries < 200; tries++) {
-    const port = FIRST_PORT + (claimed++ % PORTS);
+  for (let attempt = 0; attempt < 200; attempt++) {
+    const port = BASE_PORT + (claimed++ % PORTS_PER_WORKER);
     const server = createServer();
     server.listen(port, '127.0.0.1');
     const free = await Promise.race([
@@ -113,9 +113,9 @@ export class Daemon {
     const child = this.#child;
     await eventually(
       async () => {
-        if (!child.running) throw new GaveUp(`confetd ended:\n${child.output}`);
-        const answer = await fetch(`${this.url}/health`, { signal: AbortSignal.timeout(2_000) });
-        if (!(await answer.text()).includes('"true"')) throw new Error('not healthy');
+        if (!child.running) throw new PermanentError(`confetd ended:\n${child.output}`);
+        const response = await fetch(`${this.url}/health`, { signal: AbortSignal.timeout(2_000) });
+        if (!(await response.text()).includes('"true"')) throw new Error('not healthy');
       },
       { timeoutMs, what: () => `no healthy confetd:\n${child.output}` },
     );
@@ -193,9 +193,9 @@ function built(program: string): string {
 }
 
 /** Thrown inside {@link eventually}: trying again is in vain. */
-class GaveUp extends Error {}
+class PermanentError extends Error {}
 
-export interface Patience {
+export interface WaitOptions {
   readonly timeoutMs?: number;
   readonly what?: () => string;
 }
@@ -204,35 +204,35 @@ export interface Patience {
  * Tries until it doesn't throw: for states that only polling shows, such as another program's file or port. Pauses longer
  * after attempts that take long, or they would use the processor time that others need to get there.
  */
-export async function eventually<T>(attempt: () => T | Promise<T>, patience: Patience = {}): Promise<T> {
-  const { timeoutMs = WAIT_MS, what = () => '' } = patience;
-  const until = Date.now() + timeoutMs;
+export async function eventually<T>(attempt: () => T | Promise<T>, options: WaitOptions = {}): Promise<T> {
+  const { timeoutMs = WAIT_MS, what = () => '' } = options;
+  const deadline = Date.now() + timeoutMs;
   for (;;) {
-    const began = performance.now();
+    const startMs = performance.now();
     try {
       return await attempt();
     } catch (error) {
-      if (error instanceof GaveUp) throw error;
-      if (Date.now() > until) throw new Error(`not in ${timeoutMs} ms: ${what()}`, { cause: error });
+      if (error instanceof PermanentError) throw error;
+      if (Date.now() > deadline) throw new Error(`not in ${timeoutMs} ms: ${what()}`, { cause: error });
     }
-    const tookMs = performance.now() - began;
-    await new Promise((wake) => setTimeout(wake, Math.min(10 + 3 * tookMs, 100)));
+    const elapsedMs = performance.now() - startMs;
+    await new Promise((resolve) => setTimeout(resolve, Math.min(10 + 3 * elapsedMs, 100)));
   }
 }
 
 /** Resolves with the file's text once it fits. */
-export function fileThat(
+export function waitForFile(
   path: string,
-  fits: (text: string) => boolean,
-  patience: Patience = {},
+  predicate: (text: string) => boolean,
+  options: WaitOptions = {},
 ): Promise<string> {
-  const shown = (): string => (existsSync(path) ? readFileSync(path, 'utf8') : '(no such file)');
+  const currentText = (): string => (existsSync(path) ? readFileSync(path, 'utf8') : '(no such file)');
   return eventually(
     () => {
       const text = readFileSync(path, 'utf8');
-      if (!fits(text)) throw new Error('not yet');
+      if (!predicate(text)) throw new Error('not yet');
       return text;
     },
-    { ...patience, what: () => `${path} is still\n${shown()}\n${patience.what?.() ?? ''}` },
+    { ...options, what: () => `${path} is still\n${currentText()}\n${options.what?.() ?? ''}` },
   );
 }

@@ -15,7 +15,7 @@ class PeerProxy {
   readonly #target: number;
   readonly #links = new Set<{ readonly from: string; readonly sockets: readonly Socket[] }>();
   /** Whose connections are refused: member IDs in hex, `*` for everybody's. */
-  refused: ReadonlySet<string> = new Set();
+  blocked: ReadonlySet<string> = new Set();
 
   private constructor(target: number) {
     this.#target = target;
@@ -32,9 +32,9 @@ class PeerProxy {
     return proxy;
   }
 
-  refuse(from: ReadonlySet<string>): void {
-    this.refused = from;
-    for (const link of this.#links) if (this.#isRefused(link.from)) destroyAll(link.sockets);
+  block(from: ReadonlySet<string>): void {
+    this.blocked = from;
+    for (const link of this.#links) if (this.#isBlocked(link.from)) destroyAll(link.sockets);
   }
 
   close(): void {
@@ -42,22 +42,22 @@ class PeerProxy {
     this.#server.close();
   }
 
-  #isRefused(from: string): boolean {
-    return this.refused.has('*') || this.refused.has(from);
+  #isBlocked(from: string): boolean {
+    return this.blocked.has('*') || this.blocked.has(from);
   }
 
   #accept(socket: Socket, head: Buffer): void {
     const [, from = ''] = /^X-Server-From: ([0-9a-f]+)/im.exec(head.toString('latin1')) ?? [];
-    if (this.#isRefused(from)) {
+    if (this.#isBlocked(from)) {
       socket.destroy();
       return;
     }
     const upstream = connect(this.#target, '127.0.0.1');
     const link = { from, sockets: [socket, upstream] };
     this.#links.add(link);
-    for (const each of link.sockets) {
-      each.on('error', () => destroyAll(link.sockets));
-      each.on('close', () => {
+    for (const item of link.sockets) {
+      item.on('error', () => destroyAll(link.sockets));
+      item.on('close', () => {
         destroyAll(link.sockets);
         this.#links.delete(link);
       });
@@ -113,7 +113,7 @@ export class EtcdMember {
         .then(async (response) => response.ok && (await response.text()).includes('"true"'))
         .catch(() => false);
       if (healthy) return;
-      await new Promise((wake) => setTimeout(wake, 20));
+      await new Promise((resolve) => setTimeout(resolve, 20));
     }
     throw new Error(`etcd on ${this.endpoint} did not become healthy`);
   }
@@ -138,18 +138,18 @@ export class EtcdCluster {
     const directory = await mkdtemp(join(tmpdir(), 'confetd-etcd-'));
     const ports: { name: string; client: number; peer: number; proxy: number }[] = [];
     for (let at = 0; at < size; at++) {
-      const [client, own, proxy] = [await freePort(), await freePort(), await freePort()];
-      ports.push({ name: `m${at}`, client, peer: own, proxy });
+      const [client, peerPort, proxy] = [await freePort(), await freePort(), await freePort()];
+      ports.push({ name: `m${at}`, client, peer: peerPort, proxy });
     }
     const proxies = await Promise.all(ports.map((member) => PeerProxy.start(member.proxy, member.peer)));
     const initial = ports.map(({ name, proxy }) => `${name}=${url(proxy)}`).join(',');
-    const members = ports.map((own) => {
-      const argv = ['--name', own.name, '--data-dir', join(directory, own.name)];
-      argv.push('--listen-client-urls', url(own.client), '--advertise-client-urls', url(own.client));
-      argv.push('--listen-peer-urls', url(own.peer), '--initial-advertise-peer-urls', url(own.proxy));
+    const members = ports.map((member) => {
+      const argv = ['--name', member.name, '--data-dir', join(directory, member.name)];
+      argv.push('--listen-client-urls', url(member.client), '--advertise-client-urls', url(member.client));
+      argv.push('--listen-peer-urls', url(member.peer), '--initial-advertise-peer-urls', url(member.proxy));
       argv.push('--initial-cluster', initial, '--initial-cluster-token', directory);
       argv.push('--heartbeat-interval', '50', '--election-timeout', '400', '--log-level', 'error');
-      return new EtcdMember(program, `127.0.0.1:${own.client}`, [...argv, '--logger', 'zap']);
+      return new EtcdMember(program, `127.0.0.1:${member.client}`, [...argv, '--logger', 'zap']);
     });
     const cluster = new EtcdCluster(members, proxies, directory);
     await cluster.healthy();
@@ -163,7 +163,7 @@ export class EtcdCluster {
 
   /** By its endpoint. */
   member(endpoint: string | undefined): EtcdMember {
-    const member = this.members.find((each) => each.endpoint === endpoint);
+    const member = this.members.find((item) => item.endpoint === endpoint);
     if (member === undefined) throw new Error(`no member serves ${endpoint}`);
     return member;
   }
@@ -177,12 +177,12 @@ export class EtcdCluster {
     const at = this.members.indexOf(member);
     const id = this.#ids[at] ?? '';
     for (const [index, proxy] of this.#proxies.entries()) {
-      proxy.refuse(new Set(index === at ? ['*'] : [id]));
+      proxy.block(new Set(index === at ? ['*'] : [id]));
     }
   }
 
   heal(): void {
-    for (const proxy of this.#proxies) proxy.refuse(new Set());
+    for (const proxy of this.#proxies) proxy.block(new Set());
   }
 
   async stop(): Promise<void> {

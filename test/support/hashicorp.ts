@@ -18,7 +18,7 @@ export async function startConsul(program: string): Promise<DevServer> {
     'acl { enabled = true default_policy = "deny" tokens { master = "root" } }',
     `ports { http = ${http} server = ${server} serf_lan = ${lan} serf_wan = -1 dns = -1 grpc = -1 }`,
   ];
-  const args = ['agent', '-dev', '-log-level=err', ...settings.flatMap((one) => ['-hcl', one])];
+  const args = ['agent', '-dev', '-log-level=err', ...settings.flatMap((setting) => ['-hcl', setting])];
   return await start(program, args, http, 'x-consul-token', 'acl/token/self');
 }
 

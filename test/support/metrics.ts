@@ -14,10 +14,10 @@ export interface Metrics {
 
 /** Reads /metrics of any program at `HOST:PORT`. */
 export async function scrape(endpoint: string): Promise<Metrics> {
-  const answer = await fetch(`http://${endpoint}/metrics`, { signal: AbortSignal.timeout(10_000) });
+  const response = await fetch(`http://${endpoint}/metrics`, { signal: AbortSignal.timeout(10_000) });
   const types = new Map<string, string>();
   const samples: Sample[] = [];
-  for (const line of (await answer.text()).split('\n')) {
+  for (const line of (await response.text()).split('\n')) {
     const [, metric, type] = /^# TYPE (\S+) (\S+)$/.exec(line) ?? [];
     if (metric !== undefined && type !== undefined) types.set(metric, type);
     if (line === '' || line.startsWith('#')) continue;

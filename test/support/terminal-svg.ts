@@ -38,7 +38,7 @@ const escaped = (text: string): string =>
   text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
 
 /** A line with its colours, which are given as `ESC [ NUMBER m`. */
-function drawnLine(line: string, x: number, y: number): string {
+function drawLine(line: string, x: number, y: number): string {
   const columns = stripVTControlCharacters(line).length;
   const parts = line.split('\u001b[').map((part, at) => {
     const [, style = '', text = part] = (at > 0 && /^(\d+)m(.*)$/.exec(part)) || [];
@@ -53,11 +53,11 @@ function drawnLine(line: string, x: number, y: number): string {
 }
 
 export function terminalSvg(label: string, titles: readonly string[], steps: readonly Step[]): string {
-  const linesOf = (pane: number): number =>
+  const countLines = (pane: number): number =>
     steps.filter((step) => step.pane === pane).reduce((sum, { lines }) => sum + lines.length, 0);
   const lengths = steps.flatMap(({ lines }) => lines).map((line) => stripVTControlCharacters(line).length);
   const width = Math.ceil(Math.max(...lengths) * COLUMN + 2 * MARGIN);
-  const heights = titles.map((_, pane) => TITLE + linesOf(pane) * ROW + MARGIN);
+  const heights = titles.map((_, pane) => TITLE + countLines(pane) * ROW + MARGIN);
   const tops = heights.map((_, pane) => heights.slice(0, pane).reduce((sum, height) => sum + height + 8, 1));
   const baselines = tops.map((top) => top + TITLE + ROW);
   let seconds = PAUSE_SECONDS;
@@ -71,7 +71,7 @@ export function terminalSvg(label: string, titles: readonly string[], steps: rea
     const y = baselines[pane] ?? 0;
     baselines[pane] = y + lines.length * ROW;
     const begin = seconds.toFixed(2);
-    const text = lines.map((line, row) => drawnLine(line, MARGIN, y + row * ROW)).join('');
+    const text = lines.map((line, row) => drawLine(line, MARGIN, y + row * ROW)).join('');
     const typed = isTyped ? (lines[0]?.length ?? 0) - PROMPT.length : 0;
     const duration = typed * TYPING_SECONDS;
     if (isTyped) seconds += duration + PAUSE_SECONDS;

@@ -1,12 +1,12 @@
 import { Client, credentials, status as grpcStatus, Metadata, type MethodDefinition } from '@grpc/grpc-js';
 
 /** A gRPC code of a refusal or of what went wrong on the way. */
-export interface Failed {
+export interface UnaryFailure {
   readonly code: number;
   readonly details: string;
 }
 
-export type Answered<R> = { readonly response: R } | Failed;
+export type UnaryResult<R> = { readonly response: R } | UnaryFailure;
 
 /** A channel that tries again soon: its server comes and goes. */
 export function channelTo(endpoint: string): Client {
@@ -27,7 +27,7 @@ export function unary<Q, R>(
   { path, requestSerialize, responseDeserialize }: MethodDefinition<Q, R>,
   request: Q,
   timeoutMs: number,
-): Promise<Answered<R>> {
+): Promise<UnaryResult<R>> {
   return new Promise((resolve) => {
     client.makeUnaryRequest(
       path,

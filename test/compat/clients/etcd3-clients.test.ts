@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Etcd3, EtcdAuthenticationFailedError, EtcdPermissionDeniedError, type IOptions } from 'etcd3';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { Child, run } from '../../support/child.js';
-import { PATIENCE_MS } from '../../support/cluster.js';
+import { CLUSTER_TEST_TIMEOUT_MS } from '../../support/cluster.js';
 import { scratch } from '../../support/daemon.js';
 import { goCompiler, pythonWith } from '../../support/peers.js';
 import { PASSWORD, SecuredStore, USER } from './secured-store.js';
@@ -15,7 +15,7 @@ describe('with a certificate and a password,', () => {
   let store: SecuredStore;
   beforeAll(async () => {
     store = await SecuredStore.start();
-  }, PATIENCE_MS);
+  }, CLUSTER_TEST_TIMEOUT_MS);
 
   test('etcd3 for Node.js works within the permissions of its user, and logs in again', async () => {
     const { files, port } = store;
@@ -72,7 +72,10 @@ describe('with a certificate and a password,', () => {
 
   test.skipIf(python === undefined)('python-etcd3 works within the permissions of its user', async () => {
     const script = join(import.meta.dirname, 'python-etcd3.py');
-    const { code, stderr } = await run(python ?? '', [script], { env: store.env, timeoutMs: PATIENCE_MS });
+    const { code, stderr } = await run(python ?? '', [script], {
+      env: store.env,
+      timeoutMs: CLUSTER_TEST_TIMEOUT_MS,
+    });
     expect(code, stderr).toBe(0);
   });
 
@@ -83,15 +86,15 @@ describe('with a certificate and a password,', () => {
       const built = await run(go ?? '', ['build', '-trimpath', '-o', program, './clientv3'], {
         cwd: import.meta.dirname,
         env: { GOTOOLCHAIN: 'auto' },
-        timeoutMs: 4 * PATIENCE_MS,
+        timeoutMs: 4 * CLUSTER_TEST_TIMEOUT_MS,
       });
       expect(built.code, built.stderr).toBe(0);
       const client = new Child(program, [], { env: store.env, open: true });
-      await client.printed('waiting for a restart', PATIENCE_MS);
+      await client.printed('waiting for a restart', CLUSTER_TEST_TIMEOUT_MS);
       await store.restart();
       client.write('restarted\n');
       expect(await client.exited, client.output).toEqual({ code: 0, signal: null });
     },
-    6 * PATIENCE_MS,
+    6 * CLUSTER_TEST_TIMEOUT_MS,
   );
 });

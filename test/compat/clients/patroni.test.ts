@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
 import { confetctl, eventually } from '../../support/daemon.js';
 import { peers } from '../../support/peers.js';
@@ -39,17 +39,17 @@ describe.skipIf(!peers('patroni', 'postgres')).each(STORES)(
         expect(await confetctl(['--endpoints', cluster.endpoints, ...command])).toMatchObject({ code: 0 });
       const store = { [section]: { hosts: cluster.members.map(({ endpoint }) => endpoint), ...login } };
       nodes = [await PatroniNode.create('one', store), await PatroniNode.create('two', store)];
-    }, PATIENCE_MS);
+    }, CLUSTER_TEST_TIMEOUT_MS);
     afterAll(async () => {
       await Promise.all((nodes ?? []).map((node) => node.stop()));
       await cluster?.close();
-    }, PATIENCE_MS);
+    }, CLUSTER_TEST_TIMEOUT_MS);
 
     const rowsOf = (node: PatroniNode): Promise<string> =>
       node.sql("SELECT string_agg(note, ' ' ORDER BY note) FROM notes");
     const receives = (node: PatroniNode, rows: string): Promise<void> =>
       eventually(async () => expect(await rowsOf(node)).toBe(rows), {
-        timeoutMs: PATIENCE_MS,
+        timeoutMs: CLUSTER_TEST_TIMEOUT_MS,
         what: () => `${node.name} doesn't follow:\n${node.output}`,
       });
 
@@ -58,20 +58,20 @@ describe.skipIf(!peers('patroni', 'postgres')).each(STORES)(
       async () => {
         const [one, two] = nodes;
         one.start();
-        await one.is('primary', PATIENCE_MS);
+        await one.is('primary', CLUSTER_TEST_TIMEOUT_MS);
         two.start();
-        await two.is('replica', PATIENCE_MS);
+        await two.is('replica', CLUSTER_TEST_TIMEOUT_MS);
         await one.sql("CREATE TABLE notes (note text); INSERT INTO notes VALUES ('a')");
         await receives(two, 'a');
 
         await one.kill();
-        await two.is('primary', PATIENCE_MS);
+        await two.is('primary', CLUSTER_TEST_TIMEOUT_MS);
         await two.sql("INSERT INTO notes VALUES ('b')");
         one.start();
-        await one.is('replica', PATIENCE_MS);
+        await one.is('replica', CLUSTER_TEST_TIMEOUT_MS);
         await receives(one, 'a b');
       },
-      4 * PATIENCE_MS,
+      4 * CLUSTER_TEST_TIMEOUT_MS,
     );
 
     test(
@@ -89,7 +89,7 @@ describe.skipIf(!peers('patroni', 'postgres')).each(STORES)(
               expect(seen).toBeGreaterThan(last);
               return seen;
             },
-            { timeoutMs: PATIENCE_MS, what: () => two.output },
+            { timeoutMs: CLUSTER_TEST_TIMEOUT_MS, what: () => two.output },
           );
         }
         await two.is('primary', 0);
@@ -97,7 +97,7 @@ describe.skipIf(!peers('patroni', 'postgres')).each(STORES)(
         await two.sql("INSERT INTO notes VALUES ('c')");
         await receives(one, 'a b c');
       },
-      2 * PATIENCE_MS,
+      2 * CLUSTER_TEST_TIMEOUT_MS,
     );
   },
 );

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Child } from '../../support/child.js';
-import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import { pythonWith } from '../../support/peers.js';
 
 const python = pythonWith('etcd');
@@ -10,7 +10,7 @@ describe.skipIf(python === undefined)('python-etcd', () => {
   let cluster: Cluster;
   beforeAll(async () => {
     cluster = await Cluster.start({ kind: 'confetd' });
-  }, PATIENCE_MS);
+  }, CLUSTER_TEST_TIMEOUT_MS);
   afterAll(() => cluster?.close());
 
   test(
@@ -26,13 +26,13 @@ describe.skipIf(python === undefined)('python-etcd', () => {
         const url = `http://${leader.endpoint}/v2/keys/log/${number}`;
         expect((await fetch(url, { method: 'PUT', body })).status).toBe(201);
       };
-      await client.printed('following', PATIENCE_MS);
+      await client.printed('following', CLUSTER_TEST_TIMEOUT_MS);
       await put(0);
       await client.printed('received 0');
       await member.stop();
       for (const number of [1, 2, 3, 4]) await put(number);
       expect(await client.exited, client.output).toEqual({ code: 0, signal: null });
     },
-    PATIENCE_MS,
+    CLUSTER_TEST_TIMEOUT_MS,
   );
 });

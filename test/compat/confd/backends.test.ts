@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { confdir, confetd, rendered } from '../../support/confd-directory.js';
-import { fileThat, spawnConfetd } from '../../support/daemon.js';
+import { spawnConfetd, waitForFile } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 import { type Redis, startRedis } from '../../support/redis.js';
 
@@ -23,7 +23,7 @@ describe.skipIf(peer('redis-server') === undefined)('confetd redis', () => {
     });
     await daemon.printed('Starting confd');
     await redis.put('/app/a', '2');
-    await fileThat(join(directory, 'app.out'), (text) => text === 'a=2 \n', { what: () => daemon.output });
+    await waitForFile(join(directory, 'app.out'), (text) => text === 'a=2 \n', { what: () => daemon.output });
     await daemon.printed(/ INFO Target config \S+app\.out has been updated revision=\d+ because=/);
     expect((await daemon.end('SIGTERM')).code).toBe(0);
   });

@@ -57,7 +57,7 @@ describe.skipIf(peer('etcdutl') === undefined).each(KINDS)(
 
     test('enabling lowers the versions, also on a member that has missed it', async () => {
       await cluster.member('m3').stop();
-      await cluster.settled([cluster.member('m1'), cluster.member('m2')]);
+      await cluster.waitForStableLeader([cluster.member('m1'), cluster.member('m2')]);
       expect(await downgrade('enable', '3.5.9')).toBe('Downgrade enable success, cluster version 3.6');
       await cluster.member('m3').restart();
       await allReport('3.5.0', '3.5.0');

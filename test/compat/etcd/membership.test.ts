@@ -85,7 +85,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
     });
 
     test('a learner is added, one at most, and not promoted before it has caught up', async () => {
-      fourth = await cluster.make('m4');
+      fourth = await cluster.createMember('m4');
       const { code, stdout } = await ctl('member', 'add', 'm4', `--peer-urls=${fourth.peerUrl}`, '--learner');
       expect(code).toBe(0);
       const id = await idAt(fourth.peerUrl);

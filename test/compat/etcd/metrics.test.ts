@@ -55,10 +55,10 @@ describe.skipIf(peer('etcd') === undefined || peer('etcdctl') === undefined)('/m
     const args = kind === 'etcd' ? ['--metrics', 'extensive'] : [];
     const cluster = await Cluster.start({ kind, args: () => args });
     clusters.push(cluster);
-    const leader = await cluster.settled();
+    const leader = await cluster.waitForStableLeader();
     const [observed, other] = cluster.others(leader) as [ClusterMember, ClusterMember];
     const key = Buffer.from('k');
-    await observed.ask(KVService.put, PutRequest.fromPartial({ key }));
+    await observed.call(KVService.put, PutRequest.fromPartial({ key }));
     const watch = new Child(peer('etcdctl') ?? '', ['--endpoints', observed.endpoint, 'watch', 'k']);
     children.push(watch);
     await eventually(
@@ -73,10 +73,10 @@ describe.skipIf(peer('etcd') === undefined || peer('etcdctl') === undefined)('/m
       { timeoutMs: 60_000 },
     );
     await leader.kill();
-    await cluster.settled([observed, other]);
-    await observed.ask(KVService.range, RangeRequest.fromPartial({ key }));
+    await cluster.waitForStableLeader([observed, other]);
+    await observed.call(KVService.range, RangeRequest.fromPartial({ key }));
     await other.kill();
-    await observed.outcome(KVService.put, PutRequest.fromPartial({ key }), 1_000);
+    await observed.tryCall(KVService.put, PutRequest.fromPartial({ key }), 1_000);
     return await eventually(
       async () => {
         const metrics = await scrape(observed.endpoint);

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test } from 'vitest';
-import { CLUSTER_KIND, Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import { MemberHistory } from './member-history.js';
 import { verify } from './verify.js';
 import { Workload } from './workload.js';
@@ -7,7 +7,7 @@ import { Workload } from './workload.js';
 /** etcd ends itself by the signal that it was sent. */
 const IN_GOOD_ORDER = CLUSTER_KIND === 'etcd' ? { code: null, signal: 'SIGTERM' } : { code: 0, signal: null };
 
-describe('members that end', { timeout: PATIENCE_MS }, () => {
+describe('members that end', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   let cluster: Cluster;
   afterEach(() => cluster?.close());
 
@@ -32,7 +32,7 @@ describe('members that end', { timeout: PATIENCE_MS }, () => {
     await workload.writes(300);
     await Promise.all(cluster.members.map((member) => member.kill()));
     for (const member of cluster.members) member.start('new');
-    await cluster.settled();
+    await cluster.waitForStableLeader();
     await workload.writes(300);
     await workload.stop();
     await verify('kill -9 of all three', cluster, workload);
@@ -53,7 +53,7 @@ describe('members that end', { timeout: PATIENCE_MS }, () => {
       expect(member.process?.output).not.toContain('did not end in time');
       await workload.writes(100);
       await member.restart();
-      await cluster.settled();
+      await cluster.waitForStableLeader();
       await workload.writes(100);
     }
     await workload.stop();

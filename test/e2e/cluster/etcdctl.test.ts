@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Child, type Result } from '../../support/child.js';
-import { CLUSTER_KIND, Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
 import { confetctl, eventually } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 
 describe.skipIf(peer('etcdctl') === undefined)(
   'etcdctl on a cluster: any member will do',
-  { timeout: PATIENCE_MS },
+  { timeout: CLUSTER_TEST_TIMEOUT_MS },
   () => {
     let cluster: Cluster;
     let leader: ClusterMember;
@@ -28,7 +28,7 @@ describe.skipIf(peer('etcdctl') === undefined)(
     });
 
     async function find(): Promise<void> {
-      leader = await cluster.settled();
+      leader = await cluster.waitForStableLeader();
       [one, two] = cluster.others(leader) as [ClusterMember, ClusterMember];
     }
 
@@ -187,14 +187,14 @@ describe.skipIf(peer('etcdctl') === undefined)(
       expect(await ctl(leader, 'move-leader', await id(two))).toBe(
         `Leadership transferred from ${await id(leader)} to ${await id(two)}\n`,
       );
-      expect(await cluster.settled()).toBe(two);
+      expect(await cluster.waitForStableLeader()).toBe(two);
       expect((await two.status()).raftTerm).toBe(raftTerm + 1);
       await find();
     });
 
     test('a learner is added, catches up, serves no reads, is promoted and removed', async () => {
       await ctl(one, 'put', 'shared', 'before the fourth');
-      const learner = await cluster.make('m4');
+      const learner = await cluster.createMember('m4');
       const added = await eventually(
         () => ctl(one, 'member', 'add', 'm4', '--learner', '--peer-urls', learner.peerUrl),
         { timeoutMs: 20_000 },

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import { confetctl } from '../../support/confetctl.js';
 import { eventually, scratch, writeFiles } from '../../support/daemon.js';
 
@@ -27,7 +27,7 @@ beforeAll(async () => {
   for (const name of ['m1', 'm2', 'm3']) confdirOf(name);
   const args = (name: string) => ['--confdir', directories.get(name) ?? ''];
   cluster = await Cluster.start({ kind: 'confetd', renders: true, args });
-}, PATIENCE_MS);
+}, CLUSTER_TEST_TIMEOUT_MS);
 
 afterAll(() => cluster?.close());
 
@@ -60,7 +60,7 @@ test(
     expect(why).toContain('    Config check failed: exit 1: odd is unknown\n');
     expect(why).toContain('to do: 2 other hosts have no problem with it, so look at m3');
   },
-  PATIENCE_MS,
+  CLUSTER_TEST_TIMEOUT_MS,
 );
 
 test(
@@ -73,5 +73,5 @@ test(
     expect(await ask('fleet', 'forget', 'm2')).toMatchObject({ exitCode: 0 });
     expect((await ask('fleet', 'status')).stdout).not.toContain('m2');
   },
-  PATIENCE_MS,
+  CLUSTER_TEST_TIMEOUT_MS,
 );

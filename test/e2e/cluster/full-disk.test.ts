@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { KVService, MaintenanceService, StatusRequest } from '../../../src/proto/generated/etcd_rpc.js';
 import { put } from '../../compat/etcd/rpc.js';
-import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
 import { smallDisk } from '../../support/small-disk.js';
 import { channelTo, unary } from '../../support/unary.js';
@@ -13,7 +13,7 @@ import { Workload } from './workload.js';
 
 const disk = smallDisk(300);
 
-describe.skipIf(disk === undefined)('a full disk of the leader', { timeout: PATIENCE_MS }, () => {
+describe.skipIf(disk === undefined)('a full disk of the leader', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   const mounted = disk ?? '';
   let cluster: Cluster;
   afterAll(async () => {
@@ -28,9 +28,9 @@ describe.skipIf(disk === undefined)('a full disk of the leader', { timeout: PATI
     const full = cluster.member('m1');
     const leader = await cluster.leader();
     if (leader !== full) {
-      await leader.ask(MaintenanceService.moveLeader, { targetID: await cluster.idOf(full, leader) });
+      await leader.call(MaintenanceService.moveLeader, { targetID: await cluster.idOf(full, leader) });
     }
-    expect(await cluster.settled()).toBe(full);
+    expect(await cluster.waitForStableLeader()).toBe(full);
     const workload = await new Workload(cluster).start();
     fillUp(mounted);
     // Large ones, so that it needs room soon.
@@ -42,13 +42,13 @@ describe.skipIf(disk === undefined)('a full disk of the leader', { timeout: PATI
     expect(await leads(full), 'the disk was never full').toBe(false);
     expect(full.process?.output).toMatch(/no space left|too full|no room/i);
     expect(full.process?.output).not.toContain('Node.js v');
-    expect(cluster.others(full)).toContain(await cluster.settled(cluster.others(full)));
+    expect(cluster.others(full)).toContain(await cluster.waitForStableLeader(cluster.others(full)));
     await workload.writes(200);
 
     rmSync(join(mounted, 'filler'));
     // What a failed write of the log left behind can't be known: then it has ended.
     if (!full.running) await full.restart();
-    await cluster.settled();
+    await cluster.waitForStableLeader();
     await workload.writes(100);
     await workload.stop();
     await verify('a full disk of the leader', cluster, workload);
@@ -57,7 +57,7 @@ describe.skipIf(disk === undefined)('a full disk of the leader', { timeout: PATI
 
 /** It runs, and says so itself. */
 async function leads(member: ClusterMember): Promise<boolean> {
-  const answered = await member.outcome(MaintenanceService.status, StatusRequest.create(), 2_000);
+  const answered = await member.tryCall(MaintenanceService.status, StatusRequest.create(), 2_000);
   return 'response' in answered && answered.response.leader === answered.response.header?.memberId;
 }
 

@@ -6,13 +6,13 @@ import {
   type RangeResponse,
 } from '../../../src/proto/generated/etcd_rpc.js';
 import { put, Rpc, range } from '../../compat/etcd/rpc.js';
-import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
 import { eventually } from '../../support/daemon.js';
 
 const TTL = 2;
 
-describe('a lease whose leader dies', { timeout: PATIENCE_MS }, () => {
+describe('a lease whose leader dies', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   let cluster: Cluster;
   afterEach(() => cluster?.close());
 
@@ -20,15 +20,15 @@ describe('a lease whose leader dies', { timeout: PATIENCE_MS }, () => {
     cluster = await Cluster.start();
     const leader = await cluster.leader();
     const [one, two] = cluster.others(leader) as [ClusterMember, ClusterMember];
-    const { ID } = await one.ask(LeaseService.leaseGrant, LeaseGrantRequest.fromPartial({ TTL }));
+    const { ID } = await one.call(LeaseService.leaseGrant, LeaseGrantRequest.fromPartial({ TTL }));
     const rpc = new Rpc(two.endpoint);
-    await one.ask(KVService.put, put('leased', 'x', { lease: ID }));
+    await one.call(KVService.put, put('leased', 'x', { lease: ID }));
     expect((await rpc.keepAlive(ID)).TTL).toBe(TTL);
     let renewed = performance.now();
     await leader.kill();
-    await cluster.settled();
+    await cluster.waitForStableLeader();
 
-    const read = (): Promise<RangeResponse> => two.ask(KVService.range, range('leased'));
+    const read = (): Promise<RangeResponse> => two.call(KVService.range, range('leased'));
     // A new leader gives every lease its whole time again: it can't know when it was renewed.
     expect((await read()).kvs.length).toBe(1);
     for (let times = 0; times < 3; times++) {
@@ -50,6 +50,6 @@ describe('a lease whose leader dies', { timeout: PATIENCE_MS }, () => {
     expect((await rpc.keepAlive(ID)).TTL).toBe(0);
     rpc.close();
     await leader.restart();
-    expect((await leader.ask(KVService.range, range('leased'))).kvs.length).toBe(0);
+    expect((await leader.call(KVService.range, range('leased'))).kvs.length).toBe(0);
   });
 });

@@ -1,14 +1,14 @@
 import { rmSync } from 'node:fs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { ClusterService } from '../../../src/proto/generated/etcd_rpc.js';
-import { CLUSTER_KIND, Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
 import { eventually } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 import { verify } from './verify.js';
 import { Workload } from './workload.js';
 
-describe('members that come and go', { timeout: PATIENCE_MS }, () => {
+describe('members that come and go', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   let cluster: Cluster;
   afterEach(() => cluster?.close());
 
@@ -17,7 +17,7 @@ describe('members that come and go', { timeout: PATIENCE_MS }, () => {
     const workload = await new Workload(cluster).start();
     const dead = await cluster.leader();
     await dead.kill();
-    const leader = await cluster.settled();
+    const leader = await cluster.waitForStableLeader();
     await workload.writes(100);
     await cluster.remove(dead, leader);
     const added = await cluster.add('m4', leader);
@@ -30,7 +30,7 @@ describe('members that come and go', { timeout: PATIENCE_MS }, () => {
       const names = started.map((line) => line.split(', ')[2]);
       expect(new Set(names)).toEqual(new Set(cluster.members.map(({ name }) => name)));
     }
-    await cluster.settled();
+    await cluster.waitForStableLeader();
     await workload.stop();
     await verify('a member replaced', cluster, workload);
 
@@ -39,7 +39,7 @@ describe('members that come and go', { timeout: PATIENCE_MS }, () => {
     // etcd says so at a level below what it is asked to print here.
     if (cluster.kind === 'confetd') expect(back.output).toMatch(/removed/i);
     expect(back.output).not.toContain('Node.js v');
-    expect(await cluster.settled()).toBeDefined();
+    expect(await cluster.waitForStableLeader()).toBeDefined();
   });
 
   test.skipIf(CLUSTER_KIND === 'etcd')(
@@ -49,16 +49,16 @@ describe('members that come and go', { timeout: PATIENCE_MS }, () => {
       const workload = await new Workload(cluster).start();
       const dead = await cluster.leader();
       await dead.kill();
-      const leader = await cluster.settled();
+      const leader = await cluster.waitForStableLeader();
       await workload.writes(100);
       const added = await cluster.add('m4', leader, true);
       added.start('existing');
       await cluster.remove(dead, leader);
       const ID = await eventually(() => cluster.idOf(added, leader), { timeoutMs: 20_000 });
-      await eventually(() => leader.ask(ClusterService.memberPromote, { ID }), { timeoutMs: 20_000 });
+      await eventually(() => leader.call(ClusterService.memberPromote, { ID }), { timeoutMs: 20_000 });
       await added.ready();
       await workload.writes(100);
-      await cluster.settled();
+      await cluster.waitForStableLeader();
       await workload.stop();
       await verify('a member replaced by way of a learner', cluster, workload);
     },
@@ -77,7 +77,7 @@ describe('members that come and go', { timeout: PATIENCE_MS }, () => {
     const added = await cluster.add('m4', leader);
     added.start('existing');
     await added.ready();
-    await cluster.settled();
+    await cluster.waitForStableLeader();
   });
 
   test('a wiped member that is started as new is refused: it might vote twice', async () => {
@@ -104,6 +104,6 @@ describe('members that come and go', { timeout: PATIENCE_MS }, () => {
     expect(child.output).toMatch(sentence);
     expect(child.output).not.toContain('Node.js v');
     expect(code).toBeGreaterThan(0);
-    expect(cluster.others(member)).toContain(await cluster.settled());
+    expect(cluster.others(member)).toContain(await cluster.waitForStableLeader());
   }
 });

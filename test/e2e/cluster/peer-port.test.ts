@@ -18,8 +18,8 @@ import { memberId } from '../../../src/store/cluster/identity.js';
 import { parseMembers } from '../../../src/store/cluster/initial-cluster.js';
 import { dial } from '../../../src/store/transport/calls/dial.js';
 import { DEFAULT_PEER_LIMITS } from '../../../src/store/transport/limits.js';
-import { endChildren } from '../../support/child.js';
-import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { killChildren } from '../../support/child.js';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
 import { claimPort, confetctl, Daemon, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
 
@@ -58,7 +58,7 @@ async function knock({ peerUrl }: ClusterMember, given: Partial<Hello>) {
 
 const clusterIdOf = async (member: ClusterMember) => (await member.status()).header?.clusterId ?? 0n;
 const membersOf = async (member: ClusterMember) =>
-  (await member.ask(ClusterService.memberList, { linearizable: true })).members;
+  (await member.call(ClusterService.memberList, { linearizable: true })).members;
 
 /** The lines of a member's log with this message. */
 function logged({ process }: ClusterMember, message: string): Record<string, unknown>[] {
@@ -76,7 +76,7 @@ async function enableAuth({ endpoint }: ClusterMember): Promise<void> {
   }
 }
 
-describe('a lone member', { timeout: PATIENCE_MS }, () => {
+describe('a lone member', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   let cluster: Cluster;
   let lone: ClusterMember;
   beforeAll(async () => {
@@ -105,7 +105,7 @@ describe('a lone member', { timeout: PATIENCE_MS }, () => {
   test('warns of users without peer certificates only once it has a peer, and logs who added that', async () => {
     await enableAuth(lone);
     expect(logged(lone, WARNING)).toEqual([]);
-    const second = await cluster.make('m2');
+    const second = await cluster.createMember('m2');
     const add = ['member', 'add', 'm2', '--peer-urls', second.peerUrl];
     expect(await confetctl(['--endpoints', lone.endpoint, '--user', 'root:pw', ...add])).toMatchObject({
       code: 0,
@@ -122,7 +122,7 @@ describe('a lone member', { timeout: PATIENCE_MS }, () => {
   });
 });
 
-describe('a cluster', { timeout: PATIENCE_MS }, () => {
+describe('a cluster', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   let cluster: Cluster;
   beforeAll(async () => {
     cluster = await Cluster.start({ token: 'known', args: () => ['--strict-reconfig-check=false'] });
@@ -148,7 +148,7 @@ describe('a cluster', { timeout: PATIENCE_MS }, () => {
   test('tells the ID of a member that has not started only to a caller with its URL', async () => {
     const leader = await cluster.leader();
     await eventually(async () => expect((await membersOf(leader)).map(({ name }) => name)).not.toContain(''));
-    const { member } = await leader.ask(ClusterService.memberAdd, {
+    const { member } = await leader.call(ClusterService.memberAdd, {
       peerURLs: [LEARNER_URL],
       isLearner: true,
     });
@@ -159,7 +159,7 @@ describe('a cluster', { timeout: PATIENCE_MS }, () => {
     expect(await idsFor([leader.peerUrl])).not.toContain(member?.ID);
     expect(await idsFor([LEARNER_URL])).toContain(member?.ID);
     expect(await (await fetch(`${leader.peerUrl}/members`)).text()).not.toContain(String(member?.ID));
-    await leader.ask(ClusterService.memberRemove, { ID: member?.ID ?? 0n });
+    await leader.call(ClusterService.memberRemove, { ID: member?.ID ?? 0n });
     const removal = expect.objectContaining({ member: member?.ID.toString(16), peerUrls: LEARNER_URL });
     for (const each of cluster.members)
       await eventually(() => expect(logged(each, 'a member was removed')).toEqual([removal]));
@@ -169,23 +169,23 @@ describe('a cluster', { timeout: PATIENCE_MS }, () => {
     const [behind, second, third] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
     await behind.stop();
     for (const name of ['m4', 'm5']) {
-      await cluster.settled(cluster.others(behind));
+      await cluster.waitForStableLeader(cluster.others(behind));
       (await cluster.add(name, second)).start('existing');
     }
     for (const known of [second, third]) {
-      const leader = await cluster.settled(cluster.others(behind));
+      const leader = await cluster.waitForStableLeader(cluster.others(behind));
       await cluster.remove(known, leader);
       await known.process?.exited;
       await known.close();
     }
     behind.start('new');
-    await cluster.settled();
+    await cluster.waitForStableLeader();
     expect((await membersOf(behind)).map(({ name }) => name).sort()).toEqual(['m1', 'm4', 'm5']);
   });
 });
 
-describe('with the certificates of `certs init`', { timeout: PATIENCE_MS }, () => {
-  afterEach(endChildren);
+describe('with the certificates of `certs init`', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
+  afterEach(killChildren);
 
   test('the peer port refuses those of the administrator, of a user and of a host as a client', async () => {
     const directory = join(scratch(), 'certs');

@@ -4,121 +4,127 @@ import { LockService } from '../../../src/proto/generated/etcd_lock.js';
 import { KVService, LeaseService, TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
 import { prepare } from '../../compat/etcd/permission-calls.js';
 import { bytes, put, Rpc, range } from '../../compat/etcd/rpc.js';
-import { CLUSTER_KIND, Cluster, PATIENCE_MS } from '../../support/cluster.js';
-import { eventually, fileThat, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
+import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
+import { eventually, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.js';
 
 const DENIED = { code: 7, details: 'etcdserver: permission denied' };
 
-describe.skipIf(CLUSTER_KIND === 'etcd')('a cluster with authentication', { timeout: PATIENCE_MS }, () => {
-  let cluster: Cluster;
-  afterEach(() => cluster?.close());
+describe.skipIf(CLUSTER_KIND === 'etcd')(
+  'a cluster with authentication',
+  { timeout: CLUSTER_TEST_TIMEOUT_MS },
+  () => {
+    let cluster: Cluster;
+    afterEach(() => cluster?.close());
 
-  test('a user reaches nothing but his keys, whatever API and member he uses', async () => {
-    cluster = await Cluster.start();
-    const [first] = cluster.members;
-    const tokens = await prepare(first?.endpoint ?? '');
-    const { root, web } = tokens;
-    const token = String(web.get('token')[0]);
-    const home = new Rpc(first?.endpoint ?? '');
-    await home.outcome(LeaseService.leaseGrant, { ID: 9n, TTL: 1_000 }, root);
-    expect(await home.outcome(KVService.put, put('/db', 'secret', { lease: 9n }), root)).toHaveProperty(
-      'response',
-    );
-    for (const { endpoint, name } of cluster.members) {
-      const rpc = new Rpc(endpoint);
-      // gRPC: right away on each member, although the users were made on another one.
-      expect(await rpc.outcome(KVService.put, put('/web/a', name), web)).toHaveProperty('response');
-      expect(await rpc.outcome(KVService.range, range('/web/a'), web)).toHaveProperty('response');
-      expect(await rpc.outcome(KVService.range, range('/db'), web)).toEqual(DENIED);
-      expect(await rpc.outcome(KVService.put, put('/db', 'x'), web)).toEqual(DENIED);
-      const write = { request: { $case: 'requestPut' as const, value: put('/db', 'x') } };
-      expect(await rpc.outcome(KVService.txn, TxnRequest.fromPartial({ failure: [write] }), web)).toEqual(
-        DENIED,
+    test('a user reaches nothing but his keys, whatever API and member he uses', async () => {
+      cluster = await Cluster.start();
+      const [first] = cluster.members;
+      const tokens = await prepare(first?.endpoint ?? '');
+      const { root, web } = tokens;
+      const token = String(web.get('token')[0]);
+      const home = new Rpc(first?.endpoint ?? '');
+      await home.outcome(LeaseService.leaseGrant, { ID: 9n, TTL: 1_000 }, root);
+      expect(await home.outcome(KVService.put, put('/db', 'secret', { lease: 9n }), root)).toHaveProperty(
+        'response',
       );
-      expect(await rpc.outcome(LeaseService.leaseRevoke, { ID: 9n }, web)).toEqual(DENIED);
-      const lock = { name: bytes('/db'), lease: 0n };
-      // As in etcd, with another code.
-      expect(await rpc.outcome(LockService.lock, lock, web)).toMatchObject({ details: DENIED.details });
-      const watching = rpc.watching(web);
-      expect(await watching.created({ key: bytes('/web/a'), rangeEnd: bytes('\0') })).toMatchObject({
-        canceled: true,
-      });
+      for (const { endpoint, name } of cluster.members) {
+        const rpc = new Rpc(endpoint);
+        // gRPC: right away on each member, although the users were made on another one.
+        expect(await rpc.outcome(KVService.put, put('/web/a', name), web)).toHaveProperty('response');
+        expect(await rpc.outcome(KVService.range, range('/web/a'), web)).toHaveProperty('response');
+        expect(await rpc.outcome(KVService.range, range('/db'), web)).toEqual(DENIED);
+        expect(await rpc.outcome(KVService.put, put('/db', 'x'), web)).toEqual(DENIED);
+        const write = { request: { $case: 'requestPut' as const, value: put('/db', 'x') } };
+        expect(await rpc.outcome(KVService.txn, TxnRequest.fromPartial({ failure: [write] }), web)).toEqual(
+          DENIED,
+        );
+        expect(await rpc.outcome(LeaseService.leaseRevoke, { ID: 9n }, web)).toEqual(DENIED);
+        const lock = { name: bytes('/db'), lease: 0n };
+        // As in etcd, with another code.
+        expect(await rpc.outcome(LockService.lock, lock, web)).toMatchObject({ details: DENIED.details });
+        const watching = rpc.watching(web);
+        expect(await watching.created({ key: bytes('/web/a'), rangeEnd: bytes('\0') })).toMatchObject({
+          canceled: true,
+        });
+        rpc.close();
+
+        // The JSON gateway.
+        const json = async (path: string, body: object, authorization = token): Promise<number> => {
+          const init = { method: 'POST', body: JSON.stringify(body), headers: { authorization } };
+          return (await fetch(`http://${endpoint}/v3/${path}`, init)).status;
+        };
+        const key = (text: string) => Buffer.from(text).toString('base64');
+        expect(await json('kv/range', { key: key('/web/a') })).toBe(200);
+        expect(await json('kv/range', { key: key('/db') })).toBe(403);
+        expect(await json('kv/put', { key: key('/db') })).toBe(403);
+        expect(await json('kv/range', { key: key('/web/a') }, 'nonsense')).toBe(401);
+
+        // The v2 API, with a password.
+        const v2 = async (path: string, method = 'GET', login = 'web:web'): Promise<number> => {
+          const headers: Record<string, string> =
+            login === '' ? {} : { authorization: `Basic ${Buffer.from(login).toString('base64')}` };
+          const response = await fetch(`http://${endpoint}/v2/keys${path}`, { method, headers });
+          await response.body?.cancel();
+          return response.status;
+        };
+        expect(await v2('/web/a')).toBe(200);
+        expect(await v2('/web/b?value=1', 'PUT')).toBeLessThan(300);
+        for (const path of ['/db', '/?recursive=true', '/db?wait=true', '/?wait=true&recursive=true'])
+          expect(await v2(path), path).toBe(401);
+        expect(await v2('/db?value=x', 'PUT')).toBe(401);
+        expect(await v2('/db', 'DELETE')).toBe(401);
+        expect(await v2('/web/a', 'GET', '')).toBe(401);
+        expect(await v2('/web/a', 'GET', 'web:wrong')).toBe(401);
+      }
+      const outcome = await home.outcome(KVService.range, range('/db'), root);
+      expect(outcome).toMatchObject({ response: { kvs: [{ value: bytes('secret') }] } });
+      home.close();
+    });
+
+    test('hosts go on when it is enabled: members render, others keep their files and say what they need', async () => {
+      const directories = new Map(['m1', 'other'].map((name) => [name, scratch()]));
+      const files = new Map<string, string>();
+      for (const [name, directory] of directories) {
+        files.set(name, join(directory, 'file'));
+        writeFiles(directory, {
+          'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${directory}/file"\nkeys = ["/web"]\n`,
+          'templates/a.tmpl': '{{getv "/web/a" "none"}}\n',
+        });
+      }
+      const confdir = (name: string) => ['--confdir', directories.get(name) ?? ''];
+      cluster = await Cluster.start({ size: 1, renders: true, args: confdir });
+      const [member] = cluster.members;
+      const endpoint = member?.endpoint ?? '';
+      const other = (...args: string[]) =>
+        spawnConfetd(['--backend', 'etcdv3', '--node', `http://${endpoint}`, ...confdir('other'), ...args], {
+          cwd: directories.get('other') ?? '',
+        });
+      const daemon = other();
+      const shows = (name: string, value: string) =>
+        waitForFile(files.get(name) ?? '', (text) => text === `${value}\n`, {
+          timeoutMs: 20_000,
+          what: () => daemon.output,
+        });
+      await shows('other', 'none');
+
+      const { root } = await prepare(endpoint);
+      await eventually(() => expect(daemon.output).toContain('set --username and --password'));
+      const rpc = new Rpc(endpoint);
+      await rpc.outcome(KVService.put, put('/web/a', '1'), root);
+      await shows('m1', '1');
+      await shows('other', 'none');
+      await daemon.end('SIGTERM');
+
+      // `reader` may read /web/, but not the key /web.
+      const reader = other('--username', 'reader', '--password', 'reader');
+      await eventually(() =>
+        expect(reader.output).toContain('role grant-permission ROLE read "/web" "/web0"'),
+      );
+      await reader.end('SIGTERM');
+      const allowed = other('--username', 'root', '--password', 'root');
+      await shows('other', '1');
+      await allowed.end('SIGTERM');
       rpc.close();
-
-      // The JSON gateway.
-      const json = async (path: string, body: object, authorization = token): Promise<number> => {
-        const init = { method: 'POST', body: JSON.stringify(body), headers: { authorization } };
-        return (await fetch(`http://${endpoint}/v3/${path}`, init)).status;
-      };
-      const key = (text: string) => Buffer.from(text).toString('base64');
-      expect(await json('kv/range', { key: key('/web/a') })).toBe(200);
-      expect(await json('kv/range', { key: key('/db') })).toBe(403);
-      expect(await json('kv/put', { key: key('/db') })).toBe(403);
-      expect(await json('kv/range', { key: key('/web/a') }, 'nonsense')).toBe(401);
-
-      // The v2 API, with a password.
-      const v2 = async (path: string, method = 'GET', login = 'web:web'): Promise<number> => {
-        const headers: Record<string, string> =
-          login === '' ? {} : { authorization: `Basic ${Buffer.from(login).toString('base64')}` };
-        const response = await fetch(`http://${endpoint}/v2/keys${path}`, { method, headers });
-        await response.body?.cancel();
-        return response.status;
-      };
-      expect(await v2('/web/a')).toBe(200);
-      expect(await v2('/web/b?value=1', 'PUT')).toBeLessThan(300);
-      for (const path of ['/db', '/?recursive=true', '/db?wait=true', '/?wait=true&recursive=true'])
-        expect(await v2(path), path).toBe(401);
-      expect(await v2('/db?value=x', 'PUT')).toBe(401);
-      expect(await v2('/db', 'DELETE')).toBe(401);
-      expect(await v2('/web/a', 'GET', '')).toBe(401);
-      expect(await v2('/web/a', 'GET', 'web:wrong')).toBe(401);
-    }
-    const outcome = await home.outcome(KVService.range, range('/db'), root);
-    expect(outcome).toMatchObject({ response: { kvs: [{ value: bytes('secret') }] } });
-    home.close();
-  });
-
-  test('hosts go on when it is enabled: members render, others keep their files and say what they need', async () => {
-    const directories = new Map(['m1', 'other'].map((name) => [name, scratch()]));
-    const files = new Map<string, string>();
-    for (const [name, directory] of directories) {
-      files.set(name, join(directory, 'file'));
-      writeFiles(directory, {
-        'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${directory}/file"\nkeys = ["/web"]\n`,
-        'templates/a.tmpl': '{{getv "/web/a" "none"}}\n',
-      });
-    }
-    const confdir = (name: string) => ['--confdir', directories.get(name) ?? ''];
-    cluster = await Cluster.start({ size: 1, renders: true, args: confdir });
-    const [member] = cluster.members;
-    const endpoint = member?.endpoint ?? '';
-    const other = (...args: string[]) =>
-      spawnConfetd(['--backend', 'etcdv3', '--node', `http://${endpoint}`, ...confdir('other'), ...args], {
-        cwd: directories.get('other') ?? '',
-      });
-    const daemon = other();
-    const shows = (name: string, value: string) =>
-      fileThat(files.get(name) ?? '', (text) => text === `${value}\n`, {
-        timeoutMs: 20_000,
-        what: () => daemon.output,
-      });
-    await shows('other', 'none');
-
-    const { root } = await prepare(endpoint);
-    await eventually(() => expect(daemon.output).toContain('set --username and --password'));
-    const rpc = new Rpc(endpoint);
-    await rpc.outcome(KVService.put, put('/web/a', '1'), root);
-    await shows('m1', '1');
-    await shows('other', 'none');
-    await daemon.end('SIGTERM');
-
-    // `reader` may read /web/, but not the key /web.
-    const reader = other('--username', 'reader', '--password', 'reader');
-    await eventually(() => expect(reader.output).toContain('role grant-permission ROLE read "/web" "/web0"'));
-    await reader.end('SIGTERM');
-    const allowed = other('--username', 'root', '--password', 'root');
-    await shows('other', '1');
-    await allowed.end('SIGTERM');
-    rpc.close();
-  });
-});
+    });
+  },
+);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { KINDS } from '../../compat/etcd/servers.js';
 import { Child } from '../../support/child.js';
-import { Cluster, type ClusterOptions, PATIENCE_MS } from '../../support/cluster.js';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster, type ClusterOptions } from '../../support/cluster.js';
 import {
   claimPort,
   confetctl,
@@ -37,7 +37,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
       port = await claimPort();
       proxy = start(cluster.initialCluster);
       await healthy();
-    }, PATIENCE_MS);
+    }, CLUSTER_TEST_TIMEOUT_MS);
 
     afterAll(async () => {
       await proxy?.end('SIGKILL');
@@ -116,7 +116,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
           await member.kill();
           for (let count = 0; count < 3; count++) await putNext();
           member.start('existing');
-          await cluster.settled();
+          await cluster.waitForStableLeader();
         }
         const seen = () => [...watch.output.matchAll(/^v\d+$/gm)].map(([value]) => value);
         await eventually(() => expect(new Set(seen())).toEqual(new Set(put)), { what: () => watch.output });
@@ -127,7 +127,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
         stop.abort();
         await polling;
       },
-      2 * PATIENCE_MS,
+      2 * CLUSTER_TEST_TIMEOUT_MS,
     );
 
     test('the renderer of this host answers through the same port', async () => {
@@ -166,7 +166,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
         await etcdctl('put', '/app/v99', 'again').exited;
         await eventually(() => expect(readFileSync(out, 'utf8')).toContain('again'), { timeoutMs: 20_000 });
       },
-      2 * PATIENCE_MS,
+      2 * CLUSTER_TEST_TIMEOUT_MS,
     );
   },
 );
@@ -194,7 +194,7 @@ test(
 
     await Promise.all([member.stop(), late.stop()]);
   },
-  2 * PATIENCE_MS,
+  2 * CLUSTER_TEST_TIMEOUT_MS,
 );
 
 test(
@@ -223,5 +223,5 @@ test(
     await Promise.all([second.end('SIGTERM'), planted.stop()]);
     expect(response.status).toBe(503);
   },
-  PATIENCE_MS,
+  CLUSTER_TEST_TIMEOUT_MS,
 );

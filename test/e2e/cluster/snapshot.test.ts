@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { KVService } from '../../../src/proto/generated/etcd_rpc.js';
 import { put } from '../../compat/etcd/rpc.js';
-import { CLUSTER_KIND, Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
 import { channelTo, unary } from '../../support/unary.js';
 import { verify } from './verify.js';
@@ -11,7 +11,7 @@ const KEPT = 500;
 /** etcd's log keeps 5,000 whatever it is told; ours what the flag says. */
 const BEHIND = CLUSTER_KIND === 'etcd' ? 7_000 : 3_000;
 
-describe('a follower behind by more than the log keeps', { timeout: PATIENCE_MS }, () => {
+describe('a follower behind by more than the log keeps', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   let cluster: Cluster;
   afterEach(() => cluster?.close());
 
@@ -29,7 +29,7 @@ describe('a follower behind by more than the log keeps', { timeout: PATIENCE_MS 
     await workload.writes(100);
     await follower.restart();
     await workload.writes(100);
-    await cluster.settled();
+    await cluster.waitForStableLeader();
     await workload.stop();
     await verify('a follower caught up by snapshot', cluster, workload);
     expect((await follower.status()).raftIndex).toBeGreaterThan(BEHIND);

@@ -5,8 +5,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, describe, expect, test } from 'vitest';
 import { KVService } from '../../../src/proto/generated/etcd_rpc.js';
 import { put, range } from '../../compat/etcd/rpc.js';
-import { endChildren } from '../../support/child.js';
-import { Cluster, type ClusterOptions, PATIENCE_MS } from '../../support/cluster.js';
+import { killChildren } from '../../support/child.js';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster, type ClusterOptions } from '../../support/cluster.js';
 import { eventually, spawnConfetctl } from '../../support/daemon.js';
 import { smallDisk } from '../../support/small-disk.js';
 
@@ -15,10 +15,12 @@ const TTL = 3;
 const STALL_MS = (TTL + 2) * 1_000;
 const disk = smallDisk(200);
 
-describe('a stall of the store costs no server its registration', { timeout: PATIENCE_MS }, () => {
+describe('a stall of the store costs no server its registration', {
+  timeout: CLUSTER_TEST_TIMEOUT_MS,
+}, () => {
   let cluster: Cluster | undefined;
   afterEach(async () => {
-    await endChildren();
+    await killChildren();
     await cluster?.close();
   });
   afterAll(() => {
@@ -33,7 +35,7 @@ describe('a stall of the store costs no server its registration', { timeout: PAT
     const started = await Cluster.start(options);
     cluster = started;
     const read = async (name: string) =>
-      (await started.member('m1').ask(KVService.range, range(`/services/web/${name}`))).kvs;
+      (await started.member('m1').call(KVService.range, range(`/services/web/${name}`))).kvs;
     const register = async (name: string) => {
       const args = ['register', `/services/web/${name}`, '127.0.0.1:80', '--ttl', String(TTL)];
       const child = spawnConfetctl(['--endpoints', started.endpoints, ...args]);
@@ -65,7 +67,7 @@ describe('a stall of the store costs no server its registration', { timeout: PAT
         for (;;) appendFileSync(filler, Buffer.alloc(2 ** 20));
       }).toThrow('ENOSPC');
       const write = (key: string) =>
-        stalled.member('m1').ask(KVService.put, put(key, 'x'.repeat(1e6)), STALL_MS);
+        stalled.member('m1').call(KVService.put, put(key, 'x'.repeat(1e6)), STALL_MS);
       // Ends with the first write that has waited for the length of a stall.
       await expect(async () => {
         for (let number = 0; number < 200; number++) await write(`k${number}`);

@@ -41,7 +41,7 @@ export async function verify(
   expect(missing).toEqual([]);
   const hashes = await Promise.all(
     members.map((member) =>
-      member.ask(MaintenanceService.hashKv, HashKVRequest.fromPartial({ revision: newest })),
+      member.call(MaintenanceService.hashKv, HashKVRequest.fromPartial({ revision: newest })),
     ),
   );
   expect(new Set(hashes.map(({ hash }) => hash)).size).toBe(1);
@@ -64,7 +64,7 @@ function tell(
 async function newestRevision(members: readonly ClusterMember[]): Promise<number> {
   const revision = async (member: ClusterMember, serializable: boolean): Promise<number> => {
     const request = RangeRequest.fromPartial({ key: bytes('x'), serializable });
-    return (await member.ask(KVService.range, request)).header?.revision ?? 0;
+    return (await member.call(KVService.range, request)).header?.revision ?? 0;
   };
   const [any] = members;
   if (any === undefined) throw new Error('no member to ask');

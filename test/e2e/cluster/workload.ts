@@ -11,7 +11,7 @@ import type { Cluster } from '../../support/cluster.js';
 import type { Action, Output, Value } from '../../support/linearizability/history.js';
 import { History, type PendingCall } from '../../support/linearizability/history.js';
 import { NIGHTLY } from '../../support/nightly.js';
-import { type Answered, channelTo, unary } from '../../support/unary.js';
+import { channelTo, type UnaryResult, unary } from '../../support/unary.js';
 
 /** A change that a client was told of: it must be in every member's history, forever. */
 export interface Acknowledged {
@@ -228,7 +228,7 @@ async function perform(
   key: string,
   action: Action,
   timeoutMs: number,
-): Promise<Answered<Done>> {
+): Promise<UnaryResult<Done>> {
   switch (action.kind) {
     case 'put': {
       const { value } = action;
@@ -281,7 +281,7 @@ function swap(key: string, expected: Value, value: string): TxnRequest {
   });
 }
 
-function map<A, B>(answered: Answered<A>, to: (response: A) => B): Answered<B> {
+function map<A, B>(answered: UnaryResult<A>, to: (response: A) => B): UnaryResult<B> {
   return 'response' in answered ? { response: to(answered.response) } : answered;
 }
 

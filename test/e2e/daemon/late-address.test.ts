@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
-import { Child, endChildren } from '../../support/child.js';
+import { Child, killChildren } from '../../support/child.js';
 import { scratch } from '../../support/daemon.js';
 
 const CONFETD = resolve(import.meta.dirname, '../../../bin/confetd.cjs');
@@ -16,7 +16,7 @@ function start(...args: string[]): Child {
 }
 
 describe.skipIf(!hasNamespaces)('an address that comes late', { timeout: 2 * WAIT_MS }, () => {
-  afterEach(endChildren);
+  afterEach(killChildren);
 
   test('is waited for, by the listeners for peers, clients and metrics', async () => {
     const daemon = start(

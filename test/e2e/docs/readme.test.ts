@@ -2,7 +2,7 @@ import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Child, type Result, run } from '../../support/child.js';
-import { claimPort, Daemon, eventually, fileThat, scratch, writeFiles } from '../../support/daemon.js';
+import { claimPort, Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 import { peer, peers } from '../../support/peers.js';
 import { fencesOf } from './resource-page.js';
 
@@ -132,7 +132,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('with a real nginx and HAProxy', () 
     type(`${/`(kill [^`]+)`/.exec(page)?.[1]}\n`);
     await eventually(async () => expect(await answers()).toBe('a\na\n'), shown);
     for (const name of ['nginx.conf', 'haproxy.cfg'])
-      await fileThat(join(directory, 'out', name), (text) => !text.includes(here('127.0.0.1:8002')));
+      await waitForFile(join(directory, 'out', name), (text) => !text.includes(here('127.0.0.1:8002')));
     await eventually(async () =>
       expect((await shell('npx confetctl render status')).stdout).toMatch(
         /^ok +out\/nginx\.conf +rev \d+, loaded by nginx$/m,

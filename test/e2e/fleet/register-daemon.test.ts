@@ -3,7 +3,7 @@ import { createServer, type Server } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { KVService, RangeRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import {
   claimPort,
   Daemon,
@@ -98,7 +98,7 @@ test(
         key: Buffer.from('/services/'),
         rangeEnd: Buffer.from('/services0'),
       });
-      const { kvs } = await witness.ask(KVService.range, request);
+      const { kvs } = await witness.call(KVService.range, request);
       return kvs.map(({ key }) => key.toString().replace('/services/web/', ''));
     };
     const shown = { timeoutMs: 30_000, what: () => proxy.output + cluster.output };
@@ -109,7 +109,7 @@ test(
     await proxy.end('SIGTERM');
     await cluster.close();
   },
-  PATIENCE_MS,
+  CLUSTER_TEST_TIMEOUT_MS,
 );
 
 test('a source that is no store is named', async () => {

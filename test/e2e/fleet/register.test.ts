@@ -3,14 +3,14 @@ import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { KVService, RangeRequest } from '../../../src/proto/generated/etcd_rpc.js';
 import { Child } from '../../support/child.js';
-import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import {
   claimPort,
   Daemon,
   eventually,
-  fileThat,
   scratch,
   spawnConfetctl,
+  waitForFile,
   writeFiles,
 } from '../../support/daemon.js';
 
@@ -69,7 +69,7 @@ describe('registered web servers', () => {
 
   test('one that is stopped is out of all files before it is told, also if one takes longer than --drain', async () => {
     const [a, b] = [await start('a', 10), await start('b', 10)];
-    await fileThat(join(directory, 'out/slow.conf'), (text) =>
+    await waitForFile(join(directory, 'out/slow.conf'), (text) =>
       text.includes(`${a.port}\n127.0.0.1:${b.port}`),
     );
     expect(await a.child.end('SIGTERM')).toEqual({ code: 0, signal: null });
@@ -127,7 +127,7 @@ describe('registered web servers', () => {
     const next = register('127.0.0.1:10');
     await next.printed('/services/web/c: registered', 5_000);
     await next.end('SIGTERM');
-    await fileThat(join(directory, 'out/nginx.conf'), (text) => !text.includes('127.0.0.1:10'));
+    await waitForFile(join(directory, 'out/nginx.conf'), (text) => !text.includes('127.0.0.1:10'));
   });
 });
 
@@ -141,7 +141,7 @@ test(
     const endpoints = [leader, second, third].map(({ endpoint }) => endpoint).join(',');
     const child = spawnConfetctl(['--endpoints', endpoints, 'register', '/a', 'b', '--ttl', '3s']);
     const request = RangeRequest.fromPartial({ key: Buffer.from('/a') });
-    const read = async () => (await second.ask(KVService.range, request)).kvs[0];
+    const read = async () => (await second.call(KVService.range, request)).kvs[0];
     const ttlPasses = (): Promise<void> => new Promise((wake) => setTimeout(wake, 4_000));
     const lastLine = (): string => child.stderr.trimEnd().split('\n').at(-1) ?? '';
     await child.printed('/a: registered');
@@ -161,5 +161,5 @@ test(
     expect(await read()).toBeUndefined();
     await cluster.close();
   },
-  PATIENCE_MS,
+  CLUSTER_TEST_TIMEOUT_MS,
 );

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { canEnterMachine } from '../../support/new-machine.js';
 import { etcdVersion, peers } from '../../support/peers.js';
-import { Lan, PATIENCE_MS, Page } from './lan.js';
+import { LAN_TEST_TIMEOUT_MS, Lan, Page } from './lan.js';
 
 const page = new Page('operations.md');
 const HOSTS = ['a', 'b', 'c'];
@@ -10,7 +10,7 @@ const hasEtcd = peers('etcd', 'etcdutl', 'etcdctl') && etcdVersion()?.startsWith
 
 describe.skipIf(!canEnterMachine())(
   'docs/operations.md: backup and restore',
-  { timeout: PATIENCE_MS },
+  { timeout: LAN_TEST_TIMEOUT_MS },
   () => {
     const restore = page.section('### Restore a cluster');
     let lan: Lan;

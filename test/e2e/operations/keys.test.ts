@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { canEnterMachine } from '../../support/new-machine.js';
 import { peers } from '../../support/peers.js';
-import { Lan, PATIENCE_MS, Page } from './lan.js';
+import { LAN_TEST_TIMEOUT_MS, Lan, Page } from './lan.js';
 
 const page = new Page('operations.md');
 
-describe.skipIf(!canEnterMachine())('docs/operations.md: keys', { timeout: PATIENCE_MS }, () => {
+describe.skipIf(!canEnterMachine())('docs/operations.md: keys', { timeout: LAN_TEST_TIMEOUT_MS }, () => {
   let lan: Lan;
   beforeAll(async () => {
     lan = await Lan.start('a', 'b', 'etcd');

@@ -7,8 +7,8 @@ import { peer } from '../../support/peers.js';
 import { fencesOf } from '../docs/resource-page.js';
 
 /** For a test that starts and stops clusters, on a machine on which others work too. */
-export const PATIENCE_MS = 240_000;
-const COMMAND_MS = 90_000;
+export const LAN_TEST_TIMEOUT_MS = 240_000;
+const COMMAND_TIMEOUT_MS = 90_000;
 
 /** The code blocks of a page, or of one of its sections. */
 export class Page {
@@ -55,7 +55,7 @@ export class Lan {
 
   static async start(...names: readonly string[]): Promise<Lan> {
     const lan = new Lan(names);
-    await lan.#switch.printed('ready\n', COMMAND_MS);
+    await lan.#switch.printed('ready\n', COMMAND_TIMEOUT_MS);
     return lan;
   }
 
@@ -66,7 +66,7 @@ export class Lan {
   }
 
   /** Types a script as root. Returns what it prints; fails if a command does. */
-  async type(host: string, script: string, timeoutMs = COMMAND_MS): Promise<string> {
+  async type(host: string, script: string, timeoutMs = COMMAND_TIMEOUT_MS): Promise<string> {
     const { pid } = this.#switch;
     const first = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim();
     const enter = ['--target', first, '--mount', '--net', '--pid', '--'];
@@ -87,7 +87,7 @@ export class Lan {
   /** Until a script succeeds and prints what is expected. */
   async shows(host: string, script: string, expected: string | RegExp): Promise<void> {
     await eventually(async () => expect(await this.type(host, script)).toMatch(expected), {
-      timeoutMs: COMMAND_MS,
+      timeoutMs: COMMAND_TIMEOUT_MS,
     });
   }
 

@@ -1,18 +1,18 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { eventually } from '../../support/daemon.js';
 import { canEnterMachine } from '../../support/new-machine.js';
-import { Lan, PATIENCE_MS, Page } from './lan.js';
+import { LAN_TEST_TIMEOUT_MS, Lan, Page } from './lan.js';
 
 const page = new Page('operations.md');
 const HOSTS = ['a', 'b', 'c'];
 
-describe.skipIf(!canEnterMachine())('docs/operations.md: members', { timeout: PATIENCE_MS }, () => {
+describe.skipIf(!canEnterMachine())('docs/operations.md: members', { timeout: LAN_TEST_TIMEOUT_MS }, () => {
   let lan: Lan;
   beforeAll(async () => {
     lan = await Lan.start(...HOSTS);
   });
   afterAll(() => lan?.close());
-  beforeEach(() => lan.cluster(HOSTS), PATIENCE_MS);
+  beforeEach(() => lan.cluster(HOSTS), LAN_TEST_TIMEOUT_MS);
 
   /** What `member add` printed goes into the settings of the new member. */
   async function replace(host: string, script: string): Promise<void> {
@@ -38,7 +38,7 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: members', { timeout: PA
       `at=0
       until [ -e /home/done ]; do at=$((at + 1)); confetctl --endpoints ${endpoints} put /app/a $at >/dev/null; done
       echo $at`,
-      PATIENCE_MS,
+      LAN_TEST_TIMEOUT_MS,
     );
     for (const host of HOSTS) {
       await lan.type(host, upgrade.block('upgrade'));

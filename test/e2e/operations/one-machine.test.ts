@@ -2,10 +2,12 @@ import { symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { Child } from '../../support/child.js';
-import { confetctl, eventually, fileThat, scratch } from '../../support/daemon.js';
-import { PATIENCE_MS, Page } from './lan.js';
+import { confetctl, eventually, scratch, waitForFile } from '../../support/daemon.js';
+import { LAN_TEST_TIMEOUT_MS, Page } from './lan.js';
 
-test('docs/clusters.md: three members on one machine render each put', { timeout: PATIENCE_MS }, async () => {
+test('docs/clusters.md: three members on one machine render each put', {
+  timeout: LAN_TEST_TIMEOUT_MS,
+}, async () => {
   const root = scratch();
   for (const name of ['bin', 'conf.d', 'templates']) symlinkSync(resolve(name), join(root, name));
   const network = `127.${1 + Math.floor(Math.random() * 250)}.${Math.floor(Math.random() * 250)}`;
@@ -26,7 +28,7 @@ test('docs/clusters.md: three members on one machine render each put', { timeout
       expect(code).toBe(0);
     }, patience);
     for (const name of names)
-      await fileThat(join(root, 'out', name, 'out/nginx.conf'), (text) => text.includes(value), patience);
+      await waitForFile(join(root, 'out', name, 'out/nginx.conf'), (text) => text.includes(value), patience);
   };
   await rendered('127.0.0.9:8001', 'a', 'b', 'c');
   await hosts[0]?.end('SIGKILL');

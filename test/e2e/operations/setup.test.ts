@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { canEnterMachine } from '../../support/new-machine.js';
-import { Lan, PATIENCE_MS, Page } from './lan.js';
+import { LAN_TEST_TIMEOUT_MS, Lan, Page } from './lan.js';
 
 const MEMBERS = ['a', 'b', 'c'];
 
-describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: PATIENCE_MS }, () => {
+describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: LAN_TEST_TIMEOUT_MS }, () => {
   let lan: Lan;
   beforeAll(async () => {
     lan = await Lan.start(...MEMBERS, 'd');

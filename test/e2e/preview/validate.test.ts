@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { Result } from '../../support/child.js';
-import { fileThat, runConfetd, scratch, spawnConfetd } from '../../support/daemon.js';
+import { runConfetd, scratch, spawnConfetd, waitForFile } from '../../support/daemon.js';
 import { confdir } from './confdir.js';
 
 describe('confetd validate', () => {
@@ -126,7 +126,7 @@ describe('confetd validate', () => {
     const child = spawnConfetd(['validate', '--confdir', directory, '--mock', 'keys.yaml'], {
       cwd: directory,
     });
-    const staged = await fileThat(join(own, 'started'), (text) => text.endsWith('\n'));
+    const staged = await waitForFile(join(own, 'started'), (text) => text.endsWith('\n'));
     expect((await child.end('SIGTERM')).code).toBe(1);
     expect(existsSync(dirname(staged.trim()))).toBe(false);
   });

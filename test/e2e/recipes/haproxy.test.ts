@@ -1,5 +1,5 @@
-import { askHttp } from './ask.js';
-import { trial } from './trial.js';
+import { askHttp } from './query.js';
+import { trial } from './recipe-suite.js';
 
 trial({
   recipe: 'haproxy',

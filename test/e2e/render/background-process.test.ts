@@ -1,7 +1,7 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Daemon, eventually, fileThat, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { Daemon, eventually, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 
 /** Waits for the file `go`, and then prints more than a pipe holds. */
 const SERVICE = `while [ ! -e go ]; do sleep 0.02; done
@@ -22,7 +22,7 @@ function confdir(): string {
 async function expectSurvival(directory: string): Promise<void> {
   expect(existsSync(join(directory, 'survived'))).toBe(false);
   writeFileSync(join(directory, 'go'), '');
-  await fileThat(join(directory, 'survived'), (text) => text === 'alive\n');
+  await waitForFile(join(directory, 'survived'), (text) => text === 'alive\n');
 }
 
 describe('a process that a command leaves in the background can still print', () => {

@@ -6,7 +6,7 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { Client } from '../../../src/client/client.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../src/lib/node/random.js';
-import { Daemon, fileThat, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { Daemon, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 import { startEtcd } from '../../support/etcd.js';
 import { peer } from '../../support/peers.js';
 
@@ -192,8 +192,8 @@ describe('bad input', () => {
     const daemon = await Daemon.start({ dataDir, args: ['--confdir', directory] });
     await daemon.confetctl('put', '/as', AS);
     await daemon.confetctl('put', '/a', 'fine');
-    await fileThat(join(directory, 'out/good'), (text) => text === 'fine\n');
-    await fileThat(join(directory, 'out/regex'), (text) => text === 'false\n');
+    await waitForFile(join(directory, 'out/good'), (text) => text === 'fine\n');
+    await waitForFile(join(directory, 'out/regex'), (text) => text === 'false\n');
     await daemon.process.until(
       () => Object.values(bad).every(({ told }) => told.test(unescaped(daemon.process.stderr))),
       `a word about each of ${Object.keys(bad).join(', ')}`,
@@ -201,9 +201,9 @@ describe('bad input', () => {
     await daemon.process.printed(/dest-data\.toml:1:1: dest \S+ lies inside the data directory/);
     rmSync(join(directory, 'templates/r.hbs'));
     writeFiles(directory, { 'templates/r.hbs': 'mended {{getv "/a"}}', 'conf.d/huge.toml': '' });
-    await fileThat(join(directory, 'out/recursion-hbs'), (text) => text === 'mended fine');
+    await waitForFile(join(directory, 'out/recursion-hbs'), (text) => text === 'mended fine');
     await daemon.confetctl('put', '/a', 'on');
-    await fileThat(join(directory, 'out/good'), (text) => text === 'on\n');
+    await waitForFile(join(directory, 'out/good'), (text) => text === 'on\n');
     expect(daemon.process.running).toBe(true);
     expect((await daemon.stop()).code).toBe(0);
   }, 60_000);
@@ -306,8 +306,8 @@ describe('a key that isn’t UTF-8', () => {
     bytesDirectory(directory);
     const daemon = await Daemon.start({ args: ['--confdir', directory] });
     await putBytes(daemon.endpoint);
-    await fileThat(join(directory, 'good.tmpl.out'), (text) => text === 'fine');
-    await fileThat(join(directory, 'each-text'), (text) => text === 'text');
+    await waitForFile(join(directory, 'good.tmpl.out'), (text) => text === 'fine');
+    await waitForFile(join(directory, 'each-text'), (text) => text === 'text');
     expectBytes(directory);
     await daemon.process.printed(/for_each skips the key .*: rename it/);
     await daemon.stop();

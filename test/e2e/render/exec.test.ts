@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Daemon, eventually, fileThat, scratch, writeFiles } from '../../support/daemon.js';
+import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 
 /** Says in `said` what it is told, and with which text it was told it; ends with the code that is in the file `code`. */
 const SERVICE = `#!/bin/sh
@@ -45,11 +45,11 @@ describe('a supervised command', () => {
     await daemon.process.printed('key does not exist: /app/value');
     expect(existsSync(said)).toBe(false);
     await daemon.confetctl('put', '/app/value', '1');
-    await fileThat(said, (text) => text === 'start one --two 1\n', shown);
+    await waitForFile(said, (text) => text === 'start one --two 1\n', shown);
     await daemon.confetctl('put', '/app/value', '2');
-    await fileThat(said, (text) => text.endsWith('\nreload 2\n'), shown);
+    await waitForFile(said, (text) => text.endsWith('\nreload 2\n'), shown);
     daemon.process.signal('SIGUSR1');
-    await fileThat(said, (text) => text.endsWith('\nusr1 2\n'), shown);
+    await waitForFile(said, (text) => text.endsWith('\nusr1 2\n'), shown);
     const pid = Number(readFileSync(join(directory, 'pid'), 'utf8'));
     expect(isRunning(pid)).toBe(true);
     expect(await daemon.stop()).toEqual({ code: 0, signal: null });
@@ -61,9 +61,9 @@ describe('a supervised command', () => {
     const { said, args, command } = service(`[exec]\nkill_timeout = "5s"\n`);
     const daemon = await Daemon.start({ args: [...args, '--', ...command] });
     await daemon.confetctl('put', '/app/value', '1');
-    await fileThat(said, (text) => text === 'start  1\n');
+    await waitForFile(said, (text) => text === 'start  1\n');
     await daemon.confetctl('put', '/app/value', '2');
-    await fileThat(said, (text) => text === 'start  1\nend 2\nstart  2\n');
+    await waitForFile(said, (text) => text === 'start  1\nend 2\nstart  2\n');
     expect((await daemon.stop()).code).toBe(0);
   });
 
@@ -74,7 +74,7 @@ describe('a supervised command', () => {
     });
     const daemon = await Daemon.start({ args: found.args });
     await daemon.confetctl('put', '/app/value', '1');
-    await fileThat(found.said, (text) => text.startsWith('start'));
+    await waitForFile(found.said, (text) => text.startsWith('start'));
     writeFiles(found.directory, { code: '7' });
     expect(await daemon.process.exited).toEqual({ code: 7, signal: null });
     expect(daemon.process.output).toContain('the supervised command has exited');
@@ -95,7 +95,7 @@ describe('a supervised command', () => {
     });
     const daemon = await Daemon.start({ args: [...args, '--', 'sh', join(directory, 'stubborn.sh')] });
     await daemon.confetctl('put', '/app/value', '1');
-    const pid = Number(await fileThat(join(directory, 'pid'), (text) => text !== ''));
+    const pid = Number(await waitForFile(join(directory, 'pid'), (text) => text !== ''));
     daemon.process.signal('SIGTERM');
     expect((await daemon.process.end('SIGINT')).code).toBe(1);
     await eventually(() => expect(isRunning(pid)).toBe(false));

@@ -9,9 +9,9 @@ import {
   claimPort,
   confetctl,
   eventually,
-  fileThat,
   scratch,
   spawnConfetd,
+  waitForFile,
   writeFiles,
 } from '../../support/daemon.js';
 import { EtcdCluster, type EtcdMember } from '../../support/etcd-cluster.js';
@@ -87,8 +87,8 @@ min_reload_interval = "0s"
   /** The file is what the last put says, and each value was loaded once, in order. */
   async function rendered(timeoutMs = 15_000): Promise<void> {
     const patience = { timeoutMs, what: () => daemon.output };
-    await fileThat(join(directory, 'app.out'), (text) => text === `${values.at(-1)}\n`, patience);
-    await fileThat(join(directory, 'reloads'), () => reloads().length >= values.length, patience);
+    await waitForFile(join(directory, 'app.out'), (text) => text === `${values.at(-1)}\n`, patience);
+    await waitForFile(join(directory, 'reloads'), () => reloads().length >= values.length, patience);
     expect(reloads()).toEqual(values);
   }
 

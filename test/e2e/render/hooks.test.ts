@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Rpc } from '../../compat/etcd/rpc.js';
-import { Daemon, fileThat, scratch, spawnConfetctl, writeFiles } from '../../support/daemon.js';
+import { Daemon, scratch, spawnConfetctl, waitForFile, writeFiles } from '../../support/daemon.js';
 
 const BURST = 400;
 
@@ -49,7 +49,7 @@ rmdir running
       if (n > 2_000) throw new Error(`no hook ran:\n${daemon.process.output}`);
     }
     const order = await burst('/h/b');
-    const text = await fileThat(join(directory, 'hooked'), (now) => seen(now).length >= BURST, {
+    const text = await waitForFile(join(directory, 'hooked'), (now) => seen(now).length >= BURST, {
       what: () => daemon.process.output,
     });
     expect(seen(text)).toEqual(order);
@@ -80,7 +80,7 @@ rmdir running
       if (n > 2_000) throw new Error(`exec-watch ran nothing:\n${watch.output}`);
     }
     const order = await burst('/e/b');
-    const text = await fileThat(file, (now) => seen(now).length >= BURST, { what: () => watch.output });
+    const text = await waitForFile(file, (now) => seen(now).length >= BURST, { what: () => watch.output });
     expect(seen(text)).toEqual(order);
     const exit = await watch.end('SIGINT');
     expect(exit.signal).toBe(null);

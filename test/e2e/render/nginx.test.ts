@@ -4,7 +4,7 @@ import { createServer, type Server } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Child } from '../../support/child.js';
-import { claimPort, Daemon, eventually, fileThat, scratch, writeFiles } from '../../support/daemon.js';
+import { claimPort, Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 
 /** A real nginx, configured, checked, verified and reloaded by a real daemon. */
@@ -60,7 +60,7 @@ reload_cmd = "test ! -s ${directory}/nginx.pid || ${at} -c {{.dest}} -s reload"
 `,
     });
     daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
-    await fileThat(file, (text) => text.includes('down'), { what: () => daemon.process.output });
+    await waitForFile(file, (text) => text.includes('down'), { what: () => daemon.process.output });
     nginx = new Child(program, ['-p', directory, '-e', 'stderr', '-c', file, '-g', 'daemon off;']);
     await eventually(() => ask(), { what: () => nginx.output });
   });
@@ -131,7 +131,7 @@ reload_cmd = "test ! -s ${directory}/nginx.pid || ${at} -c {{.dest}} -s reload"
     writeFiles(directory, {
       'templates/nginx.hbs': template.replace('access_log off;', 'access_log off; # mended'),
     });
-    await fileThat(file, (text) => text.includes('# mended'));
+    await waitForFile(file, (text) => text.includes('# mended'));
     await put('/services/web/a', await upstream('dora'));
     await answers('200 dora');
   });
@@ -154,7 +154,7 @@ reload_cmd = "test ! -s ${directory}/nginx.pid || ${at} -c {{.dest}} -s reload"
     const good = readFileSync(file, 'utf8');
     writeFiles(directory, { 'nginx.conf': `${good}# by hand\n` });
     await daemon.restart();
-    await fileThat(file, (text) => text === good);
+    await waitForFile(file, (text) => text === good);
     await answers('200 emil');
   });
 });

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Daemon, fileThat, scratch, writeFiles } from '../../support/daemon.js';
+import { Daemon, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 
 /** A resource whose reload says that it began, then waits until the file `go` is there. */
 function slowReload(): string {
@@ -32,12 +32,12 @@ describe('reloads', () => {
     const directory = slowReload();
     const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
     const reloads = join(directory, 'reloads');
-    await fileThat(reloads, (text) => count(text, 'began value ') === 1);
+    await waitForFile(reloads, (text) => count(text, 'began value ') === 1);
     await daemon.kill();
     writeFiles(directory, { go: '' });
     await daemon.restart();
     // The file is as it should be: only the reload is due.
-    await fileThat(reloads, (text) => count(text, 'began value ') === 2, {
+    await waitForFile(reloads, (text) => count(text, 'began value ') === 2, {
       what: () => daemon.process.output,
     });
     expect(daemon.process.output).not.toContain('has been updated');
@@ -55,10 +55,10 @@ describe('reloads', () => {
     const directory = slowReload();
     const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
     const reloads = join(directory, 'reloads');
-    await fileThat(reloads, (text) => count(text, 'began value ') === 1);
+    await waitForFile(reloads, (text) => count(text, 'began value ') === 1);
     for (const value of ['1', '2', '3']) await daemon.confetctl('put', '/app/value', value);
     writeFiles(directory, { go: '' });
-    await fileThat(reloads, (text) => count(text, 'done value 3') === 1, {
+    await waitForFile(reloads, (text) => count(text, 'done value 3') === 1, {
       what: () => daemon.process.output,
     });
     expect(count(readFileSync(reloads, 'utf8'), 'began value 3')).toBe(1);
@@ -85,7 +85,7 @@ describe('reloads', () => {
     const directory = slowReload();
     const args = ['--confdir', directory, '--shutdown-timeout', '1s'];
     const daemon = await Daemon.start({ cwd: directory, args });
-    await fileThat(join(directory, 'reloads'), (text) => text.includes('began'));
+    await waitForFile(join(directory, 'reloads'), (text) => text.includes('began'));
     const began = Date.now();
     expect((await daemon.stop()).code).toBe(0);
     expect(Date.now() - began).toBeGreaterThan(700);
@@ -93,7 +93,7 @@ describe('reloads', () => {
 
     const other = slowReload();
     const patient = await Daemon.start({ cwd: other, args: ['--confdir', other] });
-    await fileThat(join(other, 'reloads'), (text) => text.includes('began'));
+    await waitForFile(join(other, 'reloads'), (text) => text.includes('began'));
     // Of one signal sent twice the kernel may deliver one: so each is sent once.
     patient.process.signal('SIGTERM');
     const second = Date.now();
@@ -102,7 +102,7 @@ describe('reloads', () => {
     expect(Date.now() - second).toBeLessThan(2_000);
     // Now it may end by itself.
     for (const place of [directory, other]) writeFiles(place, { go: '' });
-    await fileThat(join(other, 'reloads'), (text) => text.includes('done'));
+    await waitForFile(join(other, 'reloads'), (text) => text.includes('done'));
   });
 
   test('SIGTERM and SIGINT of an idle daemon: exit code 0, soon', async () => {

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Daemon, eventually, fileThat, scratch, writeFiles } from '../../support/daemon.js';
+import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 
 const resource = (name: string, src: string): string =>
   `[template]\nsrc = "${src}"\ndest = "${name}.out"\nmode = "0644"\nkeys = ["/${name}"]\nrender_timeout = "2m"\n`;
@@ -51,7 +51,7 @@ describe('a template that needs more memory than the renderer has', () => {
     await daemon.confetctl('put', '/yaml', '');
     await daemon.process.printed('yaml.tmpl exceeded its memory limit', 60_000);
     expect((await daemon.confetctl('put', '/other', 'new')).code).toBe(0);
-    await fileThat(join(cwd, 'other.out'), (text) => text === 'new');
+    await waitForFile(join(cwd, 'other.out'), (text) => text === 'new');
     await eventually(async () => {
       const { stdout } = await daemon.confetctl('render', 'status', '-w', 'json');
       expect(stdout).toContain("yaml.tmpl exceeded the renderer's memory limit");

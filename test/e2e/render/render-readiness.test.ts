@@ -4,9 +4,9 @@ import {
   claimPort,
   Daemon,
   eventually,
-  fileThat,
   scratch,
   spawnConfetd,
+  waitForFile,
   writeFiles,
 } from '../../support/daemon.js';
 
@@ -60,7 +60,7 @@ test('a daemon without a member serves it too; one that does not render, does no
     ['--confdir', directory, '--backend', 'env', '--listen-client-urls', url, '--advertise-client-urls', url],
     { cwd: directory },
   );
-  await fileThat(join(directory, 'a.out'), (text) => text === 'none\n', { what: () => daemon.output });
+  await waitForFile(join(directory, 'a.out'), (text) => text === 'none\n', { what: () => daemon.output });
   await eventually(async () => expect(await get(`${url}/readyz/render`)).toEqual([200, 'ok\n']));
   await daemon.end('SIGTERM');
   const store = await Daemon.start({ args: ['--no-render'] });

@@ -4,10 +4,10 @@ import { describe, expect, test } from 'vitest';
 import {
   claimPort,
   Daemon,
-  fileThat,
   runConfetd,
   scratch,
   spawnConfetd,
+  waitForFile,
   writeFiles,
 } from '../../support/daemon.js';
 
@@ -37,8 +37,8 @@ describe('SIGHUP', () => {
       false,
     ]);
     daemon.process.signal('SIGHUP');
-    await fileThat(join(directory, 'a.out'), (text) => text === 'new 2\n');
-    await fileThat(join(directory, 'b.out'), (text) => text === 'b 2\n');
+    await waitForFile(join(directory, 'a.out'), (text) => text === 'new 2\n');
+    await waitForFile(join(directory, 'b.out'), (text) => text === 'b 2\n');
     await daemon.stop();
   });
 });
@@ -63,11 +63,11 @@ describe('a backend that is down', () => {
     await renderer.printed(/the source is lost, files stay as they are: .*ECONNREFUSED/);
     expect(existsSync(out)).toBe(false);
     await store.restart();
-    await fileThat(out, (text) => text === '1\n', { timeoutMs: 20_000, what: () => renderer.output });
+    await waitForFile(out, (text) => text === '1\n', { timeoutMs: 20_000, what: () => renderer.output });
     await store.kill();
     await store.restart();
     await store.confetctl('put', '/app/a', '2');
-    await fileThat(out, (text) => text === '2\n', { timeoutMs: 20_000, what: () => renderer.output });
+    await waitForFile(out, (text) => text === '2\n', { timeoutMs: 20_000, what: () => renderer.output });
     expect(renderer.running).toBe(true);
     await renderer.end('SIGTERM');
     await store.stop();

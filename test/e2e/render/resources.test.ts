@@ -13,7 +13,7 @@ import {
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { type Result, run } from '../../support/child.js';
-import { Daemon, eventually, fileThat, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { Daemon, eventually, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 
 const isRoot = process.getuid?.() === 0;
 
@@ -187,7 +187,9 @@ for_each = "/sites/*"
     await eventually(() =>
       expect(readdirSync(join(directory, 'sites'))).toEqual(['a.conf', 'a.name', 'mine.conf']),
     );
-    await fileThat(join(directory, 'reloads'), (text) => text.trimEnd().endsWith('a.conf a.name mine.conf'));
+    await waitForFile(join(directory, 'reloads'), (text) =>
+      text.trimEnd().endsWith('a.conf a.name mine.conf'),
+    );
     await daemon.confetctl('put', '--wait', '/sites/c/host', 'c.example');
     await daemon.stop();
     expect(readdirSync(join(directory, 'sites'))).toContain('c.conf');
@@ -225,13 +227,13 @@ for_each = "/sites/*"
     expect(held.stderr).toContain(`paused: confetctl render resume ${out} ends it`);
     expect(readFileSync(out, 'utf8')).toBe('first\n');
     await daemon.confetctl('render', 'resume');
-    await fileThat(out, (text) => text === 'second\n');
+    await waitForFile(out, (text) => text === 'second\n');
     const past = /"ModRevision" : (\d+)/.exec(
       (await daemon.confetctl('get', '/app/a', '-w', 'fields')).stdout,
     )?.[1];
     const back = await daemon.confetctl('rollback', '/app/', '--revision', String(Number(past) - 1));
     expect(back.stdout).toMatch(/^revision \d+: 1 put, 0 deleted\n$/);
-    await fileThat(out, (text) => text === 'first\n');
+    await waitForFile(out, (text) => text === 'first\n');
     const unknown = await daemon.confetctl('render', 'accept', '/no/such');
     expect(unknown.code).not.toBe(0);
     expect(unknown.stderr).toContain('no resource has dest /no/such; there are: ');

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { confetctl, Daemon, fileThat, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { confetctl, Daemon, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 
 /** The PATH of an ordinary user of Debian, which lacks /usr/sbin. */
@@ -26,7 +26,7 @@ describe.skipIf(peer('nginx') === undefined)('with nginx outside of PATH', () =>
     // No process has this ID: it is above the kernel's maximum.
     writeFiles(cwd, { 'nginx.pid': '5000000\n' });
     const daemon = await Daemon.start({ cwd, env, args: ['--demo', '--confdir', '.'] });
-    const pid = await fileThat(
+    const pid = await waitForFile(
       join(cwd, 'nginx.pid'),
       (text) => /^\d+\n$/.test(text) && text !== '5000000\n',
     );

@@ -9,9 +9,9 @@ import {
   claimPort,
   confetctl,
   eventually,
-  fileThat,
   scratch,
   spawnConfetd,
+  waitForFile,
   writeFiles,
 } from '../../support/daemon.js';
 import { REVOKES_4, REVOKES_NONE } from '../../support/fixtures/revocation-lists.js';
@@ -183,7 +183,7 @@ test('a proxy serves TLS, and its renderer reads through it', async () => {
     },
     { timeoutMs: 30_000, what },
   );
-  await fileThat(join(directory, 'out'), (text) => text === 'a=proxied\n', { timeoutMs: 30_000, what });
+  await waitForFile(join(directory, 'out'), (text) => text === 'a=proxied\n', { timeoutMs: 30_000, what });
 }, 70_000);
 
 test('a daemon without a member reads from the member over TLS, with a certificate of its own', async () => {
@@ -197,7 +197,7 @@ test('a daemon without a member reads from the member over TLS, with a certifica
     ...['--listen-client-urls', ownUrl, '--auto-tls'],
   ]);
   const what = (): string => daemon.output;
-  await fileThat(join(directory, 'out'), (text) => text === 'a=sourced\n', { timeoutMs: 30_000, what });
+  await waitForFile(join(directory, 'out'), (text) => text === 'a=sourced\n', { timeoutMs: 30_000, what });
   const status = ['--endpoints', ownUrl, 'render', 'status', '--cacert'];
   const certificate = join(directory, 'state/fixtures/client/cert.pem');
   expect((await confetctl([...status, certificate])).stdout).toContain(`connected to ${url}`);

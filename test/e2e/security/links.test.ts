@@ -27,9 +27,9 @@ import {
   CONFETD,
   Daemon,
   eventually,
-  fileThat,
   runConfetd,
   scratch,
+  waitForFile,
   writeFiles,
 } from '../../support/daemon.js';
 
@@ -416,7 +416,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
     resource('app/app.conf', 'owner = "nobody"\nmode = "0644"\nbackup = 1');
     const daemon = await Daemon.start({ cwd: top, args: ['--confdir', top] });
     await daemon.confetctl('put', '/port', '2');
-    await fileThat(at('app/app.conf'), (content) => content === 'port=2\n');
+    await waitForFile(at('app/app.conf'), (content) => content === 'port=2\n');
     rmSync(at('app/app.conf'));
     link('app/app.conf', '../private/app.conf');
     const put = await daemon.confetctl('put', '--wait', '/port', '3');
@@ -430,7 +430,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
     expectPrivateUntouched();
     rmSync(at('app/app.conf'));
     await daemon.confetctl('put', '/port', '4');
-    await fileThat(at('app/app.conf'), (content) => content === 'port=4\n');
+    await waitForFile(at('app/app.conf'), (content) => content === 'port=4\n');
     await daemon.stop();
   });
 
@@ -509,7 +509,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       rmSync(at('app/sub'), { recursive: true, force: true });
       directory('app/sub', NOBODY);
       await daemon.confetctl('put', '/port', '443');
-      await fileThat(at('app/sub/app.conf'), (content) => content === 'port=443\n');
+      await waitForFile(at('app/sub/app.conf'), (content) => content === 'port=443\n');
       await daemon.stop();
     });
   });

@@ -8,10 +8,10 @@ import {
   confetctl,
   Daemon,
   eventually,
-  fileThat,
   runConfetd,
   scratch,
   spawnConfetd,
+  waitForFile,
   writeFiles,
 } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
@@ -434,7 +434,7 @@ describe('a sensitive file on the command line', () => {
     const line = `exec ${process.execPath} ${ROOT}/bin/confetd.cjs --backend file --file keys.yaml --watch --confdir .`;
     const terminal = onTerminal(line, { cwd });
     await terminal.printed(/written/);
-    await fileThat(`${cwd}/a`, (text) => text.includes('new'));
+    await waitForFile(`${cwd}/a`, (text) => text.includes('new'));
     process.kill(await pidOf(terminal), 'SIGTERM');
     await terminal.exited;
     expect(terminal.output).not.toContain(MARKER);

@@ -4,9 +4,16 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Child, run } from '../../support/child.js';
-import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import { confetctl } from '../../support/confetctl.js';
-import { claimPort, eventually, fileThat, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
+import {
+  claimPort,
+  eventually,
+  scratch,
+  spawnConfetd,
+  waitForFile,
+  writeFiles,
+} from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 
 const HEALTHY_FOR_MS = 500;
@@ -68,13 +75,13 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
         ]),
       );
     for (const { directory } of hosts.values()) {
-      await fileThat(join(directory, 'nginx.conf'), (text) => text.includes('none'), {
+      await waitForFile(join(directory, 'nginx.conf'), (text) => text.includes('none'), {
         timeoutMs: 60_000,
         what: output,
       });
       expect((await run('nginx', ['-p', directory, '-c', 'nginx.conf'])).code).toBe(0);
     }
-  }, PATIENCE_MS);
+  }, CLUSTER_TEST_TIMEOUT_MS);
 
   afterAll(async () => {
     await Promise.all(others.map((child) => child.end('SIGTERM')));
@@ -127,7 +134,7 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
         { timeoutMs: 60_000, what: output },
       );
     },
-    PATIENCE_MS,
+    CLUSTER_TEST_TIMEOUT_MS,
   );
 
   test(
@@ -162,7 +169,7 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
       expect(await texts('backend')).toEqual(all('old'));
       next.close();
     },
-    PATIENCE_MS,
+    CLUSTER_TEST_TIMEOUT_MS,
   );
 
   test(
@@ -181,7 +188,7 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
         what: output,
       });
     },
-    PATIENCE_MS,
+    CLUSTER_TEST_TIMEOUT_MS,
   );
 });
 

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Prng } from '../../../src/lib/prng.js';
 import { Child, run } from '../../support/child.js';
 import { Cluster } from '../../support/cluster.js';
-import { claimPort, eventually, fileThat, scratch, writeFiles } from '../../support/daemon.js';
+import { claimPort, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 import { NIGHTLY, SEED } from '../../support/nightly.js';
 import { peer, peers } from '../../support/peers.js';
 import { Load, type LoadResult } from './load.js';
@@ -111,7 +111,7 @@ service = { name = "haproxy", config = "${directory}/haproxy.cfg", pid_file = "$
     for (const host of hosts.values()) {
       const { directory, ports } = host;
       for (const file of ['nginx.conf', 'haproxy.cfg'])
-        await fileThat(join(directory, file), (text) => text.includes(upstreams[0] ?? ''));
+        await waitForFile(join(directory, file), (text) => text.includes(upstreams[0] ?? ''));
       await eventually(async () =>
         expect((await run('nginx', ['-p', directory, '-c', 'nginx.conf'])).code).toBe(0),
       );

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import { confetctl } from '../../support/confetctl.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
 import { CHROMIUM, openPage, useBrowser } from './browser.js';
@@ -27,7 +27,7 @@ describe.skipIf(CHROMIUM === undefined)('a cluster', () => {
   beforeAll(async () => {
     const args = (name: string) => ['--confdir', createConfdir(name)];
     cluster = await Cluster.start({ kind: 'confetd', renders: true, args });
-  }, PATIENCE_MS);
+  }, CLUSTER_TEST_TIMEOUT_MS);
   afterAll(() => cluster.close());
 
   test(
@@ -48,6 +48,6 @@ describe.skipIf(CHROMIUM === undefined)('a cluster', () => {
       await last.page.getByRole('heading', { name: '1 file failed on m3' }).waitFor({ timeout: 60_000 });
       await last.page.getByText('none', { exact: true }).waitFor();
     },
-    2 * PATIENCE_MS,
+    2 * CLUSTER_TEST_TIMEOUT_MS,
   );
 });

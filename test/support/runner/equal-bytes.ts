@@ -1,9 +1,9 @@
 import { expect } from 'vitest';
 
 /** Vitest would compare buffers as objects with a property for each byte, which takes seconds for a megabyte. */
-function equalBytes(one: unknown, other: unknown): boolean | undefined {
-  if (!(one instanceof Uint8Array && other instanceof Uint8Array)) return undefined;
-  return one.constructor === other.constructor && Buffer.compare(one, other) === 0;
+function equalBytes(a: unknown, b: unknown): boolean | undefined {
+  if (!(a instanceof Uint8Array && b instanceof Uint8Array)) return undefined;
+  return a.constructor === b.constructor && Buffer.compare(a, b) === 0;
 }
 
 expect.addEqualityTesters([equalBytes]);

@@ -5,7 +5,7 @@ import { run } from '../../../support/child.js';
 import { runConfetd, scratch, writeFiles } from '../../../support/daemon.js';
 import { peer } from '../../../support/peers.js';
 import { asUser } from '../as-user.js';
-import { trial } from '../trial.js';
+import { trial } from '../recipe-suite.js';
 
 trial({
   recipe: 'pgbouncer',

@@ -2,7 +2,7 @@ import { realpathSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { run } from '../../../support/child.js';
 import { asUser } from '../as-user.js';
-import { trial } from '../trial.js';
+import { trial } from '../recipe-suite.js';
 
 trial({
   recipe: 'postgresql',

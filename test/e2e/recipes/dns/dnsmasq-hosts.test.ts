@@ -1,7 +1,7 @@
 import { Resolver } from 'node:dns/promises';
 import { dirname } from 'node:path';
 import { writeFiles } from '../../../support/daemon.js';
-import { trial } from '../trial.js';
+import { trial } from '../recipe-suite.js';
 
 trial({
   recipe: 'dnsmasq-hosts',

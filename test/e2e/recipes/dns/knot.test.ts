@@ -1,5 +1,5 @@
-import { askDns } from '../ask.js';
-import { trial } from '../trial.js';
+import { askDns } from '../query.js';
+import { trial } from '../recipe-suite.js';
 import { writeZones } from './zones.js';
 
 trial({

@@ -1,6 +1,6 @@
 import { claimPort, writeFiles } from '../../../support/daemon.js';
-import { askDns } from '../ask.js';
-import { trial } from '../trial.js';
+import { askDns } from '../query.js';
+import { trial } from '../recipe-suite.js';
 import { writeZones } from './zones.js';
 
 trial({

@@ -1,6 +1,6 @@
 import { afterAll } from 'vitest';
 import { run } from '../../../support/child.js';
-import { trial } from '../trial.js';
+import { trial } from '../recipe-suite.js';
 
 /** keepalived has a network of its own, in which it may add addresses. */
 const NETWORK = `confetd-test-${process.pid}`;

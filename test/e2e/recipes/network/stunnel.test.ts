@@ -1,6 +1,6 @@
 import { connect } from 'node:tls';
 import { run } from '../../../support/child.js';
-import { trial } from '../trial.js';
+import { trial } from '../recipe-suite.js';
 
 trial({
   recipe: 'stunnel',

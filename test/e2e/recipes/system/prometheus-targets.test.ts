@@ -1,5 +1,5 @@
 import { writeFiles } from '../../../support/daemon.js';
-import { trial } from '../trial.js';
+import { trial } from '../recipe-suite.js';
 import { runPrometheus } from './prometheus.js';
 
 trial({

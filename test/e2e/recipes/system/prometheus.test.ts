@@ -1,4 +1,4 @@
-import { trial } from '../trial.js';
+import { trial } from '../recipe-suite.js';
 import { runPrometheus } from './prometheus.js';
 
 trial({

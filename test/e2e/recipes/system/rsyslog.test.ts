@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { eventually } from '../../../support/daemon.js';
-import { trial } from '../trial.js';
+import { trial } from '../recipe-suite.js';
 
 let messages = 0;
 

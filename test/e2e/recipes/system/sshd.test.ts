@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { connect } from 'node:net';
 import { run } from '../../../support/child.js';
-import { trial } from '../trial.js';
+import { trial } from '../recipe-suite.js';
 
 trial({
   recipe: 'sshd',

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runConfetd, scratch, writeFiles } from '../../../support/daemon.js';
 import { peer } from '../../../support/peers.js';
-import { trial } from '../trial.js';
+import { trial } from '../recipe-suite.js';
 
 trial({
   recipe: 'supervisor',

@@ -10,7 +10,7 @@ import { linuxHost } from '../../../../src/render/service/linux/host.js';
 import { createServices } from '../../../../src/render/service/services.js';
 import type { Service, ServiceResult } from '../../../../src/render/service/types.js';
 import { claimPort, eventually, scratch, writeFiles } from '../../../support/daemon.js';
-import { askHttp } from '../ask.js';
+import { askHttp } from '../query.js';
 import { UnitManager } from './unit-manager.js';
 
 const NAME = 'answer.service';

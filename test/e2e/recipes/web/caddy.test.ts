@@ -1,6 +1,6 @@
 import { claimPort } from '../../../support/daemon.js';
-import { askHttp } from '../ask.js';
-import { trial } from '../trial.js';
+import { askHttp } from '../query.js';
+import { trial } from '../recipe-suite.js';
 
 trial({
   recipe: 'caddy',

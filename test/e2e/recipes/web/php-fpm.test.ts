@@ -1,5 +1,5 @@
 import { run } from '../../../support/child.js';
-import { trial } from '../trial.js';
+import { trial } from '../recipe-suite.js';
 
 trial({
   recipe: 'php-fpm',

@@ -1,4 +1,4 @@
-import { trial } from '../trial.js';
+import { trial } from '../recipe-suite.js';
 
 trial({
   recipe: 'squid',

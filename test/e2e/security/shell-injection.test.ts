@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Daemon, fileThat, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { Daemon, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 
 const PAYLOADS = [
@@ -43,7 +43,7 @@ command = 'echo $CONFETD_KEY "$ETCD_WATCH_VALUE" {{name}} {{.dest}} >> hook.log'
   expect((await daemon.confetctl('render', 'status')).stdout.match(/^warning: /gm)).toHaveLength(
     PAYLOADS.length,
   );
-  await fileThat(join(cwd, 'hook.log'), (text) => text.includes('/sites/good $(touch MARKER)'));
+  await waitForFile(join(cwd, 'hook.log'), (text) => text.includes('/sites/good $(touch MARKER)'));
   await daemon.stop();
   expect(readdirSync(join(cwd, 'out'))).toEqual(['good.conf']);
   expect(existsSync(join(cwd, 'MARKER'))).toBe(false);

@@ -1,7 +1,7 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Daemon, eventually, fileThat, scratch, writeFiles } from '../../support/daemon.js';
+import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 
 const SERVER = 'server 10.0.0.1:80;\n';
 
@@ -26,7 +26,7 @@ test('a host that lost its data directory keeps its files, says so everywhere, a
   const command = ['--', 'sh', '-c', `echo started > ${directory}/started; exec sleep 600`];
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory, ...command] });
   // A supervised command starts with the file that is there.
-  await fileThat(join(directory, 'started'), (text) => text !== '');
+  await waitForFile(join(directory, 'started'), (text) => text !== '');
   expect(file()).toBe(SERVER);
   const { stdout: status } = await daemon.confetctl('render', 'status', '-w', 'json');
   expect(JSON.parse(status).resources).toMatchObject([

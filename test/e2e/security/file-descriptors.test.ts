@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Daemon, fileThat, scratch, writeFiles } from '../../support/daemon.js';
+import { Daemon, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 
 const DIRECTORY = scratch();
 const LIST = `sh ${DIRECTORY}/list.sh`;
@@ -44,7 +44,9 @@ service = "sleeper"
     cwd: DIRECTORY,
     args: ['--confdir', DIRECTORY, '--', 'sh', '-c', `${LIST} supervised; exec sleep 300`],
   });
-  await fileThat(join(DIRECTORY, 'supervised'), (text) => text !== '', { what: () => daemon.process.output });
+  await waitForFile(join(DIRECTORY, 'supervised'), (text) => text !== '', {
+    what: () => daemon.process.output,
+  });
   // Hooks run for changes after the start.
   for (let n = 0; n < 1_000 && !existsSync(join(DIRECTORY, 'hook')); n++)
     await daemon.confetctl('put', '/app/value', String(n));
@@ -58,7 +60,7 @@ afterAll(async () => {
 test.each(['check_cmd', 'reload_cmd', 'start_cmd', 'hook', 'supervised'])(
   '%s inherits only its standard streams',
   async (name) => {
-    const text = await fileThat(join(DIRECTORY, name), (listing) => listing !== '', {
+    const text = await waitForFile(join(DIRECTORY, name), (listing) => listing !== '', {
       what: () => daemon.process.output,
     });
     const open = [...text.matchAll(/ (\d+) -> (.*)/g)].map(([, number, file]) => `${number} ${file}`);

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Rpc } from '../../compat/etcd/rpc.js';
-import { Daemon, fileThat, scratch, writeFiles } from '../../support/daemon.js';
+import { Daemon, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 
 test('a storm of 1,000 puts with wait = {100ms, 1s}: at most 12 reloads, in order, the last file right', async () => {
   const directory = scratch();
@@ -11,7 +11,7 @@ test('a storm of 1,000 puts with wait = {100ms, 1s}: at most 12 reloads, in orde
     'conf.d/n.toml': `[template]\nsrc = "n.tmpl"\ndest = "${directory}/n.out"\nwait = { min = "100ms", max = "1s" }\nreload_cmd = "echo $(cat ${directory}/n.out) >> ${directory}/reloads"\n`,
   });
   const daemon = await Daemon.start({ args: ['--confdir', directory] });
-  await fileThat(join(directory, 'reloads'), (text) => text === '0\n');
+  await waitForFile(join(directory, 'reloads'), (text) => text === '0\n');
   const rpc = new Rpc(daemon.endpoint);
   const beganMs = performance.now();
   for (let put = 1; put <= 1000; put++) {
@@ -21,7 +21,7 @@ test('a storm of 1,000 puts with wait = {100ms, 1s}: at most 12 reloads, in orde
   }
   const tookMs = performance.now() - beganMs;
   rpc.close();
-  await fileThat(join(directory, 'reloads'), (text) => text.endsWith('\n1000\n'));
+  await waitForFile(join(directory, 'reloads'), (text) => text.endsWith('\n1000\n'));
   const reloads = readFileSync(join(directory, 'reloads'), 'utf8').trimEnd().split('\n').slice(1).map(Number);
   // A slow machine takes longer for its storm, and a second more is another deadline.
   expect(reloads.length).toBeLessThanOrEqual(12 * Math.ceil(tookMs / 1_500));

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { Prng } from '../../../src/lib/prng.js';
 import { MaintenanceService } from '../../../src/proto/generated/etcd_rpc.js';
-import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
 import { SEED } from '../../support/nightly.js';
 import { verify } from './verify.js';
@@ -44,28 +44,28 @@ const KINDS: Readonly<Record<string, Fault>> = {
   },
   isolate: async (cluster, victim, random) => {
     for (const other of cluster.others(victim)) {
-      cluster.wires.cut(victim.name, other.name, random.chance(0.5) ? 'held' : 'reset');
+      cluster.network.cut(victim.name, other.name, random.chance(0.5) ? 'stalled' : 'reset');
     }
-    return () => cluster.wires.healAll();
+    return () => cluster.network.healAll();
   },
   'cut one way': async (cluster, victim, random) => {
     const outwards = random.chance(0.5);
     for (const other of cluster.others(victim)) {
       const [from, to] = outwards ? [victim.name, other.name] : [other.name, victim.name];
-      cluster.wires.set(from, to, 'held');
+      cluster.network.set(from, to, 'stalled');
     }
-    return () => cluster.wires.healAll();
+    return () => cluster.network.healAll();
   },
   'cut one link': async (cluster, victim) => {
     const [other = victim] = cluster.others(victim);
-    cluster.wires.cut(victim.name, other.name, 'reset');
-    return () => cluster.wires.healAll();
+    cluster.network.cut(victim.name, other.name, 'reset');
+    return () => cluster.network.healAll();
   },
   'move the leader': async (cluster, victim) => {
     const leader = await cluster.leader();
     const targetID = await cluster.idOf(victim, leader);
     // Refused if it is the leader, or if another fault's election comes between.
-    await leader.outcome(MaintenanceService.moveLeader, { targetID });
+    await leader.tryCall(MaintenanceService.moveLeader, { targetID });
     return () => undefined;
   },
 };
@@ -75,10 +75,10 @@ describe.skipIf(process.platform !== 'linux')('faults in a row under load', () =
   afterEach(() => cluster?.close());
 
   test(`${FAULTS} at random: nothing acknowledged is lost, nothing read is stale (TEST_SEED=${SEED})`, {
-    timeout: PATIENCE_MS + FAULTS * 15_000,
+    timeout: CLUSTER_TEST_TIMEOUT_MS + FAULTS * 15_000,
   }, async () => {
     const random = new Prng(SEED);
-    cluster = await Cluster.start({ wired: true });
+    cluster = await Cluster.start({ proxied: true });
     const workload = await new Workload(cluster, { seed: SEED }).start();
     const told: string[] = [];
     const names = Object.keys(KINDS);
@@ -92,7 +92,7 @@ describe.skipIf(process.platform !== 'linux')('faults in a row under load', () =
         await workload.writes(50 + random.below(100));
         await undo?.();
         await workload.writes(20);
-        await cluster.settled();
+        await cluster.waitForStableLeader();
       } catch (error) {
         throw new Error(`after ${told.join(', ')}`, { cause: error });
       }

@@ -2,12 +2,12 @@ import { chmodSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Child, type Result } from '../../support/child.js';
-import { claimPort, Daemon, eventually, fileThat, scratch, writeFiles } from '../../support/daemon.js';
+import { claimPort, Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
+import { takenPort } from './occupy-port.js';
 import { longestOutage } from './outage.js';
 import { daemonIn, killDaemonIn, mainIn, signal } from './processes.js';
 import type { BadChange, RealService, Setup, Wanted } from './real-service.js';
-import { takenPort } from './taken-port.js';
 
 /** How soon a service must answer again after it has refused a change. */
 const BACK_MS = 5_000;
@@ -128,8 +128,8 @@ ${commands}`,
       const text = next();
       signal(main, 'SIGSTOP');
       const result = put(text);
-      const withdrawn = fileThat(file, (now) => now === text).then(() =>
-        fileThat(file, (now) => now === before, { timeoutMs: 60_000 }),
+      const withdrawn = waitForFile(file, (now) => now === text).then(() =>
+        waitForFile(file, (now) => now === before, { timeoutMs: 60_000 }),
       );
       await Promise.race([result, withdrawn.catch(() => {})]);
       signal(main, 'SIGCONT');

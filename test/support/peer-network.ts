@@ -6,7 +6,7 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
  * A link is one way: what `from` sends to `to`. `held`: nothing arrives, nobody is told, and what was sent comes late, as
  * when packets are lost until they aren't. `reset`: connections break, and new ones too.
  */
-export type LinkState = 'open' | 'held' | 'reset';
+export type LinkState = 'open' | 'stalled' | 'reset';
 
 export interface ProxyTarget {
   readonly name: string;
@@ -17,17 +17,17 @@ export interface ProxyTarget {
  * The wires between members: one listener in front of each member's peer port, which it advertises instead of its own.
  * Who dials is found by the process that owns the other end (Linux).
  */
-export class Wires {
+export class PeerNetwork {
   readonly #links = new Map<string, LinkState>();
   readonly #servers: Server[] = [];
   readonly #connections = new Set<Connection>();
-  readonly #dialerOf: (pid: number) => string | undefined;
+  readonly #memberName: (pid: number) => string | undefined;
   readonly #pids: () => readonly number[];
 
   /** `processes`: the members' names by their process IDs, as they are now. */
   constructor(processes: () => ReadonlyMap<number, string>) {
     this.#pids = () => [...processes().keys()];
-    this.#dialerOf = (pid) => processes().get(pid);
+    this.#memberName = (pid) => processes().get(pid);
   }
 
   /** A listener in front of a member; its port. */
@@ -46,18 +46,18 @@ export class Wires {
   /** One way only. */
   set(from: string, to: string, state: LinkState): void {
     this.#links.set(`${from}>${to}`, state);
-    for (const connection of [...this.#connections]) connection.look();
+    for (const connection of [...this.#connections]) connection.update();
   }
 
   /** Both ways. */
-  cut(one: string, other: string, state: Exclude<LinkState, 'open'>): void {
-    this.set(one, other, state);
-    this.set(other, one, state);
+  cut(first: string, second: string, state: Exclude<LinkState, 'open'>): void {
+    this.set(first, second, state);
+    this.set(second, first, state);
   }
 
   healAll(): void {
     this.#links.clear();
-    for (const connection of [...this.#connections]) connection.look();
+    for (const connection of [...this.#connections]) connection.update();
   }
 
   async close(): Promise<void> {
@@ -66,9 +66,9 @@ export class Wires {
   }
 
   #accept(socket: Socket, target: ProxyTarget): void {
-    const pid = ownerOf(socket.remotePort ?? 0, socket.localPort ?? 0, this.#pids());
+    const pid = findOwner(socket.remotePort ?? 0, socket.localPort ?? 0, this.#pids());
     // Gone already, or not a member: nobody's wire leads here.
-    const dialer = pid === undefined ? undefined : this.#dialerOf(pid);
+    const dialer = pid === undefined ? undefined : this.#memberName(pid);
     if (dialer === undefined) {
       socket.on('error', () => {});
       socket.destroy();
@@ -76,77 +76,77 @@ export class Wires {
     }
     const state = (from: string, to: string): LinkState => this.#links.get(`${from}>${to}`) ?? 'open';
     const connection: Connection = new Connection(socket, target.port, {
-      there: () => state(dialer, target.name),
-      back: () => state(target.name, dialer),
+      outbound: () => state(dialer, target.name),
+      inbound: () => state(target.name, dialer),
       closed: () => this.#connections.delete(connection),
     });
     this.#connections.add(connection);
-    connection.look();
+    connection.update();
   }
 }
 
-interface Ways {
+interface Links {
   /** From the dialer to the target. */
-  readonly there: () => LinkState;
-  readonly back: () => LinkState;
+  readonly outbound: () => LinkState;
+  readonly inbound: () => LinkState;
   readonly closed: () => void;
 }
 
 /** One connection of a dialer to a target. It is made once both ways are open, as a TCP handshake is. */
 class Connection {
-  readonly #near: Socket;
+  readonly #client: Socket;
   readonly #port: number;
-  readonly #ways: Ways;
-  #there: Pipe | undefined;
-  #back: Pipe | undefined;
-  #far: Socket | undefined;
+  readonly #links: Links;
+  #outbound: Pipe | undefined;
+  #inbound: Pipe | undefined;
+  #upstream: Socket | undefined;
 
-  constructor(near: Socket, port: number, ways: Ways) {
-    this.#near = near;
+  constructor(client: Socket, port: number, links: Links) {
+    this.#client = client;
     this.#port = port;
-    this.#ways = ways;
-    near.setNoDelay(true);
-    near.on('error', () => {});
-    near.on('close', () => {
-      if (this.#far === undefined) ways.closed();
+    this.#links = links;
+    client.setNoDelay(true);
+    client.on('error', () => {});
+    client.on('close', () => {
+      if (this.#upstream === undefined) links.closed();
     });
   }
 
   /** At what its links are now. */
-  look(): void {
-    const [there, back] = [this.#ways.there(), this.#ways.back()];
-    if (there === 'reset' || back === 'reset') {
-      this.#near.resetAndDestroy();
-      this.#far?.resetAndDestroy();
-      this.#ways.closed();
+  update(): void {
+    const [outbound, inbound] = [this.#links.outbound(), this.#links.inbound()];
+    if (outbound === 'reset' || inbound === 'reset') {
+      this.#client.resetAndDestroy();
+      this.#upstream?.resetAndDestroy();
+      this.#links.closed();
       return;
     }
-    if (this.#far === undefined) {
-      if (there === 'open' && back === 'open' && !this.#near.destroyed) this.#connect();
+    if (this.#upstream === undefined) {
+      if (outbound === 'open' && inbound === 'open' && !this.#client.destroyed) this.#connect();
       return;
     }
-    this.#there?.look();
-    this.#back?.look();
+    this.#outbound?.update();
+    this.#inbound?.update();
   }
 
   close(): void {
-    this.#near.destroy();
-    this.#far?.destroy();
-    this.#ways.closed();
+    this.#client.destroy();
+    this.#upstream?.destroy();
+    this.#links.closed();
   }
 
   #connect(): void {
-    const far = connect({ host: '127.0.0.1', port: this.#port, noDelay: true });
-    this.#far = far;
-    far.on('error', () => {});
-    this.#there = new Pipe(this.#near, far, () => this.#ways.there() === 'held');
-    this.#back = new Pipe(far, this.#near, () => this.#ways.back() === 'held');
-    const gone = (): void => {
-      if (far.destroyed && this.#near.destroyed) this.#ways.closed();
+    const upstream = connect({ host: '127.0.0.1', port: this.#port, noDelay: true });
+    this.#upstream = upstream;
+    upstream.on('error', () => {});
+    this.#outbound = new Pipe(this.#client, upstream, () => this.#links.outbound() === 'stalled');
+    this.#inbound = new Pipe(upstream, this.#client, () => this.#links.inbound() === 'stalled');
+    const onClose = (): void => {
+      if (upstream.destroyed && this.#client.destroyed) this.#links.closed();
     };
-    far.on('close', gone);
-    this.#near.on('close', gone);
-    this.look();
+    upstream.on('close', onClose);
+    this.#client.on('close', onClose);
+    this.update();
   }
 }
 
@@ -154,14 +154,14 @@ class Connection {
 class Pipe {
   readonly #from: Socket;
   readonly #to: Socket;
-  readonly #held: () => boolean;
+  readonly #isStalled: () => boolean;
   #ended = false;
   #full = false;
 
-  constructor(from: Socket, to: Socket, held: () => boolean) {
+  constructor(from: Socket, to: Socket, isStalled: () => boolean) {
     this.#from = from;
     this.#to = to;
-    this.#held = held;
+    this.#isStalled = isStalled;
     from.on('data', (bytes: Buffer) => {
       if (to.destroyed) return;
       this.#full = !to.write(bytes);
@@ -169,16 +169,16 @@ class Pipe {
     });
     to.on('drain', () => {
       this.#full = false;
-      this.look();
+      this.update();
     });
     from.on('close', () => {
       this.#ended = true;
-      this.look();
+      this.update();
     });
   }
 
-  look(): void {
-    if (this.#held()) this.#from.pause();
+  update(): void {
+    if (this.#isStalled()) this.#from.pause();
     // The end comes behind the bytes: what is written is flushed first.
     else if (this.#ended) this.#to.destroySoon();
     else if (!this.#full) this.#from.resume();
@@ -186,17 +186,17 @@ class Pipe {
 }
 
 /** Which of the processes holds the connection from `localPort` to `remotePort` of loopback; undefined: none of them. */
-function ownerOf(localPort: number, remotePort: number, pids: readonly number[]): number | undefined {
+function findOwner(localPort: number, remotePort: number, pids: readonly number[]): number | undefined {
   const address = (port: number): string => `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')}`;
   // A program may have opened it as IPv6: the kernel then lists it in the other table.
   const mapped = (port: number): string => `0000000000000000FFFF0000${address(port)}`;
   const inode =
-    inodeOf('/proc/net/tcp', address(localPort), address(remotePort)) ??
-    inodeOf('/proc/net/tcp6', mapped(localPort), mapped(remotePort));
-  return pids.find((pid) => inode !== undefined && holds(pid, `socket:[${inode}]`));
+    findInode('/proc/net/tcp', address(localPort), address(remotePort)) ??
+    findInode('/proc/net/tcp6', mapped(localPort), mapped(remotePort));
+  return pids.find((pid) => inode !== undefined && ownsSocket(pid, `socket:[${inode}]`));
 }
 
-function inodeOf(table: string, local: string, remote: string): string | undefined {
+function findInode(table: string, local: string, remote: string): string | undefined {
   for (const line of readFileSync(table, 'utf8').split('\n')) {
     const [, from, to, , , , , , , inode] = line.trim().split(/\s+/);
     if (from === local && to === remote) return inode;
@@ -204,7 +204,7 @@ function inodeOf(table: string, local: string, remote: string): string | undefin
   return undefined;
 }
 
-function holds(pid: number, socket: string): boolean {
+function ownsSocket(pid: number, socket: string): boolean {
   try {
     return readdirSync(`/proc/${pid}/fd`).some((fd) => {
       try {

@@ -5,9 +5,9 @@ import {
   claimPort,
   confetctl,
   Daemon,
-  fileThat,
   scratch,
   spawnConfetd,
+  waitForFile,
   writeFiles,
 } from '../../support/daemon.js';
 
@@ -32,7 +32,7 @@ describe('confetctl render why', () => {
     await daemon.confetctl('put', '/prod/web/servers/a', 'h1');
     await daemon.confetctl('put', '--wait', '/prod/web/servers/b', 'h2');
     await daemon.confetctl('del', '/prod/web/servers/a');
-    await fileThat(dest, (text) => text.includes('\nh2;'));
+    await waitForFile(dest, (text) => text.includes('\nh2;'));
     // The reload may be postponed by min_reload_interval.
     expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
     const { stdout } = await daemon.confetctl('render', 'why', dest);
@@ -109,7 +109,7 @@ describe('confetctl render why', () => {
     const daemon = spawnConfetd([...args, '--advertise-client-urls', `http://127.0.0.1:${port}`], {
       cwd: directory,
     });
-    await fileThat(join(directory, 'web.conf'), (text) => text === '80\n', { what: () => daemon.output });
+    await waitForFile(join(directory, 'web.conf'), (text) => text === '80\n', { what: () => daemon.output });
     const { stdout } = await confetctl(['render', 'why', 'web', '--endpoints', `127.0.0.1:${port}`]);
     expect(stdout).toContain('keys: 1\n  /web/port  revision 1\n');
     await daemon.end('SIGTERM');

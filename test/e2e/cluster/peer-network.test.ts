@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { Wires } from '../../support/proxy.js';
+import { PeerNetwork } from '../../support/peer-network.js';
 
 /** This process dials as `a`; `b` answers each byte with the next one. */
 describe.skipIf(process.platform !== 'linux')('wires between members', () => {
-  let wires: Wires;
+  let network: PeerNetwork;
   let server: Server;
   let port: number;
   const sockets: Socket[] = [];
@@ -16,14 +16,14 @@ describe.skipIf(process.platform !== 'linux')('wires between members', () => {
       socket.on('data', (bytes) => socket.write(Buffer.from(bytes.map((byte) => byte + 1))));
     }).listen(0, '127.0.0.1');
     await once(server, 'listening');
-    wires = new Wires(() => new Map([[process.pid, 'a']]));
+    network = new PeerNetwork(() => new Map([[process.pid, 'a']]));
     const address = server.address();
     if (address === null || typeof address === 'string') throw new Error('no port');
-    port = await wires.listen({ name: 'b', port: address.port });
+    port = await network.listen({ name: 'b', port: address.port });
   });
   afterEach(async () => {
     for (const socket of sockets.splice(0)) socket.destroy();
-    await wires.close();
+    await network.close();
     await new Promise((ended) => server.close(ended));
   });
 
@@ -72,23 +72,23 @@ describe.skipIf(process.platform !== 'linux')('wires between members', () => {
       const socket = await dial();
       socket.write('a');
       await answer(socket);
-      wires.set(from, to, 'held');
+      network.set(from, to, 'stalled');
       socket.write('x');
       expect(await silent(socket)).toBe(true);
       expect(socket.destroyed).toBe(false);
       const late = answer(socket);
-      wires.healAll();
+      network.healAll();
       expect(await late).toBe('y');
     },
   );
 
   test('held: a new connection waits too', async () => {
-    wires.set('b', 'a', 'held');
+    network.set('b', 'a', 'stalled');
     const socket = await dial();
     socket.write('a');
     expect(await silent(socket)).toBe(true);
     const late = answer(socket);
-    wires.healAll();
+    network.healAll();
     expect(await late).toBe('b');
   });
 
@@ -97,18 +97,18 @@ describe.skipIf(process.platform !== 'linux')('wires between members', () => {
     socket.write('a');
     await answer(socket);
     const broken = closed(socket);
-    wires.cut('a', 'b', 'reset');
+    network.cut('a', 'b', 'reset');
     await broken;
     const second = await dial().catch(() => undefined);
     if (second !== undefined && !second.destroyed) await closed(second);
-    wires.healAll();
+    network.healAll();
     const third = await dial();
     third.write('e');
     expect(await answer(third)).toBe('f');
   });
 
   test('whoever is no member gets nowhere', async () => {
-    const strangers = new Wires(() => new Map([[1, 'a']]));
+    const strangers = new PeerNetwork(() => new Map([[1, 'a']]));
     const nowhere = await strangers.listen({ name: 'b', port });
     const socket = connect(nowhere, '127.0.0.1');
     sockets.push(socket);

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
 import { Prng } from '../../../src/lib/prng.js';
-import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
 import { verify } from './verify.js';
 import { Workload } from './workload.js';
@@ -75,7 +75,7 @@ function garbage(random: Prng): Buffer[] {
   ];
 }
 
-describe('a client of the peer port that speaks garbage', { timeout: PATIENCE_MS }, () => {
+describe('a client of the peer port that speaks garbage', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   let cluster: Cluster;
   afterEach(() => cluster?.close());
 
@@ -89,7 +89,7 @@ describe('a client of the peer port that speaks garbage', { timeout: PATIENCE_MS
       await Promise.all(garbage(random).map((bytes) => speak(member, bytes)));
     }
     await workload.writes(200);
-    expect(await cluster.settled()).toBe(leader);
+    expect(await cluster.waitForStableLeader()).toBe(leader);
     expect((await leader.status()).raftTerm).toBe(raftTerm);
     expect(cluster.members.map(({ running }) => running)).toEqual([true, true, true]);
     for (const member of cluster.members)

@@ -1,12 +1,12 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { KVService } from '../../../src/proto/generated/etcd_rpc.js';
 import { put, range } from '../../compat/etcd/rpc.js';
-import { Cluster, PATIENCE_MS } from '../../support/cluster.js';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import { channelTo, unary } from '../../support/unary.js';
 import { verify } from './verify.js';
 import { Workload } from './workload.js';
 
-describe('SIGSTOP of the leader', { timeout: PATIENCE_MS }, () => {
+describe('SIGSTOP of the leader', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   let cluster: Cluster;
   afterEach(() => cluster?.close());
 
@@ -14,7 +14,7 @@ describe('SIGSTOP of the leader', { timeout: PATIENCE_MS }, () => {
     cluster = await Cluster.start();
     const workload = await new Workload(cluster).start();
     const old = await cluster.leader();
-    await old.ask(KVService.put, put('/pause', 'before'));
+    await old.call(KVService.put, put('/pause', 'before'));
     const channel = channelTo(old.endpoint);
     const read = (): Promise<string> => readValue(channel, '/pause');
     expect(await read()).toBe('before');
@@ -22,7 +22,7 @@ describe('SIGSTOP of the leader', { timeout: PATIENCE_MS }, () => {
     old.pause();
     const leader = await cluster.leader();
     expect(leader).not.toBe(old);
-    await leader.ask(KVService.put, put('/pause', 'after'));
+    await leader.call(KVService.put, put('/pause', 'after'));
     await workload.writes(200);
     // They wait in its socket, and are the first that it sees: before any message of the others.
     const asked = Array.from({ length: 50 }, read);
@@ -37,10 +37,10 @@ describe('SIGSTOP of the leader', { timeout: PATIENCE_MS }, () => {
     // What it was asked to write while it slept it may refuse; what it acknowledges is there.
     for (const [at, answer] of (await Promise.all(writes)).entries()) {
       if (!('response' in answer)) continue;
-      const { kvs } = await leader.ask(KVService.range, range(`/pause/${at}`));
+      const { kvs } = await leader.call(KVService.range, range(`/pause/${at}`));
       expect(kvs[0]?.value.toString()).toBe('late');
     }
-    await cluster.settled();
+    await cluster.waitForStableLeader();
     expect(await read()).toBe('after');
     await workload.writes(200);
     await workload.stop();
