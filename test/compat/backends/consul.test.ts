@@ -19,36 +19,36 @@ describe.skipIf(program === undefined)('a real Consul', { timeout: 60_000 }, () 
     await consul.call('PUT', 'kv/app/a', '1');
   });
 
-  async function reader(prefix: string) {
+  async function createReadToken(prefix: string) {
     const Name = `policy-${++policies}`;
     const Rules = `key_prefix "${prefix}" { policy = "read" }`;
     const { ID } = await consul.call<{ ID: string }>('PUT', 'acl/policy', { Name, Rules });
     const { SecretID } = await consul.call<{ SecretID: string }>('PUT', 'acl/token', { Policies: [{ ID }] });
-    return { token: SecretID, withdraw: () => consul.call('PUT', `acl/policy/${ID}`, { Name, Rules: '' }) };
+    return { token: SecretID, revokePolicy: () => consul.call('PUT', `acl/policy/${ID}`, { Name, Rules: '' }) };
   }
-  const as = (token: string) => ({ CONSUL_HTTP_ADDR: consul.url, CONSUL_HTTP_TOKEN: token });
+  const envWithToken = (token: string) => ({ CONSUL_HTTP_ADDR: consul.url, CONSUL_HTTP_TOKEN: token });
 
-  test('the token comes from a file; without one, the 404 is not taken for an empty store', async () => {
-    const directory = confdir('', { token: `${(await reader('app/')).token}\n` });
-    const once = (env: Record<string, string>) =>
-      confetd(directory, ['consul', '-onetime'], { ...as(''), ...env });
-    expect((await once({ CONSUL_HTTP_TOKEN_FILE: 'token' })).code).toBe(0);
-    expect(await once({})).toMatchObject({
+  test('reads the token from a file; without a token, the 404 is not mistaken for an empty store', async () => {
+    const directory = confdir('', { token: `${(await createReadToken('app/')).token}\n` });
+    const runOnce = (env: Record<string, string>) =>
+      confetd(directory, ['consul', '-onetime'], { ...envWithToken(''), ...env });
+    expect((await runOnce({ CONSUL_HTTP_TOKEN_FILE: 'token' })).code).toBe(0);
+    expect(await runOnce({})).toMatchObject({
       code: 1,
       stderr: expect.stringMatching(/may not read the keys under "\/app".*--auth-token/),
     });
-    expect((await once({ CONSUL_HTTP_TOKEN_FILE: 'none' })).stderr).toMatch(
+    expect((await runOnce({ CONSUL_HTTP_TOKEN_FILE: 'none' })).stderr).toMatch(
       /CONSUL_HTTP_TOKEN_FILE \S+ can't be read/,
     );
     expect(rendered(directory)).toBe('a=1 \n');
   });
 
-  test('a withdrawn policy keeps the file, and a rotated token is picked up', async () => {
-    const { token, withdraw } = await reader('app');
+  test('keeps the file when the policy is revoked, and picks up a rotated token', async () => {
+    const { token, revokePolicy } = await createReadToken('app');
     const directory = confdir('', { token });
-    const daemon = daemonIn(directory, ['consul'], { ...as(''), CONSUL_HTTP_TOKEN_FILE: 'token' });
+    const daemon = daemonIn(directory, ['consul'], { ...envWithToken(''), CONSUL_HTTP_TOKEN_FILE: 'token' });
     await daemon.renders('a=1 \n');
-    await withdraw();
+    await revokePolicy();
     await consul.call('PUT', 'kv/app/b', '2');
     await daemon.printed('may no longer read "app/a"');
     expect(rendered(directory)).toBe('a=1 \n');
@@ -57,14 +57,14 @@ describe.skipIf(program === undefined)('a real Consul', { timeout: 60_000 }, () 
   });
 
   test.each([[[]], [['-watch=false', '-interval=1']]])(
-    'a recursive delete of a parent goes through: %j',
+    'applies a recursive delete of a parent: %j',
     async (flags) => {
       await consul.call('PUT', 'kv/app/b', '2');
       await consul.call('DELETE', 'kv/app/b');
       const daemon = daemonIn(
         confdir(),
         ['consul', '-interval=1', ...flags],
-        as((await reader('app/')).token),
+        envWithToken((await createReadToken('app/')).token),
       );
       await daemon.renders('a=1 \n');
       await consul.call('DELETE', 'kv/?recurse');
@@ -75,7 +75,7 @@ describe.skipIf(program === undefined)('a real Consul', { timeout: 60_000 }, () 
 
   test('a restart without data keeps the file until the keys are back', async () => {
     const directory = confdir();
-    const daemon = daemonIn(directory, ['consul', '-retry-max-delay=200ms'], as('root'));
+    const daemon = daemonIn(directory, ['consul', '-retry-max-delay=200ms'], envWithToken('root'));
     await daemon.renders('a=1 \n');
     await consul.restart();
     await daemon.printed(KEYS_LOST);

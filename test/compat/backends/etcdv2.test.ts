@@ -30,16 +30,16 @@ async function putV3({ endpoint }: RealEtcd, key: string, value: string): Promis
   rpc.close();
 }
 
-/** The exit code, the file and the log of a one-shot that finds the file `before`. */
-async function once(args: readonly string[], env = {}, files = {}) {
+/** Runs confetd with -onetime on a file that contains `before`. Returns the exit code, the file and the log. */
+async function runOnce(args: readonly string[], env = {}, files = {}) {
   const directory = confdir('', { 'app.out': 'before', ...files });
   const { code, stderr } = await confetd(directory, [...args, '-onetime'], env);
   return { code, text: rendered(directory), stderr };
 }
-const refused = (reason: RegExp) => ({ code: 1, text: 'before', stderr: expect.stringMatching(reason) });
+const failedWith = (reason: RegExp) => ({ code: 1, text: 'before', stderr: expect.stringMatching(reason) });
 const node = ({ endpoint }: Pick<RealEtcd, 'endpoint'>) => ['-node', `http://${endpoint}`];
 
-async function own(...flags: readonly string[]): Promise<RealEtcd> {
+async function startDedicatedEtcd(...flags: readonly string[]): Promise<RealEtcd> {
   const etcd = await startEtcdProgram(program ?? '', ...flags);
   onTestFinished(() => etcd.stop());
   return etcd;
@@ -58,44 +58,44 @@ describe.skipIf(program === undefined)('-backend etcd', { timeout: 60_000 }, () 
 
   test('reads v2 keys, whether a flag, a variable, confd.toml or only -node selects it', async () => {
     const expected = { code: 0, text: 'a=1 \n' };
-    expect(await once(['-backend', 'etcd', '-node', '127.0.0.1:1', ...node(etcd)])).toMatchObject(expected);
-    expect(await once(node(etcd))).toMatchObject(expected);
-    expect(await once([], { CONFD_BACKEND: 'etcd', ETCDCTL_PEERS: `http://${etcd.endpoint}` })).toMatchObject(
+    expect(await runOnce(['-backend', 'etcd', '-node', '127.0.0.1:1', ...node(etcd)])).toMatchObject(expected);
+    expect(await runOnce(node(etcd))).toMatchObject(expected);
+    expect(await runOnce([], { CONFD_BACKEND: 'etcd', ETCDCTL_PEERS: `http://${etcd.endpoint}` })).toMatchObject(
       expected,
     );
     const toml = `backend = "etcd"\nnodes = ["http://${etcd.endpoint}"]`;
-    expect(await once(['-config-file', 'confd.toml'], {}, { 'confd.toml': toml })).toMatchObject(expected);
+    expect(await runOnce(['-config-file', 'confd.toml'], {}, { 'confd.toml': toml })).toMatchObject(expected);
   });
 
   test('prefers v2 where both have keys; the fork’s form and etcdv3 read v3', async () => {
-    const rest = ['-prefix', '/both', ...node(etcd)];
-    expect((await once(['-backend', 'etcd', ...rest])).text).toBe('a=v2 \n');
-    expect((await once(['etcd', ...rest])).text).toBe('a=v3 \n');
-    expect((await once(['-backend', 'etcdv3', ...rest])).text).toBe('a=v3 \n');
+    const commonArgs = ['-prefix', '/both', ...node(etcd)];
+    expect((await runOnce(['-backend', 'etcd', ...commonArgs])).text).toBe('a=v2 \n');
+    expect((await runOnce(['etcd', ...commonArgs])).text).toBe('a=v3 \n');
+    expect((await runOnce(['-backend', 'etcdv3', ...commonArgs])).text).toBe('a=v3 \n');
   });
 
   test('writes no file if the keys are only in v3, or nowhere', async () => {
-    expect(await once(['-prefix', '/only3', ...node(etcd)])).toEqual(
-      refused(/in the v3 API.*--backend etcdv3/),
+    expect(await runOnce(['-prefix', '/only3', ...node(etcd)])).toEqual(
+      failedWith(/in the v3 API.*--backend etcdv3/),
     );
-    expect(await once(['-prefix', '/none', ...node(etcd)])).toEqual(refused(/Key not found \(\/none\/app\)/));
+    expect(await runOnce(['-prefix', '/none', ...node(etcd)])).toEqual(failedWith(/Key not found \(\/none\/app\)/));
     await daemonIn(confdir(), ['-prefix', '/only3', ...node(etcd)]).printed('--backend etcdv3');
   });
 
   test.skipIf(release === undefined).each(['/odd', '/both', '/only3', '/none', '/empty'])(
-    'makes of %s what confd 0.16.0 makes',
+    'renders %s like confd 0.16.0',
     async (prefix) => {
       for (const key of ['_hidden', 'b c', 'deep/x', 'é']) await set(etcd, `/odd/app/${key}`, key);
       await v2(etcd, 'PUT', 'keys/empty/app?dir=true');
       const args = ['-prefix', prefix, ...node(etcd)];
       const directory = confdir('', { 'app.out': 'before' });
       const { code } = await run(release ?? '', [...args, '-onetime', '-confdir', directory]);
-      expect(await once(args)).toMatchObject({ code, text: rendered(directory) });
+      expect(await runOnce(args)).toMatchObject({ code, text: rendered(directory) });
     },
   );
 
-  test('a daemon watches, lets deletions through, and keeps the file when etcd comes back empty', async () => {
-    const server = await own('--enable-v2');
+  test('a daemon watches, applies deletions, and keeps the file when etcd restarts empty', async () => {
+    const server = await startDedicatedEtcd('--enable-v2');
     await set(server, '/app/a', '1');
     const directory = confdir();
     const daemon = daemonIn(directory, [...node(server), '-retry-max-delay=200ms']);
@@ -112,30 +112,30 @@ describe.skipIf(program === undefined)('-backend etcd', { timeout: 60_000 }, () 
     expect((await daemon.end('SIGTERM')).code).toBe(0);
   });
 
-  test('without the v2 API it reads v3, but never an empty one; a node that has v2 is preferred', async () => {
-    const server = await own();
-    expect(await once(node(server))).toEqual(refused(/no v2 API.*--enable-v2.*--backend etcdv3/));
+  test('falls back to v3 without the v2 API, unless v3 is empty; prefers a node that has v2', async () => {
+    const server = await startDedicatedEtcd();
+    expect(await runOnce(node(server))).toEqual(failedWith(/no v2 API.*--enable-v2.*--backend etcdv3/));
     const daemon = daemonIn(confdir(), [...node(server), '-retry-max-delay=200ms']);
     await daemon.printed('no v2 API');
     await putV3(server, '/app/a', 'v3');
     await daemon.renders('a=v3 \n');
-    expect((await once(node(server))).text).toBe('a=v3 \n');
-    expect((await once([...node(server), ...node(etcd)])).text).toBe('a=1 \n');
+    expect((await runOnce(node(server))).text).toBe('a=v3 \n');
+    expect((await runOnce([...node(server), ...node(etcd)])).text).toBe('a=1 \n');
   });
 
-  test('logs in, and a refusal never leads to v3', async () => {
-    const server = await own('--enable-v2');
+  test('authenticates, and never falls back to v3 when access is denied', async () => {
+    const server = await startDedicatedEtcd('--enable-v2');
     await set(server, '/app/a', '1');
     await putV3(server, '/app/a', 'v3');
     await v2(server, 'PUT', 'auth/users/root', { user: 'root', password: 'p' });
     await v2(server, 'PUT', 'auth/roles/guest', { role: 'guest' });
     await v2(server, 'PUT', 'auth/enable');
-    expect(await once(node(server))).toEqual(refused(/status 401.*set --username/));
+    expect(await runOnce(node(server))).toEqual(failedWith(/status 401.*set --username/));
     const login = ['-basic-auth', '-username', 'root', '-password', 'p'];
-    expect((await once([...node(server), ...login])).text).toBe('a=1 \n');
+    expect((await runOnce([...node(server), ...login])).text).toBe('a=1 \n');
   });
 
-  test('uses TLS, and names the certificate that is wrong', async () => {
+  test('uses TLS, and says which certificate is the problem', async () => {
     const files = await Certificates.create();
     onTestFinished(() => files.remove());
     const authority = await files.authority('authority');
@@ -159,11 +159,11 @@ describe.skipIf(program === undefined)('-backend etcd', { timeout: 60_000 }, () 
     const address = ['-node', `https://127.0.0.1:${port}`];
     const ca = ['-client-ca-keys', authority.certFile];
     const client = ['-client-cert', pair.certFile, '-client-key', pair.keyFile];
-    expect((await once([...address, ...ca, ...client])).text).toBe('a=1 \n');
-    expect(await once(address)).toEqual(
-      refused(/not signed by a trusted CA.*--client-ca-keys must contain its certificate\n/),
+    expect((await runOnce([...address, ...ca, ...client])).text).toBe('a=1 \n');
+    expect(await runOnce(address)).toEqual(
+      failedWith(/not signed by a trusted CA.*--client-ca-keys must contain its certificate\n/),
     );
-    expect(await once([...address, ...ca])).toEqual(refused(/requires a client certificate/));
+    expect(await runOnce([...address, ...ca])).toEqual(failedWith(/requires a client certificate/));
     await server.end('SIGKILL');
   });
 });
@@ -171,8 +171,8 @@ describe.skipIf(program === undefined)('-backend etcd', { timeout: 60_000 }, () 
 test('-backend etcd reads confetd through v3, which has the keys of v2 too', async () => {
   const server = await startServer('confetd');
   onTestFinished(() => server.stop());
-  expect(await once(node(server))).toMatchObject({ code: 0, text: '\n' });
+  expect(await runOnce(node(server))).toMatchObject({ code: 0, text: '\n' });
   // A listing of the v2 API would leave this key out.
   await set(server, '/app/_a', '1');
-  expect((await once(node(server))).text).toBe('_a=1 \n');
+  expect((await runOnce(node(server))).text).toBe('_a=1 \n');
 });

@@ -26,7 +26,7 @@ const put = (key: string, value: string): RequestOp => ({
 });
 
 /** Puts all pairs, in transactions of 100. */
-async function fill(client: Client, pairs: readonly (readonly [string, string])[]): Promise<void> {
+async function putAll(client: Client, pairs: readonly (readonly [string, string])[]): Promise<void> {
   for (let at = 0; at < pairs.length; at += 100) {
     await client.txn({ success: pairs.slice(at, at + 100).map(([key, value]) => put(key, value)) });
   }
@@ -51,8 +51,8 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
 
   const signal = () => AbortSignal.timeout(20_000);
 
-  test('loads a subtree: the key itself and what is under it, and no neighbour', async () => {
-    await fill(
+  test('loads a key and its descendants, but no sibling that shares its prefix', async () => {
+    await putAll(
       client,
       ['/s', '/s/a', '/s/b/c', '/s-x', '/s0', '/sz/q', '/other', 'plain'].map(
         (key) => [key, `=${key}`] as const,
@@ -69,8 +69,8 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
     expect((await source.load([], signal())).pairs).toEqual([]);
   });
 
-  test('reads every page at one revision while writes go on', async () => {
-    await fill(
+  test('reads every page at the same revision during concurrent writes', async () => {
+    await putAll(
       client,
       Array.from({ length: 300 }, (_, n) => [`/page/${String(n).padStart(4, '0')}`, '0'] as const),
     );
@@ -79,7 +79,7 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
     const writer = (async () => {
       while (writing) {
         round++;
-        // First and last key of the subtree change together, pages apart.
+        // The first and the last key are on different pages, and change in one transaction.
         await client.txn({ success: [put('/page/0000', String(round)), put('/page/0299', String(round))] });
       }
     })();
@@ -92,8 +92,8 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
     await writer;
   });
 
-  test('keeps text as it is: UTF-8, empty values, keys of other alphabets', async () => {
-    await fill(client, [
+  test('preserves UTF-8 keys and values, and empty values', async () => {
+    await putAll(client, [
       ['/ü/ключ', 'wert — 値'],
       ['/ü/leer', ''],
     ]);
@@ -105,13 +105,13 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
   });
 
   test('catches up with a revision outside of the subtrees, without a snapshot', async () => {
-    await fill(client, [['/up/a', '1']]);
+    await putAll(client, [['/up/a', '1']]);
     const recorder = new Recorder();
     const subscription = source.subscribe(['/up'], recorder);
     await recorder.until(() => recorder.snapshots.length === 1);
     await client.txn({ success: [put('/up/a', '2'), put('/up/b', '2'), put('/up/c', '2')] });
     await client.deleteRange({ key: bytes('/up/b') });
-    await fill(client, [['/elsewhere', '1']]);
+    await putAll(client, [['/elsewhere', '1']]);
     const newest = await client.newestRevision();
     await subscription.catchUp?.(newest, signal());
     expect([recorder.revision, recorder.snapshots.length]).toEqual([newest, 1]);
@@ -123,7 +123,7 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
     ['modified', () => client.txn({ success: [put('/behind/a', '2')] })],
     ['deleted', () => client.deleteRange({ key: bytes('/behind/a') })],
   ])('does not skip ahead of a watch that has yet to report a %s key', async (_, change) => {
-    await fill(client, [['/behind/a', '1']]);
+    await putAll(client, [['/behind/a', '1']]);
     const snapshot = await source.load(['/behind'], signal());
     const position = new WatchPosition(['/behind'], snapshot, new Recorder());
     expect(await position.unchangedUntil(client, signal())).toBe(snapshot.revision);
@@ -131,7 +131,7 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
     expect(await position.unchangedUntil(client, signal())).toBeUndefined();
   });
 
-  test('follows: every revision whole, in order, filtered to the subtrees', async () => {
+  test('a subscription delivers whole revisions in order, filtered to the subtrees', async () => {
     const recorder = new Recorder();
     const subscription = source.subscribe(['/f/a', '/f/c'], recorder);
     await recorder.until(() => recorder.snapshots.length === 1);
@@ -146,13 +146,13 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
     await recorder.until(() => recorder.revision === header?.revision);
     expect(Object.fromEntries(recorder.state)).toEqual({ '/f/c/1': 'y' });
     await subscription.close();
-    const told = recorder.batches.length;
+    const batchCount = recorder.batches.length;
     await client.put({ key: bytes('/f/a/9'), value: bytes('late') });
     await source.load(['/f/a'], signal());
-    expect(recorder.batches).toHaveLength(told);
+    expect(recorder.batches).toHaveLength(batchCount);
   });
 
-  test('a server that goes and comes back loses nothing, and is lost once', async () => {
+  test('a server restart loses no events, and is reported as one disconnection', async () => {
     const recorder = new Recorder();
     const subscription = source.subscribe(['/r'], recorder);
     await recorder.until(() => recorder.snapshots.length === 1);
@@ -168,13 +168,13 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
     await subscription.close();
   });
 
-  test('a compaction past what it has makes it load anew', async () => {
+  test('recovers from a compaction past its revision', async () => {
     const recorder = new Recorder();
     const subscription = source.subscribe(['/k'], recorder);
     await recorder.until(() => recorder.snapshots.length === 1);
     await etcd.kill();
     await recorder.until(() => recorder.disconnections.length === 1);
-    // Behind the follower's back: on a second start that it can't see yet, history moves on and is compacted.
+    // Advance and compact the history before the subscription has reconnected.
     await etcd.restart();
     for (let n = 0; n < 20; n++) await client.put({ key: bytes('/k/n'), value: bytes(String(n)) });
     const last = await client.put({ key: bytes('/k/n'), value: bytes('last') });
@@ -183,7 +183,7 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
     await subscription.close();
   });
 
-  test('another cluster on the same address means a new snapshot with its origin', async () => {
+  test('a different cluster at the same address causes a new snapshot with a new origin', async () => {
     const recorder = new Recorder();
     const subscription = source.subscribe(['/w'], recorder);
     await recorder.until(() => recorder.snapshots.length === 1);
@@ -198,13 +198,13 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
     await subscription.close();
   });
 
-  test('the same cluster restored to an earlier state means a new snapshot', async () => {
+  test('a cluster that is restored to an earlier state causes a new snapshot', async () => {
     const recorder = new Recorder();
     const subscription = source.subscribe(['/b'], recorder);
     await recorder.until(() => recorder.snapshots.length === 1);
     for (let n = 0; n < 5; n++) await client.put({ key: bytes('/b/x'), value: bytes(String(n)) });
     await recorder.until(() => recorder.state.get('/b/x') === '4');
-    // Same token, same URLs: the same cluster ID, with revisions that begin anew.
+    // The same token and URLs give the same cluster ID, but revisions start again at 1.
     await etcd.restart({ token: 'second' });
     await recorder.until(() => recorder.snapshots.length > 1);
     expect(recorder.snapshots.at(-1)?.revision).toBe(1);
@@ -212,8 +212,8 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
     await subscription.close();
   });
 
-  test('loads a former revision page by page, and finds the revision of a deletion', async () => {
-    await fill(
+  test('loads a past revision page by page, and finds the revision of a deletion', async () => {
+    await putAll(
       client,
       Array.from({ length: 20 }, (_, n) => [`/past/${String(n).padStart(2, '0')}`, 'old'] as const),
     );
@@ -231,7 +231,7 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
     expect(await history.deletedAt('/past/none', from, to, signal())).toBeUndefined();
   });
 
-  test('a revision that is compacted, or still to come, is refused in a sentence that says which', async () => {
+  test('rejects a compacted and a future revision with distinct messages', async () => {
     const { history } = source;
     await client.put({ key: bytes('/c/x'), value: bytes('1') });
     const { revision } = await source.load([], signal());
@@ -251,7 +251,7 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
 
   test('50,000 keys are loaded', async () => {
     const value = 'v'.repeat(20);
-    await fill(
+    await putAll(
       client,
       Array.from({ length: 50_000 }, (_, n) => [`/services/up${n % 500}/host-${n}`, value] as const),
     );
@@ -273,7 +273,7 @@ describe('etcdv3 source without a server', () => {
     await source.close();
   });
 
-  test('follow keeps trying and says so once; close ends it', async () => {
+  test('a subscription keeps retrying, reports one disconnection, and stops on close', async () => {
     const source = new EtcdV3Source({ ...ports, endpoints: ['127.0.0.1:1'], dialTimeoutMs: 20 });
     const recorder = new Recorder();
     const subscription = source.subscribe([''], recorder);

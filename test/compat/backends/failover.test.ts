@@ -10,7 +10,7 @@ import { Recorder } from '../../unit/render/backends/recorder.js';
 const ports = { clock: new NodeClock(), random: new NodeRandom() };
 const bytes = (text: string) => Buffer.from(text, 'utf8');
 
-/** Writes as fast as it is answered, until it is stopped. What fails may have happened, and is not repeated. */
+/** Sends puts one after another until it is stopped. A failed put may have been applied, and is not retried. */
 class Writer {
   written = 0;
   #stopped = false;
@@ -22,14 +22,14 @@ class Writer {
     this.#done = this.#run();
   }
 
-  /** Resolves after so many more answers. */
-  async more(count: number): Promise<void> {
+  /** Resolves after `count` more puts have been acknowledged. */
+  async waitForWrites(count: number): Promise<void> {
     for (const until = this.written + count; this.written < until; ) {
-      await new Promise((wake) => setTimeout(wake, 5));
+      await new Promise((resolve) => setTimeout(resolve, 5));
     }
   }
 
-  /** Answers the revision after the last write. */
+  /** Returns the revision after the last write. */
   async stop(): Promise<number> {
     this.#stopped = true;
     await this.#done;
@@ -44,13 +44,13 @@ class Writer {
         await this.#client.put({ key: bytes(`/k/${n % 50}`), value: bytes(String(n)) });
         this.written++;
       } catch {
-        // Nobody leads for a moment.
+        // The cluster has no leader during an election.
       }
     }
   }
 }
 
-describe.skipIf(peer('etcd') === undefined)('failing over in a cluster of three', () => {
+describe.skipIf(peer('etcd') === undefined)('failover in a cluster of three', () => {
   let cluster: EtcdCluster;
   let source: EtcdV3Source;
   let recorder: Recorder;
@@ -68,80 +68,80 @@ describe.skipIf(peer('etcd') === undefined)('failing over in a cluster of three'
     await cluster?.stop();
   });
 
-  const followed = (): EtcdMember => cluster.member(recorder.connections.at(-1));
-  const others = (member: EtcdMember): string[] =>
+  const watchedMember = (): EtcdMember => cluster.member(recorder.connections.at(-1));
+  const otherEndpoints = (member: EtcdMember): string[] =>
     cluster.endpoints.filter((endpoint) => endpoint !== member.endpoint);
 
-  /** Each revision up to the last was told once and in order, out of one snapshot. */
-  async function complete(last: number): Promise<void> {
+  /** Asserts that each revision up to `last` was delivered once and in order, after a single snapshot. */
+  async function expectEveryRevision(last: number): Promise<void> {
     await recorder.until(() => recorder.revision >= last);
     expect(recorder.snapshots).toHaveLength(1);
     const first = (recorder.snapshots[0]?.revision ?? 0) + 1;
     expect(recorder.revisions).toEqual(Array.from({ length: last - first + 1 }, (_, at) => first + at));
   }
 
-  test('kill -9 of the member that is watched, each in turn, in the middle of writes: every revision once', async () => {
+  test('delivers every revision once when the watched member is killed repeatedly during writes', async () => {
     const writer = new Writer(cluster.endpoints);
     for (let round = 1; round <= 3; round++) {
-      await writer.more(100);
-      const member = followed();
+      await writer.waitForWrites(100);
+      const member = watchedMember();
       await member.kill();
-      await recorder.until(() => recorder.connections.length > round && followed() !== member);
-      await writer.more(100);
+      await recorder.until(() => recorder.connections.length > round && watchedMember() !== member);
+      await writer.waitForWrites(100);
       member.start();
       await member.healthy();
     }
-    await complete(await writer.stop());
+    await expectEveryRevision(await writer.stop());
     expect(recorder.disconnections).toHaveLength(3);
   });
 
-  test('a member that hangs is left within seconds, one that lags is waited for: never backwards', async () => {
+  test('leaves a hung member within seconds, and waits for a lagging one instead of going back in revisions', async () => {
     const [a, b, c] = cluster.members;
     if (a === undefined || b === undefined || c === undefined) throw new Error('three members');
     await source.close();
     recorder = new Recorder();
-    // Only a and b are asked.
+    // The source knows only a and b.
     source = new EtcdV3Source({ ...ports, endpoints: [a.endpoint, b.endpoint] });
     source.subscribe([''], recorder);
     await recorder.until(() => recorder.connections.length === 1);
-    expect(followed()).toBe(a);
+    expect(watchedMember()).toBe(a);
     const writer = new Writer([c.endpoint]);
-    await writer.more(50);
+    await writer.waitForWrites(50);
     a.freeze();
-    const froze = Date.now();
+    const frozenAt = Date.now();
     await recorder.until(() => recorder.connections.length > 1);
-    expect(Date.now() - froze).toBeLessThan(15_000);
-    expect(followed()).toBe(b);
-    await writer.more(300);
+    expect(Date.now() - frozenAt).toBeLessThan(15_000);
+    expect(watchedMember()).toBe(b);
+    await writer.waitForWrites(300);
     const last = await writer.stop();
     await recorder.until(() => recorder.revision >= last);
-    // Now a answers again, without any of that, and b doesn't.
+    // Now a responds again but lacks those writes, and b is down.
     cluster.isolate(a);
     a.thaw();
     await b.kill();
     await recorder.until(() => recorder.disconnections.length === 2);
-    await new Promise((wake) => setTimeout(wake, 1_000));
+    await new Promise((resolve) => setTimeout(resolve, 1_000));
     expect([recorder.connections.length, recorder.snapshots.length, recorder.revision]).toEqual([2, 1, last]);
     cluster.heal();
     await recorder.until(() => recorder.connections.length > 2);
-    expect(followed()).toBe(a);
-    const again = new Writer([c.endpoint]);
-    await again.more(50);
-    await complete(await again.stop());
+    expect(watchedMember()).toBe(a);
+    const secondWriter = new Writer([c.endpoint]);
+    await secondWriter.waitForWrites(50);
+    await expectEveryRevision(await secondWriter.stop());
   });
 
-  test('a member that is cut off from its leader is left for one that is not, and nothing is missed', async () => {
-    const member = followed();
-    const writer = new Writer(others(member));
-    await writer.more(50);
+  test('leaves a member that is partitioned from the leader, and misses no revision', async () => {
+    const member = watchedMember();
+    const writer = new Writer(otherEndpoints(member));
+    await writer.waitForWrites(50);
     cluster.isolate(member);
     await recorder.until(() => recorder.connections.length > 1);
-    expect(followed()).not.toBe(member);
-    await writer.more(50);
-    await complete(await writer.stop());
+    expect(watchedMember()).not.toBe(member);
+    await writer.waitForWrites(50);
+    await expectEveryRevision(await writer.stop());
     expect(recorder.disconnections[0]).toMatch(/no leader|leader changed|timed out/);
-    // Whoever begins at the one that is cut off gets the present all the same.
-    const late = new EtcdV3Source({ ...ports, endpoints: [member.endpoint, ...others(member)] });
+    // A source that starts at the partitioned member still reads the current revision.
+    const late = new EtcdV3Source({ ...ports, endpoints: [member.endpoint, ...otherEndpoints(member)] });
     const { revision } = await late.load([''], AbortSignal.timeout(10_000));
     expect(revision).toBe(recorder.revision);
     await late.close();

@@ -43,7 +43,7 @@ describe.skipIf(peer('redis-server') === undefined)('redis', () => {
   afterAll(() => redis?.stop());
   beforeEach(async () => void (await redis.command('FLUSHALL')));
 
-  test('what isn’t UTF-8 comes as bytes: names, values and fields', async () => {
+  test('preserves the bytes of keys, values and hash fields that aren’t UTF-8', async () => {
     const bytes = (text: string) => Buffer.from(text, 'latin1');
     const client = createClient({ url: `redis://${redis.node}` });
     await client.connect();
@@ -61,7 +61,7 @@ describe.skipIf(peer('redis-server') === undefined)('redis', () => {
     });
   });
 
-  test('strings are keys, hashes directories of their fields, other types nothing', async () => {
+  test('maps strings to keys and hashes to directories, and ignores other types', async () => {
     await redis.put('/app/port', '80');
     await redis.put('/app/empty', '');
     await redis.put('/application', 'another');
@@ -81,7 +81,7 @@ describe.skipIf(peer('redis-server') === undefined)('redis', () => {
     });
   });
 
-  test('a separator stands for the slash, and characters of globs are themselves', async () => {
+  test('maps the separator to a slash, and treats glob characters literally', async () => {
     await redis.put('app:port', '80');
     await redis.put('app:a*b:x', '1');
     await redis.put('app:acb:x', '2');
@@ -93,7 +93,7 @@ describe.skipIf(peer('redis-server') === undefined)('redis', () => {
     expect(await keys(redis.node, ['/app/a*b'], { separator: ':' })).toEqual({ '/app/a*b/x': '1' });
   });
 
-  test('a database behind the node, which is another keyspace', async () => {
+  test('a database number after the address selects that keyspace', async () => {
     await redis.put('/app/a', 'zero');
     await redis.command('SELECT', '4');
     await redis.put('/app/a', 'four');
@@ -102,13 +102,13 @@ describe.skipIf(peer('redis-server') === undefined)('redis', () => {
     expect(await keys(redis.node, ['/app'])).toEqual({ '/app/a': 'zero' });
   });
 
-  test('three thousand keys take several steps, and none is missing', async () => {
-    const words = Array.from({ length: 3_000 }, (_, at) => [`/many/${at}`, String(at)]).flat();
-    await redis.command('MSET', ...words);
+  test('loads all of 3,000 keys, which takes several scans', async () => {
+    const args = Array.from({ length: 3_000 }, (_, at) => [`/many/${at}`, String(at)]).flat();
+    await redis.command('MSET', ...args);
     expect(Object.keys(await keys(redis.node, ['/many']))).toHaveLength(3_000);
   });
 
-  test('a followed key that is put, changed and deleted is told at once; another key is not', async () => {
+  test('reports changes of subscribed keys immediately, and ignores other keys', async () => {
     await redis.put('/app/a', '1');
     const opened = await source(redis.node);
     const recorder = new Recorder();
@@ -128,7 +128,7 @@ describe.skipIf(peer('redis-server') === undefined)('redis', () => {
     await opened.close();
   });
 
-  test('without notifications it is read every interval, and says how to change that', async () => {
+  test('polls without keyspace notifications, and says how to enable them', async () => {
     await redis.command('CONFIG', 'SET', 'notify-keyspace-events', '');
     try {
       const opened = await source(redis.node, { intervalMs: 50 });
@@ -145,7 +145,7 @@ describe.skipIf(peer('redis-server') === undefined)('redis', () => {
     }
   });
 
-  test('a wrong password and a node where nothing listens are named', async () => {
+  test('explains a wrong password and an unreachable node', async () => {
     const secured = await startRedis('--requirepass', 'sesame');
     await secured.put('/a', '1');
     expect(await keys(secured.node, ['/a'], { password: 'sesame' })).toEqual({ '/a': '1' });
@@ -160,8 +160,8 @@ describe.skipIf(peer('redis-server') === undefined)('redis', () => {
   });
 });
 
-describe.skipIf(peer('redis-server') === undefined)('a redis that goes and comes back', () => {
-  test('is lost once, found again, and what differs is told', async () => {
+describe.skipIf(peer('redis-server') === undefined)('a Redis restart', () => {
+  test('is reported as one disconnection, and the changes are delivered after reconnecting', async () => {
     const redis = await startRedis();
     await redis.put('/app/a', '1');
     await redis.put('/app/b', '1');

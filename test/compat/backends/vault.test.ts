@@ -23,12 +23,12 @@ describe.skipIf(program === undefined)('a real Vault', { timeout: 60_000 }, () =
     await vault.call('PUT', `sys/policy/${name}`, { policy: `path "${path}" { capabilities = ["read"] }` });
     return name;
   }
-  async function reader(path: string, settings: object = {}) {
+  async function createReadToken(path: string, settings: object = {}) {
     const body = { policies: [await policy(path)], ...settings };
     const { auth } = await vault.call<{ auth: { client_token: string } }>('POST', 'auth/token/create', body);
     return { VAULT_ADDR: vault.url, VAULT_TOKEN: auth.client_token };
   }
-  const lookUp = (token: string) =>
+  const lookUpToken = (token: string) =>
     vault.call<{ data: { last_renewal_time?: number; creation_time: number } }>('POST', 'auth/token/lookup', {
       token,
     });
@@ -39,17 +39,17 @@ describe.skipIf(program === undefined)('a real Vault', { timeout: 60_000 }, () =
     ['secret/data/app', '/secret', 'a=2 \n'],
   ])('"read" on %s is enough', async (path, prefix, text) => {
     const directory = confdir();
-    const env = await reader(path, { no_default_policy: true });
+    const env = await createReadToken(path, { no_default_policy: true });
     expect((await confetd(directory, ['vault', '-onetime', '-prefix', prefix], env)).code).toBe(0);
     expect(rendered(directory)).toBe(text);
   });
 
-  test('a directory that may not be listed is not taken for an empty one', async () => {
+  test('a directory that may not be listed is not mistaken for an empty one', async () => {
     const directory = confdir('', { 'app.out': 'before' });
     const result = await confetd(
       directory,
       ['vault', '-onetime', '-prefix', '/one/tree'],
-      await reader('one/*'),
+      await createReadToken('one/*'),
     );
     expect(result).toMatchObject({
       code: 1,
@@ -59,11 +59,11 @@ describe.skipIf(program === undefined)('a real Vault', { timeout: 60_000 }, () =
   });
 
   test('a periodic token is renewed between two reads, and a revoked one is named as the cause', async () => {
-    const env = await reader('one/*', { period: '6s' });
+    const env = await createReadToken('one/*', { period: '6s' });
     daemonIn(confdir(), ['vault', '-prefix', '/one'], env);
     await eventually(
       async () => {
-        const { data } = await lookUp(env.VAULT_TOKEN);
+        const { data } = await lookUpToken(env.VAULT_TOKEN);
         expect(data.last_renewal_time).toBeGreaterThan(data.creation_time + 6);
       },
       { timeoutMs: 20_000 },
@@ -77,12 +77,12 @@ describe.skipIf(program === undefined)('a real Vault', { timeout: 60_000 }, () =
     const daemon = daemonIn(
       confdir(),
       ['vault', '-prefix', '/one'],
-      await reader('one/*', { ttl: '1h', renewable: false }),
+      await createReadToken('one/*', { ttl: '1h', renewable: false }),
     );
     await daemon.printed(/the token for vault expires in .* can't be renewed/);
   });
 
-  test('a login is repeated when its token has ended, and a deleted secret goes through', async () => {
+  test('logs in again when the token is revoked, and applies the deletion of a secret', async () => {
     await vault.call('POST', 'sys/auth/userpass', { type: 'userpass' });
     await vault.call('POST', 'auth/userpass/users/ann', { password: 'p', policies: await policy('one/*') });
     await vault.call('POST', 'one/login/app', { a: '1' });
@@ -96,7 +96,7 @@ describe.skipIf(program === undefined)('a real Vault', { timeout: 60_000 }, () =
     await daemon.renders('\n');
   });
 
-  test('an engine that was mounted anew between two reads keeps the file', async () => {
+  test('keeps the file when the secrets engine is remounted between two reads', async () => {
     await vault.call('POST', 'sys/mounts/anew', { type: 'kv' });
     await vault.call('POST', 'anew/app', { a: '1' });
     const directory = confdir();

@@ -28,9 +28,9 @@ describe('with a certificate and a password,', () => {
       },
       auth: { username: USER, password },
     });
-    const stranger = new Etcd3(options('wrong'));
-    await expect(stranger.get('/web/a')).rejects.toThrow(EtcdAuthenticationFailedError);
-    stranger.close();
+    const unauthenticated = new Etcd3(options('wrong'));
+    await expect(unauthenticated.get('/web/a')).rejects.toThrow(EtcdAuthenticationFailedError);
+    unauthenticated.close();
 
     const client = new Etcd3(options(PASSWORD));
     await client.put('/web/a').value('1');
@@ -58,9 +58,9 @@ describe('with a certificate and a password,', () => {
     await expect(client.lock('/web/lock').acquire()).rejects.toThrow('Failed to acquire a lock');
     await lock.release();
 
-    const swap = (from: string, to: string) =>
+    const compareAndSwap = (from: string, to: string) =>
       client.if('/web/a', 'Value', '==', from).then(client.put('/web/a').value(to)).commit();
-    expect([(await swap('1', '2')).succeeded, (await swap('1', '3')).succeeded]).toEqual([true, false]);
+    expect([(await compareAndSwap('1', '2')).succeeded, (await compareAndSwap('1', '3')).succeeded]).toEqual([true, false]);
     await expect(
       client.if('/web/a', 'Value', '==', '2').then(client.put('/other').value('x')).commit(),
     ).rejects.toThrow(EtcdPermissionDeniedError);
@@ -84,7 +84,7 @@ describe('with a certificate and a password,', () => {
     async () => {
       const program = join(scratch(), 'client');
       const built = await run(go ?? '', ['build', '-trimpath', '-o', program, './clientv3'], {
-        cwd: import.meta.dirname,
+        cwd: join(import.meta.dirname, '../../support/peers'),
         env: { GOTOOLCHAIN: 'auto' },
         timeoutMs: 4 * CLUSTER_TEST_TIMEOUT_MS,
       });

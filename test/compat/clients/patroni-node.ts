@@ -13,7 +13,7 @@ const AS_USER = isRoot ? ['setpriv', '--reuid', USER, '--regid', USER, '--clear-
 
 const PASSWORD = 'secret';
 
-/** How long a leader that is gone keeps its lock; Patroni's minimum. */
+/** The TTL of the leader lock, in seconds. Patroni allows no less. */
 const TTL_S = 20;
 
 /** One PostgreSQL under Patroni's control. */
@@ -29,7 +29,7 @@ export class PatroniNode {
     this.#ports = ports;
   }
 
-  /** The store is a section of Patroni's settings, such as `etcd`. */
+  /** `store` is the section of Patroni's settings that configures its store, such as `{ etcd: … }`. */
   static async create(name: string, store: object): Promise<PatroniNode> {
     const directory = scratch();
     const node = new PatroniNode(name, directory, { postgres: await claimPort(), rest: await claimPort() });
@@ -43,46 +43,48 @@ export class PatroniNode {
     this.#patroni = new Child(program, args, { cwd: this.#directory, env: { HOME: this.#directory } });
   }
 
-  /** kill -9 for Patroni and PostgreSQL. */
+  /** Sends SIGKILL to Patroni and PostgreSQL. */
   async kill(): Promise<void> {
     await this.#patroni?.end('SIGKILL');
     const pid = this.#postmaster;
     if (pid !== undefined) process.kill(pid, 'SIGKILL');
   }
 
-  /** Patroni stops PostgreSQL. */
+  /** Stops Patroni gracefully, which also stops PostgreSQL. */
   async stop(): Promise<void> {
     const { running = false } = this.#patroni ?? {};
     if (running) await this.#patroni?.end('SIGTERM');
   }
 
-  /** Resolves when this is the `primary` and accepts writes, or a running `replica`. */
-  async is(role: 'primary' | 'replica', timeoutMs: number): Promise<void> {
+  /** Resolves when this node is the `primary` and accepts writes, or is a running `replica`. */
+  async waitForRole(role: 'primary' | 'replica', timeoutMs: number): Promise<void> {
     const reached = await eventually(
       async () => {
         if (this.#patroni?.running !== true) return false;
-        const { status } = await this.#ask(role);
+        const { status } = await this.#get(role);
         if (status !== 200) throw new Error(`status ${status}`);
         // Patroni reports a primary as soon as it has the lock, before PostgreSQL is promoted.
         const isInRecovery = await this.sql('SELECT pg_is_in_recovery()');
         if (isInRecovery !== (role === 'replica' ? 't' : 'f')) throw new Error('not promoted yet');
         return true;
       },
-      { timeoutMs, what: () => `${this.name} is no ${role}:\n${this.output}` },
+      { timeoutMs, what: () => `${this.name} is not a ${role}:\n${this.output}` },
     );
-    if (!reached) throw new Error(`Patroni has ended:\n${this.output}`);
+    if (!reached) throw new Error(`Patroni has exited:\n${this.output}`);
   }
 
-  /** The timeline changes with each promotion. Patroni reaches the store in every round; seconds. */
+  /**
+   * `timeline` changes with each promotion. `dcs_last_seen` is when Patroni last reached the store, in Unix seconds.
+   */
   async state(): Promise<{ readonly timeline: number; readonly dcs_last_seen: number }> {
-    return (await (await this.#ask('patroni')).json()) as Awaited<ReturnType<PatroniNode['state']>>;
+    return (await (await this.#get('patroni')).json()) as Awaited<ReturnType<PatroniNode['state']>>;
   }
 
-  /** What psql prints. */
+  /** Runs a command with psql, and returns its output. */
   async sql(command: string): Promise<string> {
     const port = String(this.#ports.postgres);
     const { code, stdout, stderr } = await run(
-      join(binaries(), 'psql'),
+      join(binDirectory(), 'psql'),
       ['-h', '127.0.0.1', '-p', port, '-U', 'postgres', '-Atqc', command],
       { env: { PGPASSWORD: PASSWORD } },
     );
@@ -102,7 +104,7 @@ export class PatroniNode {
     }
   }
 
-  #ask(path: string): Promise<Response> {
+  #get(path: string): Promise<Response> {
     return fetch(`http://127.0.0.1:${this.#ports.rest}/${path}`, { signal: AbortSignal.timeout(5_000) });
   }
 
@@ -123,7 +125,7 @@ export class PatroniNode {
         listen: postgres,
         connect_address: postgres,
         data_dir: join(this.#directory, 'data'),
-        bin_dir: binaries(),
+        bin_dir: binDirectory(),
         pgpass: join(this.#directory, 'pgpass'),
         authentication: {
           replication: { username: 'replicator', password: PASSWORD },
@@ -136,7 +138,7 @@ export class PatroniNode {
 }
 
 /** The directory with PostgreSQL's programs. */
-function binaries(): string {
+function binDirectory(): string {
   return dirname(realpathSync(peer('postgres') ?? ''));
 }
 

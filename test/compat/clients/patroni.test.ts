@@ -7,8 +7,8 @@ import { PatroniNode } from './patroni-node.js';
 
 const USER = { username: 'patroni', password: 'secret' };
 
-/** Authentication with a user who may access only Patroni's keys. */
-const USERS = [
+/** Commands that enable authentication, with a user who may access only Patroni's keys. */
+const AUTH_SETUP = [
   ['user', 'add', `root:${USER.password}`],
   ['role', 'add', 'patroni'],
   ['role', 'grant-permission', 'patroni', 'readwrite', '/service/', '--prefix'],
@@ -17,11 +17,11 @@ const USERS = [
   ['auth', 'enable'],
 ];
 
-/** The section of Patroni's settings, which names the API that it uses. */
+/** The name of the section in Patroni's settings selects the API: `etcd` is v2, `etcd3` is v3. */
 const STORES = [
   { section: 'etcd', setup: [], login: {} },
-  // Patroni asks for the members before it logs in, which etcd refuses since 3.6. With `use_proxies`, it doesn't ask.
-  { section: 'etcd3', setup: USERS, login: { ...USER, use_proxies: true } },
+  // Patroni lists the members before it logs in, which etcd denies since 3.6. `use_proxies` skips that request.
+  { section: 'etcd3', setup: AUTH_SETUP, login: { ...USER, use_proxies: true } },
 ];
 
 describe.skipIf(!peers('patroni', 'postgres')).each(STORES)(
@@ -33,7 +33,7 @@ describe.skipIf(!peers('patroni', 'postgres')).each(STORES)(
 
     beforeAll(async () => {
       cluster = await Cluster.start({ kind: 'confetd' });
-      // Later, this would need a login.
+      // Finding the leader would need credentials after the setup.
       leader = await cluster.leader();
       for (const command of setup)
         expect(await confetctl(['--endpoints', cluster.endpoints, ...command])).toMatchObject({ code: 0 });
@@ -47,10 +47,10 @@ describe.skipIf(!peers('patroni', 'postgres')).each(STORES)(
 
     const rowsOf = (node: PatroniNode): Promise<string> =>
       node.sql("SELECT string_agg(note, ' ' ORDER BY note) FROM notes");
-    const receives = (node: PatroniNode, rows: string): Promise<void> =>
+    const expectReplicated = (node: PatroniNode, rows: string): Promise<void> =>
       eventually(async () => expect(await rowsOf(node)).toBe(rows), {
         timeoutMs: CLUSTER_TEST_TIMEOUT_MS,
-        what: () => `${node.name} doesn't follow:\n${node.output}`,
+        what: () => `${node.name} doesn't replicate:\n${node.output}`,
       });
 
     test(
@@ -58,18 +58,18 @@ describe.skipIf(!peers('patroni', 'postgres')).each(STORES)(
       async () => {
         const [one, two] = nodes;
         one.start();
-        await one.is('primary', CLUSTER_TEST_TIMEOUT_MS);
+        await one.waitForRole('primary', CLUSTER_TEST_TIMEOUT_MS);
         two.start();
-        await two.is('replica', CLUSTER_TEST_TIMEOUT_MS);
+        await two.waitForRole('replica', CLUSTER_TEST_TIMEOUT_MS);
         await one.sql("CREATE TABLE notes (note text); INSERT INTO notes VALUES ('a')");
-        await receives(two, 'a');
+        await expectReplicated(two, 'a');
 
         await one.kill();
-        await two.is('primary', CLUSTER_TEST_TIMEOUT_MS);
+        await two.waitForRole('primary', CLUSTER_TEST_TIMEOUT_MS);
         await two.sql("INSERT INTO notes VALUES ('b')");
         one.start();
-        await one.is('replica', CLUSTER_TEST_TIMEOUT_MS);
-        await receives(one, 'a b');
+        await one.waitForRole('replica', CLUSTER_TEST_TIMEOUT_MS);
+        await expectReplicated(one, 'a b');
       },
       4 * CLUSTER_TEST_TIMEOUT_MS,
     );
@@ -80,7 +80,7 @@ describe.skipIf(!peers('patroni', 'postgres')).each(STORES)(
         const [one, two] = nodes;
         const { timeline } = await two.state();
         await leader.kill();
-        // In every round, Patroni renews its lock, and it steps down if it can't.
+        // Patroni renews its lock in every iteration of its loop, and steps down if it can't.
         let last = Date.now() / 1_000;
         for (let round = 0; round < 3; round++) {
           last = await eventually(
@@ -92,10 +92,10 @@ describe.skipIf(!peers('patroni', 'postgres')).each(STORES)(
             { timeoutMs: CLUSTER_TEST_TIMEOUT_MS, what: () => two.output },
           );
         }
-        await two.is('primary', 0);
+        await two.waitForRole('primary', 0);
         expect((await two.state()).timeline).toBe(timeline);
         await two.sql("INSERT INTO notes VALUES ('c')");
-        await receives(one, 'a b c');
+        await expectReplicated(one, 'a b c');
       },
       2 * CLUSTER_TEST_TIMEOUT_MS,
     );

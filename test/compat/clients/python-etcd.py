@@ -1,4 +1,4 @@
-"""What users of python-etcd do. Arguments: the port of the member to begin with, then those of the others."""
+"""Typical use of python-etcd. The arguments are the members' ports; the client connects to the first."""
 
 import sys
 import threading
@@ -12,11 +12,11 @@ def connect():
     return etcd.Client(host=HOSTS, allow_reconnect=True)
 
 
-def refused(error, call, *args, **options):
+def assert_raises(error, call, *args, **options):
     try:
         call(*args, **options)
-    except error as refusal:
-        return refusal.payload
+    except error as raised:
+        return raised.payload
     raise AssertionError(f"{error.__name__} was expected")
 
 
@@ -27,10 +27,10 @@ assert len(client.machines) == len(client.members) == len(HOSTS)
 TEXT = "ä & = + %\n"
 assert client.write("/app/name", TEXT).newKey
 assert client.read("/app/name").value == TEXT
-assert refused(etcd.EtcdKeyNotFound, client.read, "/app/none")["cause"] == "/app/none"
-refused(etcd.EtcdAlreadyExist, client.write, "/app/name", "x", prevExist=False)
-refused(etcd.EtcdCompareFailed, client.test_and_set, "/app/name", "x", "y")
-refused(etcd.EtcdNotFile, client.delete, "/app")
+assert assert_raises(etcd.EtcdKeyNotFound, client.read, "/app/none")["cause"] == "/app/none"
+assert_raises(etcd.EtcdAlreadyExist, client.write, "/app/name", "x", prevExist=False)
+assert_raises(etcd.EtcdCompareFailed, client.test_and_set, "/app/name", "x", "y")
+assert_raises(etcd.EtcdNotFile, client.delete, "/app")
 name = client.read("/app/name")
 name.value = "new"
 assert client.update(name).value == "new"
@@ -48,7 +48,7 @@ started = client.write("/app/session", "x", ttl=60)
 assert 0 < client.read("/app/session").ttl <= 60
 client.refresh("/app/session", ttl=1)
 assert client.watch("/app/session", index=started.modifiedIndex + 1, timeout=30).action == "expire"
-refused(etcd.EtcdWatchTimedOut, client.watch, "/app/name", timeout=0.1)
+assert_raises(etcd.EtcdWatchTimedOut, client.watch, "/app/name", timeout=0.1)
 
 # Locks
 first, second = etcd.Lock(client, "job"), etcd.Lock(connect(), "job")
@@ -58,7 +58,7 @@ threading.Timer(0.2, first.release).start()
 assert second.acquire(lock_ttl=60) and second.is_acquired
 second.release()
 
-# Following changes while the member stops that this client is connected to
+# Watching while the member that this client is connected to stops
 index = client.read("/app/name").etcd_index
 print("following", flush=True)
 events = client.eternal_watch("/log", index=index + 1, recursive=True)

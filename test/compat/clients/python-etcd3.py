@@ -1,4 +1,4 @@
-"""What users of python-etcd3 do, as a user who may write only below /web/."""
+"""Typical use of python-etcd3, by a user who may write only below /web/."""
 
 import os
 
@@ -23,7 +23,7 @@ def connect(password):
     )
 
 
-def refused(code, call, *args, **options):
+def assert_raises(code, call, *args, **options):
     try:
         call(*args, **options)
     except grpc.RpcError as error:
@@ -32,14 +32,14 @@ def refused(code, call, *args, **options):
     raise AssertionError(f"{code} was expected")
 
 
-refused(grpc.StatusCode.INVALID_ARGUMENT, connect, "wrong")
+assert_raises(grpc.StatusCode.INVALID_ARGUMENT, connect, "wrong")
 client = connect(os.environ["STORE_PASSWORD"])
 
 client.put("/web/a", "1")
 assert client.get("/web/a")[0] == b"1"
 assert client.get("/shared/name")[0] == b"all"
-refused(grpc.StatusCode.PERMISSION_DENIED, client.put, "/shared/name", "x")
-refused(grpc.StatusCode.PERMISSION_DENIED, lambda: list(client.get_all()))
+assert_raises(grpc.StatusCode.PERMISSION_DENIED, client.put, "/shared/name", "x")
+assert_raises(grpc.StatusCode.PERMISSION_DENIED, lambda: list(client.get_all()))
 
 events, cancel = client.watch_prefix("/web/watched/")
 client.put("/web/watched/b", "2")
@@ -56,7 +56,7 @@ assert client.get("/web/session")[0] is None
 
 first, second = client.lock("job", ttl=60), client.lock("job", ttl=60)
 assert first.acquire()
-# It can only try: waiting fails with newer versions of the package tenacity.
+# Don't block: waiting for a lock fails with newer versions of the package tenacity.
 assert not second.acquire(timeout=0)
 assert first.release()
 assert second.acquire() and second.is_acquired()
@@ -73,4 +73,4 @@ def swap(old, new, key="/web/a"):
 
 
 assert swap("1", "2") and not swap("1", "3")
-refused(grpc.StatusCode.PERMISSION_DENIED, swap, "2", "x", "/other")
+assert_raises(grpc.StatusCode.PERMISSION_DENIED, swap, "2", "x", "/other")

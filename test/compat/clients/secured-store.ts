@@ -43,43 +43,43 @@ export class SecuredStore {
       [config]: text.replaceAll(':2379', `:${port}`).replaceAll(':2380', `:${peerPort}`),
     });
     const store = new SecuredStore(port, directory);
-    await store.#healthy();
+    await store.#waitUntilHealthy();
     for (const command of SETUP) expect(await store.#confetctl(command)).toMatchObject({ code: 0 });
     return store;
   }
 
-  /** Certificates and key of a program on this host. */
+  /** Paths of the CA certificate, and of the client certificate and key. */
   get files(): { readonly ca: string; readonly cert: string; readonly key: string } {
     const path = (name: string): string => join(this.#directory, 'certs/a', name);
     return { ca: path('ca.crt'), cert: path('client.crt'), key: path('client.key') };
   }
 
-  /** What programs in other languages are told. */
+  /** The environment that passes the endpoint and the credentials to the Python and Go clients. */
   get env(): Readonly<Record<string, string>> {
     const { ca, cert, key } = this.files;
     const endpoint = `127.0.0.1:${this.port}`;
     return { ENDPOINT: endpoint, CA: ca, CERT: cert, KEY: key, STORE_USER: USER, STORE_PASSWORD: PASSWORD };
   }
 
-  /** Ends all tokens. */
+  /** Restarts confetd, which invalidates all auth tokens. */
   async restart(): Promise<void> {
     await this.#child.end('SIGTERM');
     this.#child = this.#spawn();
-    await this.#healthy();
+    await this.#waitUntilHealthy();
   }
 
   #spawn(): Child {
     return spawnConfetd(['--no-render', '--config-file', 'certs/a/confetd.yml'], { cwd: this.#directory });
   }
 
-  async #healthy(): Promise<void> {
+  async #waitUntilHealthy(): Promise<void> {
     await eventually(
       async () => expect(await this.#confetctl(['endpoint', 'health'])).toMatchObject({ code: 0 }),
       { timeoutMs: 60_000, what: () => this.#child.output },
     );
   }
 
-  /** As the administrator. */
+  /** Runs confetctl with the administrator's certificate. */
   #confetctl(args: readonly string[]) {
     const path = (name: string): string => join(this.#directory, 'certs/admin', name);
     const tls = ['--cacert', path('ca.crt'), '--cert', path('client.crt'), '--key', path('client.key')];

@@ -12,7 +12,7 @@ describe.skipIf(peer('redis-server') === undefined)('confetd redis', () => {
   });
   afterAll(() => redis?.stop());
 
-  test('renders once, and as a daemon at every change', async () => {
+  test('renders once with -onetime, and after every change as a daemon', async () => {
     await redis.put('/app/a', '1');
     const directory = confdir();
     const { code, stderr } = await confetd(directory, ['redis', '-n', redis.node, '-onetime']);

@@ -19,7 +19,7 @@ describe('the command line', () => {
     expect(version.stdout).toMatch(/^confetd \d+\.\d+\.\d+/);
   });
 
-  test('what confd itself refuses ends with 1: a backend and a level that don’t exist', async () => {
+  test('an unknown backend or log level exits with 1, as in confd', async () => {
     const backend = await runConfetd(['-backend', 'dynamodb', '-onetime']);
     expect([backend.code, backend.stderr]).toEqual([
       1,
@@ -32,7 +32,7 @@ describe('the command line', () => {
     expect((await runConfetd(['-interval', 'soon'])).code).toBe(2);
   });
 
-  test('confetd env -onetime, with confd.toml for the rest', async () => {
+  test('confetd env -onetime reads the other settings from confd.toml', async () => {
     const directory = confdir('', {
       'confd.toml': 'backend = "etcdv3"\nlog-level = "debug"\nnope = 1\nprefix = "/production"\n',
     });
@@ -54,7 +54,7 @@ describe('the command line', () => {
     expect([code, stderr]).toEqual([0, expect.stringMatching(/ WARNING .*Found no templates/)]);
   });
 
-  test('a key that is missing, a check that fails: confd’s words, exit 1, dest untouched', async () => {
+  test('a missing key or a failed check exits with 1 and leaves dest untouched, as in confd', async () => {
     const missing = confdir('', { 'templates/app.tmpl': '{{getv "/app/none"}}\n', 'app.out': 'before\n' });
     const failed = await confetd(missing, ['-onetime', '-backend', 'env']);
     expect(failed.code).toBe(1);
@@ -62,16 +62,16 @@ describe('the command line', () => {
       /ERROR template: app\.tmpl:1:2: executing "app\.tmpl" at <getv "\/app\/none">: error calling getv: key does not exist: \/app\/none dest=\S+\n/,
     );
     expect(rendered(missing)).toBe('before\n');
-    const refused = confdir('check_cmd = "exit 3"\n', { 'app.out': 'before\n' });
-    expect((await confetd(refused, ['-onetime', '-backend', 'env'], { APP_A: '1' })).code).toBe(1);
-    expect(rendered(refused)).toBe('before\n');
-    expect((await confetd(refused, ['-onetime', '-backend', 'env', '-sync-only'], { APP_A: '1' })).code).toBe(
+    const rejected = confdir('check_cmd = "exit 3"\n', { 'app.out': 'before\n' });
+    expect((await confetd(rejected, ['-onetime', '-backend', 'env'], { APP_A: '1' })).code).toBe(1);
+    expect(rendered(rejected)).toBe('before\n');
+    expect((await confetd(rejected, ['-onetime', '-backend', 'env', '-sync-only'], { APP_A: '1' })).code).toBe(
       0,
     );
-    expect(rendered(refused)).toBe('a=1 \n');
+    expect(rendered(rejected)).toBe('a=1 \n');
   });
 
-  test('-keep-stage-file keeps the stage that a check refused, and names it', async () => {
+  test('-keep-stage-file keeps the staged file after a failed check, and logs its path', async () => {
     const directory = confdir('check_cmd = "exit 3"\n');
     const args = ['-onetime', '-backend', 'env', '-keep-stage-file'];
     const { stderr } = await confetd(directory, args, { APP_A: '1' });
@@ -79,7 +79,7 @@ describe('the command line', () => {
     expect(readFileSync(path, 'utf8')).toBe('a=1 \n');
   });
 
-  test('--failure-mode fail-fast tries none after the first that fails; else all are tried', async () => {
+  test('--failure-mode fail-fast stops at the first failure; by default all resources are tried', async () => {
     const directory = confdir('', { 'templates/bad.tmpl': '{{getv "/none"}}' });
     writeFiles(directory, {
       'conf.d/aaa.toml': `[template]\nsrc = "bad.tmpl"\ndest = "${directory}/bad.out"\nkeys = ["/app"]\n`,

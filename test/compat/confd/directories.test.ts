@@ -5,8 +5,8 @@ import { SEED } from '../../support/nightly.js';
 import { confd } from '../../support/peers.js';
 import { Rpc } from '../etcd/rpc.js';
 import { type Server, startServer } from '../etcd/servers.js';
-import { BACKENDS, type Backend, type Case, PAIRS, randomCases } from './directories.js';
-import { byConfd, byConfetd, type Made } from './run-cases.js';
+import { BACKENDS, type Backend, type ResourceCase, PAIRS, randomCases } from './directories.js';
+import { runWithConfd, runWithConfetd, type ResourceResult } from './run-cases.js';
 
 const RECORDED = 'test/support/fixtures/confd-directories.json';
 const COUNT = 60;
@@ -20,22 +20,22 @@ beforeAll(async () => {
 });
 afterAll(() => server?.stop());
 
-/** Pairs each resource with what was made of it, so that a difference shows both. */
-const paired = (cases: readonly Case[], results: readonly Made[]) =>
-  cases.map((one, at) => ({ ...one, made: results[at] }));
+/** Pairs each resource with its result, so that a failure shows both. `made` is the field's name in the recording. */
+const paired = (cases: readonly ResourceCase[], results: readonly ResourceResult[]) =>
+  cases.map((resource, at) => ({ ...resource, made: results[at] }));
 
-describe('makes the same files, modes and errors as confd 0.16.0', () => {
+describe('produces the same files, modes and errors as confd 0.16.0', () => {
   const recorded = JSON.parse(readFileSync(RECORDED, 'utf8')) as Record<
     Backend,
-    readonly (Case & { made: Made })[]
+    readonly (ResourceCase & { made: ResourceResult })[]
   >;
 
   test.each(BACKENDS)('from %s, as recorded', async (backend) => {
     expect(recorded[backend].length).toBeGreaterThan(50);
     expect(
       paired(
-        recorded[backend].map(({ made: _made, ...one }) => one),
-        await byConfetd(recorded[backend], backend, server.endpoint),
+        recorded[backend].map(({ made: _made, ...resource }) => resource),
+        await runWithConfetd(recorded[backend], backend, server.endpoint),
       ),
     ).toEqual(recorded[backend]);
   });
@@ -43,24 +43,24 @@ describe('makes the same files, modes and errors as confd 0.16.0', () => {
 
 const program = confd();
 
-describe.skipIf(program === undefined)(`a running confd makes the same (TEST_SEED=${SEED})`, () => {
+describe.skipIf(program === undefined)(`matches a real confd on random resources (TEST_SEED=${SEED})`, () => {
   const random = new Prng(SEED);
   const theirs: Partial<Record<Backend, unknown>> = {};
 
   test.each(BACKENDS)('from %s', async (backend) => {
     const cases = randomCases(COUNT, (limit) => random.below(limit));
-    const results = await byConfd(program ?? '', cases, backend, server.endpoint);
-    // confetd always reports a check_cmd that it can't understand, and confd only when the file changes.
+    const results = await runWithConfd(program ?? '', cases, backend, server.endpoint);
+    // confetd always reports a check_cmd that it can't parse; confd does so only when the file changes.
     const isBroken = (at: number) => cases[at]?.toml.includes('"test {{.src"') === true;
     const expected = paired(
       cases,
       results.map((made, at) => ({ ...made, failed: made.failed || isBroken(at) })),
     );
     theirs[backend] = expected;
-    expect(paired(cases, await byConfetd(cases, backend, server.endpoint))).toEqual(expected);
+    expect(paired(cases, await runWithConfetd(cases, backend, server.endpoint))).toEqual(expected);
   });
 
-  // CONFD_RECORD=1 replaces what the tests above compare with.
+  // CONFD_RECORD=1 overwrites the recording that the tests above use.
   afterAll(() => {
     if (process.env.CONFD_RECORD !== undefined)
       writeFileSync(RECORDED, `${JSON.stringify(theirs, undefined, 1)}\n`);

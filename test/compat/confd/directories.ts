@@ -1,5 +1,5 @@
-/** A resource with its template, as users of confd write them. `{root}` stands for the directory that it lies in. */
-export interface Case {
+/** A template resource and its template, as users of confd write them. */
+export interface ResourceCase {
   /** Lines of `[template]` besides `src` and `dest`. */
   readonly toml: string;
   readonly tmpl: string;
@@ -10,7 +10,7 @@ export interface Case {
 export const BACKENDS = ['env', 'file', 'etcdv3'] as const;
 export type Backend = (typeof BACKENDS)[number];
 
-/** The same keys for each backend, as far as it can have them. */
+/** `VARIABLES`, `YAML` and `PAIRS` give each backend the same keys, as far as it can represent them. */
 export const VARIABLES = {
   SERVERS: 'one',
   BROKER_ID: '7',
@@ -68,7 +68,7 @@ const TEMPLATES = [
 ];
 
 /** Random resources; `below` gives a random integer below its argument. */
-export function randomCases(count: number, below: (limit: number) => number): readonly Case[] {
+export function randomCases(count: number, below: (limit: number) => number): readonly ResourceCase[] {
   const pick = <T>(list: readonly T[]): T => list[below(list.length)] as T;
   return Array.from({ length: count }, () => {
     const toml = SETTINGS.map(pick).filter((line) => line !== '');

@@ -12,8 +12,8 @@ import {
   writeFiles,
 } from '../../support/daemon.js';
 
-describe('the checks of confd’s active fork', () => {
-  test('--check-config reports what is wrong with each file, including a missing directory', async () => {
+describe('the validation flags of confd’s active fork', () => {
+  test('--check-config reports the errors in each file, including a missing directory', async () => {
     const directory = confdir();
     const good = await confetd(directory, ['--check-config']);
     expect([good.code, good.stdout]).toEqual([0, '1 file from 1 template: no problems\n']);
@@ -39,8 +39,8 @@ describe('the checks of confd’s active fork', () => {
     expect((await validate()).code).toBe(0);
     writeFiles(directory, { 'templates/app.tmpl': '{{getv "/app/port"}} {{getv "/app/host"}}\n' });
     expect((await validate()).code).toBe(0);
-    const lacking = await validate('--mock-data', join(directory, 'mock.json'));
-    expect([lacking.code, lacking.stdout]).toEqual([
+    const missingKey = await validate('--mock-data', join(directory, 'mock.json'));
+    expect([missingKey.code, missingKey.stdout]).toEqual([
       1,
       expect.stringContaining('error calling getv: key does not exist: /app/host'),
     ]);
@@ -64,7 +64,7 @@ describe('the checks of confd’s active fork', () => {
     expect((await confetd(directory, ['validate', '--mock', 'mock.json'])).code).toBe(1);
   });
 
-  test('--validate renders a for_each for each item, and looks at the text as a pass would', async () => {
+  test('--validate renders each item of a for_each, and checks the output format', async () => {
     const directory = scratch();
     writeFiles(directory, {
       'templates/site.tmpl':
@@ -93,7 +93,7 @@ describe('the checks of confd’s active fork', () => {
     expect(existsSync(join(directory, 'a.json'))).toBe(false);
   });
 
-  test('--prefix-mode join: --prefix goes before a resource’s own, with --onetime as in --validate', async () => {
+  test('--prefix-mode join prepends --prefix to a resource’s prefix, with --onetime and with --validate', async () => {
     const directory = scratch();
     writeFiles(directory, {
       'templates/app.tmpl': '{{getv "/port"}}\n',
@@ -121,7 +121,7 @@ describe('the checks of confd’s active fork', () => {
     expect((await validate('--prefix-mode=join')).code).toBe(0);
   });
 
-  test('--preflight asks the backend for each resource’s keys', async () => {
+  test('--preflight reads each resource’s keys from the backend', async () => {
     const directory = confdir();
     const good = await confetd(directory, ['env', '--preflight'], { APP_A: '1' });
     expect([good.code, good.stdout]).toEqual([0, '1 file from 1 template: no problems\n']);
@@ -145,7 +145,7 @@ describe('the daemon of confd’s active fork', () => {
     directory,
   ];
 
-  test('--metrics-addr tells of a daemon that only renders; CONFD_METRICS_ADDR does too', async () => {
+  test('--metrics-addr and CONFD_METRICS_ADDR serve health and metrics of a daemon that only renders', async () => {
     const directory = confdir('', { 'keys.yaml': 'app: {a: 1}\n' });
     const port = await claimPort();
     const url = `http://127.0.0.1:${port}`;
@@ -172,7 +172,7 @@ describe('the daemon of confd’s active fork', () => {
     }
   });
 
-  test('a member’s own series are there too, beside its client port', async () => {
+  test('--metrics-addr also serves a member’s metrics', async () => {
     const port = await claimPort();
     const daemon = await Daemon.start({ args: ['--no-render', `--metrics-addr=127.0.0.1:${port}`] });
     const text = async () => (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
@@ -180,28 +180,28 @@ describe('the daemon of confd’s active fork', () => {
     await daemon.stop();
   });
 
-  test('a --metrics-addr that is taken ends the daemon before any file is touched', async () => {
+  test('exits before touching any file if the port of --metrics-addr is in use', async () => {
     const directory = confdir('', { 'keys.yaml': 'app: {a: 1}\n' });
-    const taken = await Daemon.start({ args: ['--no-render'] });
-    const { code, stderr } = await runConfetd([...file(directory), `--metrics-addr=${taken.endpoint}`], {
+    const portOwner = await Daemon.start({ args: ['--no-render'] });
+    const { code, stderr } = await runConfetd([...file(directory), `--metrics-addr=${portOwner.endpoint}`], {
       cwd: directory,
     });
     expect([code, stderr]).toEqual([
       1,
-      expect.stringContaining(`--metrics-addr ${taken.endpoint}: the port is in use`),
+      expect.stringContaining(`--metrics-addr ${portOwner.endpoint}: the port is in use`),
     ]);
     expect(existsSync(join(directory, 'app.out'))).toBe(false);
-    await taken.stop();
+    await portOwner.stop();
   });
 
-  test('--check-cmd-timeout ends a check that hangs, unless the resource says another time', async () => {
+  test('--check-cmd-timeout kills a check that hangs', async () => {
     const directory = confdir('check_cmd = "sleep 60"\n', { 'keys.yaml': 'app: {a: 1}\n' });
     const args = [...file(directory), '--onetime', '--check-cmd-timeout=200ms'];
     const { code, stderr } = await runConfetd(args, { cwd: directory });
     expect([code, stderr]).toEqual([1, expect.stringMatching(/Config check failed: .*200 ?ms/)]);
   });
 
-  test('a flag that can do nothing is warned about once, and refused under --strict', async () => {
+  test('a flag without effect causes one warning, and is rejected with --strict', async () => {
     const directory = confdir('', { 'keys.yaml': 'app: {a: 1}\n' });
     const args = [
       ...file(directory),
@@ -222,7 +222,7 @@ describe('the daemon of confd’s active fork', () => {
     ]);
   });
 
-  test('--retry-max-attempts: a backend that comes while it is tried is read, one that never comes fails', async () => {
+  test('--retry-max-attempts waits for a backend that starts late, and fails if it never starts', async () => {
     const directory = confdir();
     const port = await claimPort();
     const args = [

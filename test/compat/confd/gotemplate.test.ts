@@ -7,34 +7,34 @@ import { renderPorts } from '../../../src/main/adapters/render-ports.js';
 import { GoTemplateEngine } from '../../../src/render/template/engines/gotemplate/engine.js';
 import { HandlebarsEngine } from '../../../src/render/template/engines/handlebars/engine.js';
 import type { RenderSetup } from '../../unit/render/template/support.js';
-import { answers, type Outcome, outcome } from './outcome.js';
+import { recordedLookups, type RenderResult, renderTemplate } from './outcome.js';
 
 const fixture = (name: string): string => readFileSync(`test/support/fixtures/gotemplate/${name}`, 'utf8');
-const lines = <T>(text: string): T[] =>
+const parseJsonLines = <T>(text: string): T[] =>
   text
     .split('\n')
     .filter((line) => line !== '')
     .map((line) => JSON.parse(line) as T);
 
-/** Nested maps as keys, as confd's file backend has them. */
+/** Flattens nested maps into keys, as confd's file backend does. */
 function flatten(value: unknown, prefix = ''): Record<string, string> {
   if (typeof value !== 'object' || value === null) return { [prefix]: String(value) };
   return Object.assign({}, ...Object.entries(value).map(([key, item]) => flatten(item, `${prefix}/${key}`)));
 }
 
-interface Golden extends Outcome {
+interface Golden extends RenderResult {
   readonly tmpl: string;
 }
 
-describe('what confd rendered', () => {
+describe('output recorded from confd', () => {
   const keys = flatten(parse(fixture('confd-data.yaml')));
-  const setup: RenderSetup = { keys, env: { GOLD_X: 'gx', GOLD_EMPTY: '' }, lookupCache: answers() };
+  const setup: RenderSetup = { keys, env: { GOLD_X: 'gx', GOLD_EMPTY: '' }, lookupCache: recordedLookups() };
 
-  test.each(lines<Golden>(fixture('confd.jsonl')).map((golden) => [golden.tmpl, golden] as const))(
+  test.each(parseJsonLines<Golden>(fixture('confd.jsonl')).map((golden) => [golden.tmpl, golden] as const))(
     '%s',
     async (tmpl, { out, err }) => {
       const file = '/confdir/templates/g.tmpl';
-      expect(await outcome(tmpl, setup, file)).toEqual({
+      expect(await renderTemplate(tmpl, setup, file)).toEqual({
         out,
         err: err?.replace('{confdir}', '/confdir') ?? null,
       });
@@ -49,7 +49,7 @@ describe('what confd rendered', () => {
       '/docker/service/s01': '1005',
       '/docker/service/s02': '1007',
     };
-    const { out } = await outcome(
+    const { out } = await renderTemplate(
       fixture('tutorial-nginx.tmpl'),
       { keys: docker, prefix: '/docker', subtrees: ['/docker/node', '/docker/service'] },
       '/confdir/templates/nginx.tmpl',
@@ -59,7 +59,7 @@ describe('what confd rendered', () => {
   });
 });
 
-test('the program reads .tmpl files as Go templates, and whatever confd’s users have named otherwise', async () => {
+test('files with .tmpl and the other extensions of confd’s users are Go templates', async () => {
   const ports = renderPorts(new NodeClock(), silentLog);
   for (const extension of ['.tmpl', '.cfg', '.conf', ''])
     expect(await ports.engine(extension)).toBeInstanceOf(GoTemplateEngine);
@@ -67,35 +67,35 @@ test('the program reads .tmpl files as Go templates, and whatever confd’s user
   expect(await ports.engine('.handlebars')).toBeUndefined();
 });
 
-describe("what Go's text/template rendered", () => {
+describe('output recorded from Go’s text/template', () => {
   const { keys, env } = JSON.parse(fixture('generator/data.json')) as Required<
     Pick<RenderSetup, 'keys' | 'env'>
   >;
-  const setup: RenderSetup = { keys, env, lookupCache: answers() };
-  /** A cause of confd's own: it says which file it could not read. */
-  const ours = ({ out, err }: Outcome): Outcome => ({
-    // What is no UTF-8 is U+FFFD in the file, as it is in the corpus.
+  const setup: RenderSetup = { keys, env, lookupCache: recordedLookups() };
+  /** Removes the prefix that confd adds to a parse error, since the corpus comes from plain Go. */
+  const normalize = ({ out, err }: RenderResult): RenderResult => ({
+    // Invalid UTF-8 becomes U+FFFD, as it does in the corpus.
     out: out === null ? null : Buffer.from(out).toString(),
     err: err?.replace('Unable to process template x.tmpl, ', '') ?? null,
   });
-  const other = process.env.GOTEMPLATE_CORPUS;
-  const cases = lines<Golden>(
-    other === undefined ? fixture('corpus.jsonl') : readFileSync(other, 'utf8'),
-    // The corpus is of Go 1.19. Since Go 1.24, `range 3` counts.
+  const customCorpus = process.env.GOTEMPLATE_CORPUS;
+  const cases = parseJsonLines<Golden>(
+    customCorpus === undefined ? fixture('corpus.jsonl') : readFileSync(customCorpus, 'utf8'),
+    // The corpus was recorded with Go 1.19. Newer versions can range over an integer.
   ).filter(({ err }) => !/range can't iterate over -?\d+$/.test(err ?? ''));
 
-  test('the corpus is no empty one', () => {
+  test('the corpus has enough cases, including errors', () => {
     expect(cases.length).toBeGreaterThan(2000);
     expect(cases.filter(({ err }) => err !== null).length).toBeGreaterThan(500);
   });
 
-  test('byte for byte, errors too', async () => {
-    const different: unknown[] = [];
+  test('output and errors match byte for byte', async () => {
+    const mismatches: unknown[] = [];
     for (const { tmpl, out, err } of cases) {
-      const got = ours(await outcome(tmpl, setup, 'x.tmpl'));
-      if (got.out !== out || got.err !== err)
-        different.push({ tmpl, go: out ?? err, ours: got.out ?? got.err });
+      const actual = normalize(await renderTemplate(tmpl, setup, 'x.tmpl'));
+      if (actual.out !== out || actual.err !== err)
+        mismatches.push({ tmpl, go: out ?? err, ours: actual.out ?? actual.err });
     }
-    expect(different).toEqual([]);
+    expect(mismatches).toEqual([]);
   });
 });

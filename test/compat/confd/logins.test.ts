@@ -7,11 +7,11 @@ import { type RealEtcd, startEtcd } from '../../support/etcd.js';
 import { peer, peers } from '../../support/peers.js';
 import { Rpc } from '../etcd/rpc.js';
 
-describe.skipIf(!peers('etcd', 'etcdctl'))('a real etcd that wants to know who asks', () => {
+describe.skipIf(!peers('etcd', 'etcdctl'))('a real etcd with authentication enabled', () => {
   let etcd: RealEtcd;
   afterAll(() => etcd?.stop());
 
-  test('-basic-auth -username -password: logs in, also after etcd forgot its tokens', async () => {
+  test('-basic-auth -username -password: logs in, and again after a restart has invalidated the token', async () => {
     etcd = await startEtcd();
     const etcdctl = (...args: readonly string[]) =>
       run(peer('etcdctl') ?? 'etcdctl', ['--endpoints', etcd.endpoint, ...args]);
@@ -24,10 +24,10 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('a real etcd that wants to know who a
     const directory = confdir();
     const args = ['-backend', 'etcdv3', '-node', etcd.endpoint];
     const login = ['-basic-auth', '-username', 'root', '-password', 'sesame'];
-    const stranger = await confetd(directory, [...args, '-onetime']);
-    expect([stranger.code, stranger.stderr]).toEqual([1, expect.stringContaining('user name is empty')]);
-    const wrong = await confetd(directory, [...args, ...login.slice(0, -1), 'x', '-onetime']);
-    expect([wrong.code, wrong.stderr]).toEqual([1, expect.stringContaining('invalid user ID or password')]);
+    const unauthenticated = await confetd(directory, [...args, '-onetime']);
+    expect([unauthenticated.code, unauthenticated.stderr]).toEqual([1, expect.stringContaining('user name is empty')]);
+    const wrongPassword = await confetd(directory, [...args, ...login.slice(0, -1), 'x', '-onetime']);
+    expect([wrongPassword.code, wrongPassword.stderr]).toEqual([1, expect.stringContaining('invalid user ID or password')]);
     expect((await confetd(directory, [...args, ...login, '-onetime'])).code).toBe(0);
     expect(rendered(directory)).toBe('a=1 \n');
     const daemon = spawnConfetd([...args, ...login, '-watch', '-confdir', directory], { cwd: directory });
@@ -42,7 +42,7 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('a real etcd that wants to know who a
 });
 
 describe.skipIf(peer('etcd') === undefined)('a real etcd behind TLS', () => {
-  test('-client-ca-keys, -client-cert and -client-key; without them the reason is told', async () => {
+  test('connects with -client-ca-keys, -client-cert and -client-key, and explains the failure without them', async () => {
     const directory = confdir();
     const pem = (name: string): string => join(directory, `${name}.pem`);
     const openssl = async (...args: readonly string[]): Promise<void> => {

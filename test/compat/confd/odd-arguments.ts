@@ -1,4 +1,4 @@
-/** Arguments that users rarely write, as Go literals or calls, by the kind of value. */
+/** Edge-case arguments, as Go literals or calls, by the kind of value. */
 const VALUES = {
   text: [
     ...[
@@ -109,7 +109,7 @@ const VALUES = {
 
 type Kind = keyof typeof VALUES;
 
-/** confd's functions with the kinds of their arguments, without those that ask the host. */
+/** confd's functions with the kinds of their arguments, except those whose results depend on the host. */
 const FUNCTIONS: Readonly<Record<string, readonly Kind[]>> = {
   ...{
     add: ['int', 'int'],
@@ -161,7 +161,7 @@ const FUNCTIONS: Readonly<Record<string, readonly Kind[]>> = {
   ...{ and: ['text', 'any'], or: ['text', 'any'], eq: ['text', 'text'], lt: ['text', 'text'] },
 };
 
-/** What shows a value, and what it has become after a function has had it. */
+/** Templates that print the result of a call. The last one also shows whether the call mutates its first argument. */
 const SHAPES = [
   (call: string) => `{{${call}}}`,
   (call: string) => `{{printf "%v|%q|%T|%#v" (${call}) (${call}) (${call}) (${call})}}`,
@@ -171,7 +171,7 @@ const SHAPES = [
 ];
 
 /** Random calls of confd's functions; `below` gives a random integer below its argument. */
-export function oddTemplates(count: number, below: (limit: number) => number): string[] {
+export function randomTemplates(count: number, below: (limit: number) => number): string[] {
   const pick = <T>(list: readonly T[]): T => list[below(list.length)] as T;
   const names = Object.keys(FUNCTIONS);
   const value = (kind: Kind): string =>

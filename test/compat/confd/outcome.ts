@@ -2,13 +2,13 @@ import { GoTemplateEngine } from '../../../src/render/template/engines/gotemplat
 import { LookupCache } from '../../../src/render/template/lookups.js';
 import { type RenderSetup, readOnlyDisk, renderContext } from '../../unit/render/template/support.js';
 
-export interface Outcome {
+export interface RenderResult {
   readonly out: string | null;
   readonly err: string | null;
 }
 
-/** What a Go template makes of these keys, or its error. `file` is its path. */
-export async function outcome(tmpl: string, setup: RenderSetup, file: string): Promise<Outcome> {
+/** Renders a Go template, and returns its output or its error. `file` is the path that errors name. */
+export async function renderTemplate(tmpl: string, setup: RenderSetup, file: string): Promise<RenderResult> {
   const engine = new GoTemplateEngine(readOnlyDisk({ [file]: tmpl }));
   try {
     const template = await engine.compile(file, '/confdir/templates');
@@ -18,10 +18,10 @@ export async function outcome(tmpl: string, setup: RenderSetup, file: string): P
   }
 }
 
-/** The files that a host of the recorded templates has. */
-export function answers(): LookupCache {
-  const known = new LookupCache();
-  known.set({ type: 'file-exists', path: '/etc/passwd' }, { value: true });
-  known.set({ type: 'file-exists', path: '/nope' }, { value: false });
-  return known;
+/** The results of `fileExists` on the host where the templates were recorded. */
+export function recordedLookups(): LookupCache {
+  const cache = new LookupCache();
+  cache.set({ type: 'file-exists', path: '/etc/passwd' }, { value: true });
+  cache.set({ type: 'file-exists', path: '/nope' }, { value: false });
+  return cache;
 }

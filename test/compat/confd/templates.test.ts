@@ -7,8 +7,8 @@ import { bytesOf } from '../../../src/lib/text/byte-text.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
 import { SEED } from '../../support/nightly.js';
 import { confd } from '../../support/peers.js';
-import { oddTemplates } from './odd-arguments.js';
-import { type Outcome, outcome } from './outcome.js';
+import { randomTemplates } from './odd-arguments.js';
+import { type RenderResult, renderTemplate } from './outcome.js';
 
 const COUNT = Number(process.env.TEST_CONFD ?? 2_000);
 const { keys, env } = JSON.parse(
@@ -18,8 +18,8 @@ const { keys, env } = JSON.parse(
   readonly env: Readonly<Record<string, string>>;
 };
 
-/** Lets one confd render every template to a file of its own. */
-function renderedBy(program: string, templates: readonly string[]): readonly Outcome[] {
+/** Runs confd once, rendering each template to a separate file. */
+function renderedBy(program: string, templates: readonly string[]): readonly RenderResult[] {
   const root = scratch();
   const files: Record<string, string> = { 'keys.json': JSON.stringify(keys), 'out/.keep': '' };
   for (const [at, text] of templates.entries()) {
@@ -43,7 +43,7 @@ function renderedBy(program: string, templates: readonly string[]): readonly Out
   });
 }
 
-/** The first line of an error, without the template's name and without what differs between versions of Go. */
+/** Returns the first line of an error, without the template's name and the parts that vary between versions of Go. */
 function comparable(error: string): string {
   const text = error
     .replace(/^Unable to process template \S+, /, '')
@@ -62,25 +62,25 @@ const reversesOtherList = (tmpl: string): boolean =>
 const program = confd();
 
 test.skipIf(program === undefined)(
-  `a running confd makes the same of ${COUNT} templates with odd arguments (TEST_SEED=${SEED})`,
+  `matches a real confd on ${COUNT} templates with edge-case arguments (TEST_SEED=${SEED})`,
   async () => {
     const random = new Prng(SEED);
-    const made = oddTemplates(COUNT, (limit) => random.below(limit));
-    const templates = [...new Set(made)].filter((tmpl) => !reversesOtherList(tmpl));
+    const generated = randomTemplates(COUNT, (limit) => random.below(limit));
+    const templates = [...new Set(generated)].filter((tmpl) => !reversesOtherList(tmpl));
     const theirs = renderedBy(program ?? '', templates);
-    const different: unknown[] = [];
+    const mismatches: unknown[] = [];
     for (const [at, tmpl] of templates.entries()) {
-      const { out, err } = await outcome(tmpl, { keys, env }, '/confdir/templates/x.tmpl');
+      const { out, err } = await renderTemplate(tmpl, { keys, env }, '/confdir/templates/x.tmpl');
       const confetd = out === null ? comparable(err ?? '') : bytesOf(out).toString('latin1');
-      const their = theirs[at];
-      // `%#v` tells an empty list or map of confd's from none, which no template needs.
-      const sameNil = (their?.out ?? their?.err)?.replace(
+      const confdResult = theirs[at];
+      // In confd, `%#v` distinguishes a nil list or map from an empty one. No real template depends on that.
+      const expected = (confdResult?.out ?? confdResult?.err)?.replace(
         /(?<=(?:\[\]|map\[string\])[\w.]+(?: \{\})?)\(nil\)/g,
         '{}',
       );
-      if (confetd !== sameNil || (out === null) !== (their?.out === null))
-        different.push({ tmpl, confd: their?.out ?? their?.err, confetd });
+      if (confetd !== expected || (out === null) !== (confdResult?.out === null))
+        mismatches.push({ tmpl, confd: confdResult?.out ?? confdResult?.err, confetd });
     }
-    expect(different).toEqual([]);
+    expect(mismatches).toEqual([]);
   },
 );

@@ -10,7 +10,7 @@ const fixture = (name: string): string => readFileSync(`test/support/fixtures/go
 /** The tutorial's own dest. */
 const DEST = '/tmp/myapp.conf';
 
-/** The confd section of the tutorial as it is printed, its files unchanged, with `confetd` in confd's place. */
+/** Runs the tutorial's confd section with its files unchanged, and with `confetd` in place of `confd`. */
 describe.each(KINDS)('the tutorial’s confd section, from %s', (kind) => {
   let server: Server & { stop(): Promise<void> };
   let directory: string;
@@ -41,7 +41,6 @@ describe.each(KINDS)('the tutorial’s confd section, from %s', (kind) => {
     await server?.stop();
   });
 
-  // A setting of these tests, which confetd would warn of.
   const shell = (command: string) =>
     run('/bin/sh', ['-c', `${command}`], {
       env: { PATH: `${join(directory, 'bin')}:${process.env.PATH}` },
@@ -57,7 +56,7 @@ describe.each(KINDS)('the tutorial’s confd section, from %s', (kind) => {
     expect(stdout).toBe(fixture('tutorial-nginx.conf'));
   });
 
-  test('logs confd’s lines on standard error, and the second time only those of the start', async () => {
+  test('logs confd’s messages on standard error, and only the start-up messages if nothing changes', async () => {
     rmSync(DEST, { force: true });
     const first = await shell(confetd(''));
     const messages = (text: string) =>
@@ -86,7 +85,7 @@ describe.each(KINDS)('the tutorial’s confd section, from %s', (kind) => {
     expect(changed[3]).toMatch(/^INFO \/tmp\/myapp\.conf has md5sum [0-9a-f]{32} should be [0-9a-f]{32}$/);
   });
 
-  test('-noop leaves the file alone, -sync-only and -keep-stage-file are taken', async () => {
+  test('-noop leaves the file unchanged; -sync-only and -keep-stage-file are accepted', async () => {
     writeFiles('/tmp', { 'myapp.conf': 'other\n' });
     const noop = await shell(confetd('-noop'));
     expect(noop.stderr).toContain(`WARNING Noop mode enabled. ${DEST} will not be modified`);

@@ -4,9 +4,9 @@ import { confetctl, program, type Run } from '../../support/confetctl.js';
 import { type RealEtcd, startEtcd } from '../../support/etcd.js';
 import { peer, peers } from '../../support/peers.js';
 import { hasTerminals, onTerminal } from '../../support/terminal.js';
-import { normalised } from './normalised.js';
+import { normalize } from './normalised.js';
 
-/** Run in this order, with their standard input. */
+/** Commands with their standard input. They run in this order. */
 const STEPS: readonly (readonly [string, string?])[] = [
   ['auth status'],
   ['auth status -w json'],
@@ -95,14 +95,14 @@ const STEPS: readonly (readonly [string, string?])[] = [
 
 describe.skipIf(!peers('etcd', 'etcdctl'))('users and roles, as etcdctl manages them', () => {
   const etcds: RealEtcd[] = [];
-  /** Runs etcdctl (0) or confetctl (1), each against an etcd of its own, unless `etcd` names another. */
+  /** Runs etcdctl (0) or confetctl (1), each against a separate etcd. */
   const run = (at: number, argv: readonly string[], input?: string): Promise<Run> => {
     const env = { ETCDCTL_ENDPOINTS: etcds[at]?.endpoint ?? '' };
     return at === 0 ? program(peer('etcdctl') ?? '', argv, input, env) : confetctl(argv, input, env);
   };
-  /** Without the addresses and IDs, which differ. */
+  /** Masks the addresses and IDs, which differ between the two servers. */
   const comparable = (result: Run, at: number): Run => {
-    const { exitCode, stdout, stderr } = normalised(result);
+    const { exitCode, stdout, stderr } = normalize(result);
     const masked = (text: string): string =>
       text
         .replaceAll(etcds[at]?.endpoint ?? '', 'ENDPOINT')
@@ -120,8 +120,8 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('users and roles, as etcdctl manages 
 
   test('the same commands have the same output and exit code', async () => {
     for (const [line, input] of STEPS) {
-      const words = line.split(' ');
-      const [theirs, ours] = await Promise.all([run(0, words, input), run(1, words, input)]);
+      const args = line.split(' ');
+      const [theirs, ours] = await Promise.all([run(0, args, input), run(1, args, input)]);
       expect({ line, ...comparable(ours, 1) }).toEqual({ line, ...comparable(theirs, 0) });
     }
   });
@@ -139,7 +139,7 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('users and roles, as etcdctl manages 
     expect(terminal.stdout).not.toContain('s3cret');
   });
 
-  test('a new password is asked for twice', async () => {
+  test('prompts twice for a new password', async () => {
     expect(await run(1, ['user', 'add', 'twice'], 'one\none\n')).toMatchObject({ exitCode: 0 });
     for (const [input, message] of [
       ['one\ntwo\n', 'given passwords are different'],

@@ -10,11 +10,11 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
   let etcd: RealEtcd;
   let directory: string;
   const env = () => ({ ETCDCTL_ENDPOINTS: etcd.endpoint });
-  const stock = (...argv: string[]): Promise<Run> => program(peer('etcdctl') ?? '', argv, '', env());
+  const etcdctl = (...argv: string[]): Promise<Run> => program(peer('etcdctl') ?? '', argv, '', env());
   const start = (...argv: string[]): RunningCommand => new RunningCommand(argv, env());
   const run = (...argv: string[]): Promise<Run> => confetctl(argv, '', env());
-  const revisionNow = async (): Promise<string> =>
-    /"revision":(\d+)/.exec((await stock('get', 'x', '-w', 'json')).stdout)?.[1] ?? '1';
+  const currentRevision = async (): Promise<string> =>
+    /"revision":(\d+)/.exec((await etcdctl('get', 'x', '-w', 'json')).stdout)?.[1] ?? '1';
 
   beforeAll(async () => {
     etcd = await startEtcd();
@@ -36,7 +36,7 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
   });
 
   test('watch -- cmd runs for each event with quoted variables', async () => {
-    const rev = String(Number(await revisionNow()) + 1);
+    const rev = String(Number(await currentRevision()) + 1);
     const watch = start(
       'watch',
       'e',
@@ -47,9 +47,9 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
       '-c',
       'echo "$ETCD_WATCH_EVENT_TYPE $ETCD_WATCH_KEY $ETCD_WATCH_VALUE $ETCD_WATCH_REVISION"',
     );
-    await stock('put', 'e', 'a "b"');
+    await etcdctl('put', 'e', 'a "b"');
     await watch.printed(`"PUT" "e" "a \\"b\\"" ${rev}\n`);
-    await stock('del', 'e');
+    await etcdctl('del', 'e');
     await watch.printed(`"DELETE" "e" "" ${Number(rev) + 1}\n`);
     expect(watch.stdout).toBe(
       `PUT\ne\na "b"\n"PUT" "e" "a \\"b\\"" ${rev}\nDELETE\ne\n\n"DELETE" "e" "" ${Number(rev) + 1}\n`,
@@ -57,8 +57,8 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
   });
 
   test('a command that fails ends the watch with exit 1', async () => {
-    const rev = String(Number(await revisionNow()) + 1);
-    await stock('put', 'e', '1');
+    const rev = String(Number(await currentRevision()) + 1);
+    await etcdctl('put', 'e', '1');
     const result = await start('watch', 'e', '--rev', rev, '--', 'sh', '-c', 'exit 3').result;
     expect(result).toMatchObject({
       exitCode: 1,
@@ -67,21 +67,21 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
   });
 
   test('ETCDCTL_WATCH_KEY names the key', async () => {
-    const watch = new RunningCommand(['watch', '--rev', await revisionNow()], {
+    const watch = new RunningCommand(['watch', '--rev', await currentRevision()], {
       ...env(),
       ETCDCTL_WATCH_KEY: 'from-env',
     });
-    await stock('put', 'from-env', 'x');
+    await etcdctl('put', 'from-env', 'x');
     await watch.printed('PUT\nfrom-env\nx\n');
   });
 
-  test('watch -i: several watches, progress, and complaints, until standard input ends', async () => {
+  test('watch -i handles several watches, progress requests and invalid commands until standard input ends', async () => {
     const watch = start('watch', '-i');
     watch.write('watch i1\nwatch --prev-kv "i2" -- echo hello\nnonsense x\n\nwatch\nprogress\n');
     await watch.printedOnStderr('Invalid command watch (command type or key is not provided)');
     await watch.printed('progress notify: ');
-    await stock('put', 'i1', '1');
-    await stock('put', 'i2', '2');
+    await etcdctl('put', 'i1', '1');
+    await etcdctl('put', 'i2', '2');
     await watch.printed('PUT\ni1\n1\n');
     await watch.printed('PUT\ni2\n2\nhello\n');
     watch.end();
@@ -97,7 +97,7 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
     });
   });
 
-  test('lock: held until interrupted; the next one waits; both ways with etcdctl', async () => {
+  test('lock: is held until interrupted, and excludes both etcdctl and confetctl', async () => {
     const first = start('lock', 'm1');
     await first.printed('m1/');
     expect(first.stdout).toMatch(/^m1\/[0-9a-f]+\n\n$/);
@@ -107,17 +107,17 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
       '',
       env(),
     );
-    // The second one is in line once it has its key.
-    while ((await stock('get', 'm1/', '--prefix', '--keys-only')).stdout.trim().split(/\n+/).length < 2);
+    // The second client is queued once its key exists.
+    while ((await etcdctl('get', 'm1/', '--prefix', '--keys-only')).stdout.trim().split(/\n+/).length < 2);
     const third = start('lock', 'm1', '--', 'sh', '-c', 'echo third $ETCD_LOCK_KEY $ETCD_LOCK_REV');
     first.interrupt();
     expect((await first.result).exitCode).toBe(0);
     expect((await second).stdout).toMatch(/^m1\/[0-9a-f]+\n$/);
     expect((await third.result).stdout).toMatch(/^third m1\/[0-9a-f]+ \d+\n$/);
-    expect((await stock('get', 'm1', '--prefix')).stdout).toBe('');
+    expect((await etcdctl('get', 'm1', '--prefix')).stdout).toBe('');
   });
 
-  test("lock: a command's failure is exit 1, and the lock is free again", async () => {
+  test('lock: exits with 1 if the command fails, and releases the lock', async () => {
     expect(await run('lock', 'm2', '--', 'sh', '-c', 'exit 3')).toMatchObject({
       exitCode: 1,
       stderr: 'Error: exit status 3\n',
@@ -125,13 +125,13 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
     expect(await run('lock', 'm2', '--', 'echo', 'free')).toMatchObject({ exitCode: 0, stdout: 'free\n' });
   });
 
-  test('elect: one leads, the next one follows, and an observer sees both', async () => {
+  test('elect: the second candidate takes over when the leader resigns, and an observer sees both', async () => {
     const observer = start('elect', '-l', 'vote');
     const first = start('elect', 'vote', 'one');
     await observer.printed('\none\n');
     await first.printed('\none\n');
     const second = start('elect', 'vote', 'two');
-    while ((await stock('get', 'vote/', '--prefix', '--keys-only')).stdout.trim().split(/\n+/).length < 2);
+    while ((await etcdctl('get', 'vote/', '--prefix', '--keys-only')).stdout.trim().split(/\n+/).length < 2);
     expect(second.stdout).toBe('');
     first.interrupt();
     expect((await first.result).exitCode).toBe(0);
@@ -141,29 +141,29 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
     observer.interrupt();
     expect((await observer.result).stdout).toMatch(/^vote\/[0-9a-f]+\none\nvote\/[0-9a-f]+\ntwo\n$/);
     expect((await second.result).exitCode).toBe(0);
-    expect((await stock('get', 'vote', '--prefix')).stdout).toBe('');
+    expect((await etcdctl('get', 'vote', '--prefix')).stdout).toBe('');
   });
 
-  test('lease keep-alive prints each renewal and ends with the lease', async () => {
-    const id = (await stock('lease', 'grant', '2')).stdout.split(' ')[1] ?? '';
-    const keeping = start('lease', 'keep-alive', id);
-    await keeping.printed(`lease ${id} keepalived with TTL(2)\n`);
-    await stock('lease', 'revoke', id);
-    expect(await keeping.result).toMatchObject({
+  test('lease keep-alive prints each renewal, and exits when the lease is revoked', async () => {
+    const id = (await etcdctl('lease', 'grant', '2')).stdout.split(' ')[1] ?? '';
+    const keepAlive = start('lease', 'keep-alive', id);
+    await keepAlive.printed(`lease ${id} keepalived with TTL(2)\n`);
+    await etcdctl('lease', 'revoke', id);
+    expect(await keepAlive.result).toMatchObject({
       exitCode: 0,
       stdout: expect.stringContaining(`lease ${id} expired or revoked.\n`),
     });
   });
 
-  test('exec-watch: one run at a time, nothing lost, the batch on standard input', async () => {
+  test('exec-watch runs one command at a time, and passes all queued events on standard input', async () => {
     const [log, gate, began] = ['log', 'gate', 'began'].map((name) => join(directory, name));
     const script = `echo "[$ETCD_WATCH_ACTION $ETCD_WATCH_KEY $ETCD_WATCH_VALUE]" >> ${log}; cat >> ${log}; echo ran; touch ${began}; while [ ! -e ${gate} ]; do sleep 0.01; done`;
-    const rev = String(Number(await revisionNow()) + 1);
+    const rev = String(Number(await currentRevision()) + 1);
     const watch = start('exec-watch', '--prefix', 'x/', '--rev', rev, '--', 'sh', '-c', script);
-    await stock('put', 'x/1', 'one');
+    await etcdctl('put', 'x/1', 'one');
     await watch.printed('ran\n');
-    for (let n = 2; n <= 6; n++) await stock('put', `x/${n}`, String(n));
-    await stock('del', 'x/1');
+    for (let n = 2; n <= 6; n++) await etcdctl('put', `x/${n}`, String(n));
+    await etcdctl('del', 'x/1');
     await program('touch', [gate ?? '']);
     let text = '';
     while (!text.includes('"type":"delete"')) text = await readFile(log ?? '', 'utf8');
@@ -186,8 +186,8 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
     expect(text.match(/^\[/gm)?.length).toBeLessThan(7);
   });
 
-  test('exec-watch --recursive takes the directory alone; without a command it is refused', async () => {
-    const rev = String(Number(await revisionNow()) + 1);
+  test('exec-watch --recursive watches only the directory, and a missing command is rejected', async () => {
+    const rev = String(Number(await currentRevision()) + 1);
     const watch = start(
       'exec-watch',
       '--recursive',
@@ -199,8 +199,8 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
       '-c',
       'echo "$ETCD_WATCH_KEY"',
     );
-    await stock('put', '/foobar', '1');
-    await stock('put', '/foo/a', '1');
+    await etcdctl('put', '/foobar', '1');
+    await etcdctl('put', '/foo/a', '1');
     await watch.printed('/foo/a\n');
     watch.interrupt();
     expect((await watch.result).stdout).toBe('/foo/a\n');

@@ -6,7 +6,7 @@ import { Harness } from '../../unit/server/harness.js';
 
 const FORMATS = ['simple', 'json', 'fields', 'table'];
 
-/** What fails before anything is asked of a server, or is refused by it. */
+/** Commands that fail in the client, or that the server rejects. */
 const FAILURES: readonly string[] = [
   'member add',
   'member add x',
@@ -35,26 +35,26 @@ const FAILURES: readonly string[] = [
   'move-leader 1',
 ];
 
-describe.skipIf(!peers('etcd', 'etcdctl'))('against a real etcd of three members, as etcdctl', () => {
+describe.skipIf(!peers('etcd', 'etcdctl'))('member commands match etcdctl against a real etcd cluster of three', () => {
   let cluster: EtcdCluster;
   let endpoints: string;
   let port = 10_000;
   const env = () => ({ ETCDCTL_ENDPOINTS: endpoints });
   const etcdctl = (...argv: readonly string[]) => program(peer('etcdctl') ?? '', argv, '', env());
   const ours = (...argv: readonly string[]) => confetctl(argv, '', env());
-  const both = [etcdctl, ours] as const;
+  const clients = [etcdctl, ours] as const;
 
   beforeAll(async () => {
     cluster = await EtcdCluster.start();
-    // One, so that the same member answers both; the leader, so that it can be moved.
+    // With a single endpoint, the same member serves both clients. move-leader needs it to be the leader.
     endpoints = await leader();
-    // An etcd adds nobody before its members have been connected for five seconds.
+    // etcd rejects a new member until its members have been connected for five seconds.
     for (const until = Date.now() + 20_000; Date.now() < until; ) {
       const run = await etcdctl('member', 'add', 'probe', '--peer-urls=http://127.0.0.1:9', '--learner');
       if (run.exitCode === 0) break;
-      await new Promise((wake) => setTimeout(wake, 200));
+      await new Promise((resolve) => setTimeout(resolve, 200));
     }
-    await etcdctl('member', 'remove', await idOf('http://127.0.0.1:9'));
+    await etcdctl('member', 'remove', await findMemberId('http://127.0.0.1:9'));
   }, 60_000);
   afterAll(() => cluster?.stop());
 
@@ -66,8 +66,8 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('against a real etcd of three members
       .map((line) => line.split(', '));
   }
 
-  /** Of the member with this peer URL, or this client URL. */
-  async function idOf(url: string): Promise<string> {
+  /** Returns the ID of the member with this peer URL or client URL. */
+  async function findMemberId(url: string): Promise<string> {
     const row = (await list()).find((cells) => cells.slice(3, 5).some((cell) => cell.includes(url)));
     if (row?.[0] === undefined) throw new Error(`no member has ${url}`);
     return row[0];
@@ -79,56 +79,56 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('against a real etcd of three members
       const [{ Status: status }] = JSON.parse(run.stdout);
       if (status.leader === status.header.member_id) return endpoint;
     }
-    throw new Error('nobody leads');
+    throw new Error('the cluster has no leader');
   }
 
   test.each(FAILURES)('%s', async (line) => {
     const [member] = await list();
-    const words = line.replace('{MEMBER}', member?.[0] ?? '').split(' ');
-    const [theirs, mine] = [await etcdctl(...words), await ours(...words)];
-    expect(mine.exitCode).toBe(theirs.exitCode);
-    expect(mine.stdout).toBe(theirs.stdout);
-    expect(complaint(mine)).toBe(complaint(theirs));
-    expect(theirs.exitCode).toBeGreaterThan(0);
+    const args = line.replace('{MEMBER}', member?.[0] ?? '').split(' ');
+    const [expected, actual] = [await etcdctl(...args), await ours(...args)];
+    expect(actual.exitCode).toBe(expected.exitCode);
+    expect(actual.stdout).toBe(expected.stdout);
+    expect(errorLines(actual)).toBe(errorLines(expected));
+    expect(expected.exitCode).toBeGreaterThan(0);
   });
 
   test.each(FORMATS)('adding, updating and removing a member in format %s', async (format) => {
     const runs: Run[][] = [];
-    for (const ctl of both) {
-      // Another URL each time: the same one within a second makes an ID that was removed.
+    for (const ctl of clients) {
+      // Use a new URL each time: within one second, the same URL would yield the ID of the removed member.
       const url = `http://127.0.0.1:${port++}`;
       const other = `http://127.0.0.1:${port++}`;
       const added = await ctl('member', 'add', 'x"y', `--peer-urls=${url}`, '--learner', '-w', format);
-      const id = await idOf(url);
+      const id = await findMemberId(url);
       const updated = await ctl('member', 'update', id, `--peer-urls=${other},${url}`, '-w', format);
       const promoted = await ctl('member', 'promote', id, '-w', format);
       const removed = await ctl('member', 'remove', id, '-w', format);
-      runs.push([added, updated, promoted, removed].map((run) => normalised(run, id, [url, other])));
+      runs.push([added, updated, promoted, removed].map((run) => maskMember(run, id, [url, other])));
     }
     expect(runs[1]).toEqual(runs[0]);
   });
 
-  test.each(FORMATS)('the members and what their endpoints say, in format %s', async (format) => {
-    for (const words of [
+  test.each(FORMATS)('member list and the endpoint commands in format %s', async (format) => {
+    for (const args of [
       ['member', 'list'],
       ['endpoint', 'status', '--cluster'],
       ['endpoint', 'hashkv', '--cluster'],
     ]) {
-      const argv = [...words, '-w', format];
-      const [theirs, mine] = [await etcdctl(...argv), await ours(...argv)];
-      expect([mine.exitCode, mine.stdout], argv.join(' ')).toEqual([theirs.exitCode, theirs.stdout]);
+      const argv = [...args, '-w', format];
+      const [expected, actual] = [await etcdctl(...argv), await ours(...argv)];
+      expect([actual.exitCode, actual.stdout], argv.join(' ')).toEqual([expected.exitCode, expected.stdout]);
     }
     const health = ['endpoint', 'health', '--cluster', '-w', format];
-    const [theirs, mine] = [await etcdctl(...health), await ours(...health)];
-    expect(withoutTimes(mine)).toEqual(withoutTimes(theirs));
+    const [expected, actual] = [await etcdctl(...health), await ours(...health)];
+    expect(withoutTimes(actual)).toEqual(withoutTimes(expected));
   });
 
-  test.each(['simple', 'json'])('the leader moves, in format %s', async (format) => {
+  test.each(['simple', 'json'])('move-leader in format %s', async (format) => {
     const runs: unknown[] = [];
-    for (const ctl of both) {
+    for (const ctl of clients) {
       endpoints = await leader();
-      const from = await idOf(endpoints);
-      const to = await idOf(cluster.endpoints.find((endpoint) => endpoint !== endpoints) ?? '');
+      const from = await findMemberId(endpoints);
+      const to = await findMemberId(cluster.endpoints.find((endpoint) => endpoint !== endpoints) ?? '');
       const { exitCode, stdout, stderr } = await ctl('move-leader', to, '-w', format);
       expect(await leader()).not.toBe(endpoints);
       runs.push({ exitCode, stdout: stdout.replace(from, 'FROM').replace(to, 'TO'), stderr });
@@ -136,38 +136,38 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('against a real etcd of three members
     expect(runs[1]).toEqual(runs[0]);
   });
 
-  test('the leader is found where none of the endpoints leads', async () => {
-    const leading = await leader();
-    const [follower = '', another = ''] = cluster.endpoints.filter((endpoint) => endpoint !== leading);
-    const from = await idOf(leading);
-    const to = await idOf(another);
+  test('move-leader finds the leader if it is not among the endpoints', async () => {
+    const leaderEndpoint = await leader();
+    const [follower = '', another = ''] = cluster.endpoints.filter((endpoint) => endpoint !== leaderEndpoint);
+    const from = await findMemberId(leaderEndpoint);
+    const to = await findMemberId(another);
     const { stdout } = await confetctl(['--endpoints', follower, 'move-leader', to]);
     expect(stdout).toBe(`Leadership transferred from ${from} to ${to}\n`);
     expect(await leader()).toBe(another);
   });
 });
 
-/** Without etcdctl's own log, and the usage that goes with what it can't parse. */
-function complaint({ stderr }: Run): string {
+/** Returns only the `Error:` lines, without etcdctl's log and usage text. */
+function errorLines({ stderr }: Run): string {
   return stderr
     .split('\n')
     .filter((line) => line.startsWith('Error:'))
     .join('\n');
 }
 
-function normalised(run: Run, id: string, urls: readonly string[]): Run {
+function maskMember(run: Run, id: string, urls: readonly string[]): Run {
   const decimal = BigInt(`0x${id}`).toString();
-  const neutral = (text: string): string => {
+  const mask = (text: string): string => {
     const named = text.replaceAll(id, 'ID').replaceAll(decimal, 'ID');
     return urls.reduce((all, url, at) => all.replaceAll(url, `URL${at}`), named);
   };
-  // Members come in the order of their IDs, and the new one's may be any.
-  const order = (text: string): string =>
-    neutral(text)
+  // Members are listed by ID, and the new member's ID is unpredictable.
+  const sortTokens = (text: string): string =>
+    mask(text)
       .split(/(?:[,{}]|\s|(?<==)"|"(?=\s))+/)
       .sort()
       .join('\n');
-  return { exitCode: run.exitCode, stdout: order(run.stdout), stderr: complaint(run) };
+  return { exitCode: run.exitCode, stdout: sortTokens(run.stdout), stderr: errorLines(run) };
 }
 
 function withoutTimes({ exitCode, stdout, stderr }: Run) {
@@ -181,7 +181,7 @@ function withoutTimes({ exitCode, stdout, stderr }: Run) {
   };
 }
 
-describe('against our own API', () => {
+describe('member commands against confetd’s API', () => {
   let harness: Harness;
   const run = (...argv: readonly string[]) =>
     confetctl(['--endpoints', `127.0.0.1:${harness.port}`, ...argv]);
@@ -190,7 +190,7 @@ describe('against our own API', () => {
   });
   afterAll(() => harness?.stop());
 
-  test('a member is added, and told how to be started', async () => {
+  test('member add prints the environment for starting the new member', async () => {
     const { stdout } = await run('member', 'add', 'b', '--peer-urls=http://10.0.0.2:2380', '--learner');
     expect(stdout).toBe(
       [
@@ -205,7 +205,7 @@ describe('against our own API', () => {
     );
   });
 
-  test('a member that nobody has started can’t be named, so it is left out of what to start with', async () => {
+  test('member add leaves unstarted members out of ETCD_INITIAL_CLUSTER, since they have no name', async () => {
     harness.member.members.push({
       ID: 3n,
       name: '',
@@ -217,7 +217,7 @@ describe('against our own API', () => {
     expect(stdout).toContain('ETCD_INITIAL_CLUSTER="default=http://localhost:2380,d=http://10.0.0.4:2380"');
   });
 
-  test('promoted, updated and removed, with IDs padded as etcdctl does', async () => {
+  test('member promote, update and remove pad IDs like etcdctl', async () => {
     harness.member.members.push({ ID: 7n, name: 'c', peerURLs: [], clientURLs: [], isLearner: true });
     const id = '               7';
     const cluster = 'cluster cdf818194e3a8c32';
@@ -232,7 +232,7 @@ describe('against our own API', () => {
     });
   });
 
-  test('where nobody leads, moving the leader says which endpoints were asked', async () => {
+  test('move-leader lists the endpoints that it tried if there is no leader', async () => {
     harness.member.leader = 0n;
     const { exitCode, stderr } = await run('move-leader', '7');
     harness.member.leader = harness.member.identity.memberId;

@@ -1,15 +1,15 @@
 import type { Run } from '../../support/confetctl.js';
 
-/** Without what two runs can't share: revisions, raft indexes, times, lease IDs, and etcdctl's log lines. */
-export function normalised({ exitCode, stdout, stderr }: Run): Run {
+/** Masks what differs between two runs: revisions, Raft indexes, times, lease IDs, and etcdctl's log lines. */
+export function normalize({ exitCode, stdout, stderr }: Run): Run {
   return {
     exitCode,
-    stdout: normalisedText(stdout),
-    stderr: normalisedText(stderr.replace(/^\{"level":.*\n/gm, '')),
+    stdout: normalizeText(stdout),
+    stderr: normalizeText(stderr.replace(/^\{"level":.*\n/gm, '')),
   };
 }
 
-function normalisedText(text: string): string {
+function normalizeText(text: string): string {
   return (
     text
       // The size of the database may change between the two calls.

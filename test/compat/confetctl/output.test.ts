@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { confetctl, printedBefore, program, type Run, RunningCommand } from '../../support/confetctl.js';
 import { type RealEtcd, startEtcd } from '../../support/etcd.js';
 import { peer, peers } from '../../support/peers.js';
-import { normalised } from './normalised.js';
+import { normalize } from './normalised.js';
 
 const FORMATS = ['simple', 'fields', 'json', 'table'];
 
@@ -65,7 +65,7 @@ const WRITES: readonly (readonly [string, string?])[] = [
   ['lease grant 100'],
 ];
 
-/** What fails, and how: the format plays no part. */
+/** Commands that fail, with their standard input. The output format doesn't matter for them. */
 const FAILURES: readonly (readonly [string, string?])[] = [
   ['get'],
   ['get k --prefix --from-key'],
@@ -166,11 +166,11 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl prints what etcdctl prints
     await etcd?.stop();
   });
 
-  const wordsOf = (line: string): string[] => line.replace('{LEASE}', lease).split(' ');
+  const splitArgs = (line: string): string[] => line.replace('{LEASE}', lease).split(' ');
 
   test.each(['--hex get k --prefix', 'get --hex=1 k2'])('%s', async (line) => {
-    const words = wordsOf(line);
-    expect(normalised(await ours(words))).toEqual(normalised(await etcdctl(words)));
+    const args = splitArgs(line);
+    expect(normalize(await ours(args))).toEqual(normalize(await etcdctl(args)));
   });
 
   test.each(['json', 'fields'])('--hex in format %s', async (format) => {
@@ -183,37 +183,37 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl prints what etcdctl prints
       'lease list',
     ];
     for (const line of lines) {
-      const words = [...wordsOf(line), '--hex', '-w', format];
-      expect(normalised(await ours(words))).toEqual(normalised(await etcdctl(words)));
+      const args = [...splitArgs(line), '--hex', '-w', format];
+      expect(normalize(await ours(args))).toEqual(normalize(await etcdctl(args)));
     }
   });
 
   describe.each(FORMATS)('in format %s', (format) => {
     test.concurrent.each(READS)('%s', async (line) => {
       // On a busy machine, commands that start together can take longer than their default time limits.
-      const words = [...wordsOf(line), '-w', format, '--dial-timeout=30s', '--command-timeout=30s'];
-      const [theirs, mine] = await Promise.all([etcdctl(words), ours(words)]);
-      expect(normalised(mine)).toEqual(normalised(theirs));
+      const args = [...splitArgs(line), '-w', format, '--dial-timeout=30s', '--command-timeout=30s'];
+      const [expected, actual] = await Promise.all([etcdctl(args), ours(args)]);
+      expect(normalize(actual)).toEqual(normalize(expected));
     });
 
     test.each(WRITES)('%s', async (...[line = '', input = '']) => {
-      const words = [...wordsOf(line), '-w', format];
+      const args = [...splitArgs(line), '-w', format];
       await reset();
-      const theirs = await etcdctl(words, input);
+      const expected = await etcdctl(args, input);
       await reset();
-      const mine = await ours(words, input);
-      expect(normalised(mine)).toEqual(normalised(theirs));
+      const actual = await ours(args, input);
+      expect(normalize(actual)).toEqual(normalize(expected));
       if (line === 'lease grant 100') await revokeOthers();
     });
   });
 
-  /** What writing commands start from. */
+  /** Restores the keys that the commands in `WRITES` start from. */
   async function reset(): Promise<void> {
     await ours(['txn'], '\ndel t --prefix\ndel a\nput scratch b\n\n\n');
     await ours(['txn'], '\nput t2 v\nput t3 old\n\n\n');
   }
 
-  /** The next comparison finds the leases that this one found. */
+  /** Revokes the leases that a test has granted, so that the next test starts with the same leases. */
   async function revokeOthers(): Promise<void> {
     const { stdout } = await etcdctl(['lease', 'list']);
     for (const id of stdout.split('\n').slice(1)) {
@@ -221,12 +221,12 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl prints what etcdctl prints
     }
   }
 
-  test.each(FAILURES)('fails alike: %s', async (...[line = '', input = '']) => {
-    const words = wordsOf(line);
-    const [theirs, mine] = [await etcdctl(words, input), await ours(words, input)];
-    expect(theirs.exitCode).not.toBe(0);
-    expect(mine.exitCode).toBe(theirs.exitCode);
-    expect(mine.stderr).toMatch(/^(.*\n)*Error: .+\n$/);
+  test.each(FAILURES)('fails like etcdctl: %s', async (...[line = '', input = '']) => {
+    const args = splitArgs(line);
+    const [expected, actual] = [await etcdctl(args, input), await ours(args, input)];
+    expect(expected.exitCode).not.toBe(0);
+    expect(actual.exitCode).toBe(expected.exitCode);
+    expect(actual.stderr).toMatch(/^(.*\n)*Error: .+\n$/);
   });
 
   test('an alarm is listed and disarmed', async () => {
@@ -239,9 +239,9 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl prints what etcdctl prints
         last = await confetctl(['put', `big${n}`, big], '', env);
       expect(last.stderr).toContain('etcdserver: mvcc: database space exceeded');
       for (const format of ['simple', 'json', 'table']) {
-        const words = ['alarm', 'list', '-w', format];
-        expect(normalised(await confetctl(words, '', env))).toEqual(
-          normalised(await program(stock, words, '', env)),
+        const args = ['alarm', 'list', '-w', format];
+        expect(normalize(await confetctl(args, '', env))).toEqual(
+          normalize(await program(stock, args, '', env)),
         );
       }
       const disarmed = await confetctl(['alarm', 'disarm'], '', env);
@@ -270,27 +270,27 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl prints what etcdctl prints
       await etcdctl(['put', 'w1', 'END']);
       await Promise.all(
         WATCHES.filter((line) => format === 'simple' || !line.includes('--hex')).map(async (line) => {
-          const words = [...line.split(' '), '--rev', start, '-w', format];
+          const args = [...line.split(' '), '--rev', start, '-w', format];
           // END as text, in base64 and in hex.
-          const theirs = await printedBefore(/END|RU5E|\\x45\\x4e\\x44/, stock, words, variables());
-          const running = new RunningCommand(words, variables());
-          await running.printed(theirs);
-          expect(running.stdout.slice(0, theirs.length)).toBe(theirs);
-          expect(theirs.length).toBeGreaterThan(10);
+          const expected = await printedBefore(/END|RU5E|\\x45\\x4e\\x44/, stock, args, variables());
+          const running = new RunningCommand(args, variables());
+          await running.printed(expected);
+          expect(running.stdout.slice(0, expected.length)).toBe(expected);
+          expect(expected.length).toBeGreaterThan(10);
         }),
       );
     });
 
-    test('a compacted start and an empty range end it with exit 5', async () => {
+    test('exits with 5 for a compacted start revision or an empty range', async () => {
       await etcdctl(['compaction', '3']);
-      for (const words of [
+      for (const args of [
         ['watch', 'w1', '--rev', '1'],
         ['watch', 'w1', '--rev', '1', '-w', 'json'],
         ['watch', 'b', 'a'],
       ]) {
-        const [theirs, mine] = [await etcdctl(words), await ours(words)];
-        expect(mine).toEqual(theirs);
-        expect(mine.exitCode).toBe(5);
+        const [expected, actual] = [await etcdctl(args), await ours(args)];
+        expect(actual).toEqual(expected);
+        expect(actual.exitCode).toBe(5);
       }
     });
   });

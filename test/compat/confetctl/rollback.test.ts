@@ -3,7 +3,7 @@ import { confetctl } from '../../support/confetctl.js';
 import { type RealEtcd, startEtcd } from '../../support/etcd.js';
 import { peers } from '../../support/peers.js';
 
-describe.skipIf(!peers('etcd'))('rollback, of a real etcd', () => {
+describe.skipIf(!peers('etcd'))('rollback against a real etcd', () => {
   let etcd: RealEtcd;
   let prefix = '';
   let number = 0;
@@ -22,7 +22,7 @@ describe.skipIf(!peers('etcd'))('rollback, of a real etcd', () => {
   const all = async (): Promise<string[]> =>
     (await ctl('get', '--prefix', prefix)).stdout.trim().replaceAll(prefix, '').split('\n');
 
-  test('puts back what was changed and deleted, deletes what came since, in one revision', async () => {
+  test('restores changed and deleted keys and deletes newer ones, in one revision', async () => {
     await put('a', '1');
     await put('b', '1');
     const revision = await put('c', '1');
@@ -44,7 +44,7 @@ describe.skipIf(!peers('etcd'))('rollback, of a real etcd', () => {
     expect(again.stdout).toBe('nothing to do: the keys already match that revision\n');
   });
 
-  test('takes several revisions where a transaction holds fewer, and says which', async () => {
+  test('uses several transactions if --max-txn-ops requires it, and reports their revisions', async () => {
     let revision = 0;
     for (let at = 0; at < 25; at++) revision = await put(`k${String(at).padStart(2, '0')}`, 'old');
     await ctl('del', '--prefix', prefix);
@@ -54,7 +54,7 @@ describe.skipIf(!peers('etcd'))('rollback, of a real etcd', () => {
     expect((await all()).length).toBe(50);
   });
 
-  test('goes on over values that together pass what one request may hold', async () => {
+  test('splits values that together exceed the request size limit', async () => {
     const big = 'x'.repeat(700_000);
     await put('a', big);
     const revision = await put('b', big);
@@ -63,14 +63,14 @@ describe.skipIf(!peers('etcd'))('rollback, of a real etcd', () => {
     expect(run.stdout).toMatch(/^revisions \d+ to \d+: 2 put, 0 deleted\n$/);
   });
 
-  test('keeps the lease of a key that is there, and leaves out one that went with its lease', async () => {
+  test('keeps the lease of an existing key, and skips a key whose lease is gone', async () => {
     const grant = async () =>
       /lease ([0-9a-f]+) /.exec((await ctl('lease', 'grant', '600')).stdout)?.[1] ?? '';
-    const [kept, ended] = [await grant(), await grant()];
+    const [kept, revoked] = [await grant(), await grant()];
     await put('here', '1', `--lease=${kept}`);
-    const revision = await put('gone', '1', `--lease=${ended}`);
+    const revision = await put('gone', '1', `--lease=${revoked}`);
     await put('here', '2', `--lease=${kept}`);
-    await ctl('lease', 'revoke', ended);
+    await ctl('lease', 'revoke', revoked);
     const run = await ctl('rollback', prefix, `--revision=${revision}`);
     expect(run.stderr).toBe(`${prefix}gone was attached to a lease that is gone: it is not restored\n`);
     expect(await all()).toEqual(['here', '1']);
@@ -78,7 +78,7 @@ describe.skipIf(!peers('etcd'))('rollback, of a real etcd', () => {
     expect(stdout).toContain(`"Lease" : ${BigInt(`0x${kept}`)}`);
   });
 
-  test('asks for what it needs, and says what the server says', async () => {
+  test('reports missing arguments and the server’s errors', async () => {
     expect((await ctl('rollback', prefix)).stderr).toContain('rollback needs --revision N');
     expect((await ctl('rollback', '--revision=3')).stderr).toContain('rollback needs one prefix');
     const future = await ctl('rollback', prefix, '--revision=999999');

@@ -6,7 +6,7 @@ import { peer } from '../../support/peers.js';
 import { KINDS } from './servers.js';
 
 /** etcd changes its versions a few seconds after the request. */
-const PATIENCE = { timeoutMs: 30_000 };
+const VERSION_CHANGE_WAIT = { timeoutMs: 30_000 };
 const INVALID = 'Error: etcdserver: invalid downgrade target version';
 const IN_PROGRESS = 'Error: etcdserver: cluster has a downgrade job in progress';
 
@@ -21,7 +21,7 @@ describe.skipIf(peer('etcdutl') === undefined).each(KINDS)(
         kind,
         args: (name) => flags.get(name) ?? [],
       });
-      await allReport('3.6.0', '');
+      await expectAllToReport('3.6.0', '');
     }, 60_000);
     afterAll(() => cluster?.close());
 
@@ -36,7 +36,7 @@ describe.skipIf(peer('etcdutl') === undefined).each(KINDS)(
       return { storageVersion, downgradeInfo, version };
     }
 
-    function allReport(version: string, targetVersion: string, storage = version): Promise<void> {
+    function expectAllToReport(version: string, targetVersion: string, storage = version): Promise<void> {
       return eventually(async () => {
         for (const member of cluster.members) {
           expect(await versionsOf(member)).toEqual({
@@ -45,14 +45,14 @@ describe.skipIf(peer('etcdutl') === undefined).each(KINDS)(
             version: { etcdserver: expect.any(String), etcdcluster: version, storage: storage || undefined },
           });
         }
-      }, PATIENCE);
+      }, VERSION_CHANGE_WAIT);
     }
 
-    test('validating changes nothing, and cancelling nothing is no error', async () => {
+    test('validate changes nothing, and cancel succeeds without a downgrade in progress', async () => {
       expect(await downgrade('validate', '3.5')).toBe('Downgrade validate success, cluster version 3.6');
       expect(await downgrade('enable', '3.4')).toBe(INVALID);
       expect(await downgrade('cancel')).toBe('Downgrade cancel success, cluster version 3.6');
-      await allReport('3.6.0', '');
+      await expectAllToReport('3.6.0', '');
     });
 
     test('enabling lowers the versions, also on a member that has missed it', async () => {
@@ -60,27 +60,27 @@ describe.skipIf(peer('etcdutl') === undefined).each(KINDS)(
       await cluster.waitForStableLeader([cluster.member('m1'), cluster.member('m2')]);
       expect(await downgrade('enable', '3.5.9')).toBe('Downgrade enable success, cluster version 3.6');
       await cluster.member('m3').restart();
-      await allReport('3.5.0', '3.5.0');
+      await expectAllToReport('3.5.0', '3.5.0');
     }, 60_000);
 
-    test('there is no second downgrade meanwhile', async () => {
+    test('a second downgrade is rejected while one is in progress', async () => {
       for (const action of ['validate', 'enable']) {
         expect(await downgrade(action, '3.5')).toBe(INVALID);
         expect(await downgrade(action, '3.4')).toBe(IN_PROGRESS);
       }
     });
 
-    test('a restart keeps it, and cancelling raises the versions again', async () => {
+    test('the downgrade survives a restart, and cancel raises the versions again', async () => {
       await cluster.member('m1').stop();
       await cluster.member('m1').restart();
-      await allReport('3.5.0', '3.5.0');
+      await expectAllToReport('3.5.0', '3.5.0');
       expect(await downgrade('cancel')).toBe('Downgrade cancel success, cluster version 3.5');
-      await allReport('3.6.0', '');
+      await expectAllToReport('3.6.0', '');
     }, 60_000);
 
-    // etcd would need the program of its previous version.
+    // With etcd, this test would need the binary of the previous version.
     test.runIf(kind === 'confetd')(
-      'it ends when all members report the target version',
+      'the downgrade completes when all members report the target version',
       async () => {
         await downgrade('enable', '3.5');
         await eventually(async () => expect(cluster.output).toContain('--reported-version=3.5.0'));
@@ -90,7 +90,7 @@ describe.skipIf(peer('etcdutl') === undefined).each(KINDS)(
           await member.stop();
           await member.restart();
         }
-        await allReport('3.5.0', '', '');
+        await expectAllToReport('3.5.0', '', '');
       },
       60_000,
     );

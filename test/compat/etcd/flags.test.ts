@@ -7,10 +7,10 @@ import { run } from '../../support/child.js';
 import { peer } from '../../support/peers.js';
 
 /**
- * Flags with another default. docs/etcd-settings.md lists those that change what a member does; the others mean
- * the same as etcd's default.
+ * Flags whose default differs from etcd's. docs/etcd-settings.md lists those that change a member's behaviour; the
+ * other defaults are equivalent to etcd's.
  */
-const OTHER_DEFAULTS = [
+const DIFFERENT_DEFAULTS = [
   'auto-compaction-retention',
   'cors',
   'corrupt-check-time',
@@ -32,20 +32,20 @@ test.skipIf(peer('etcd') === undefined)('every flag of etcd is known, and has it
   expect(lines.length).toBeGreaterThan(70);
   const names = new Map(
     Object.entries(DAEMON_FLAGS as FlagSet).flatMap(([name, spec]): [string, [string, FlagSpec]][] =>
-      [name, ...(spec.aliases ?? [])].map((each) => [each, [name, spec]]),
+      [name, ...(spec.aliases ?? [])].map((alias) => [alias, [name, spec]]),
     ),
   );
   expect(lines.flatMap(([, flag = '']) => (names.has(flag) ? [] : [flag]))).toEqual([]);
-  const other = lines.flatMap(([, flag = '', text, number]) => {
+  const mismatches = lines.flatMap(([, flag = '', text, number]) => {
     const [name, spec] = names.get(flag) ?? [];
     const value = text ?? number;
     if (name === undefined || spec === undefined || value === undefined) return [];
-    if (Object.hasOwn(ETCD_WITHOUT_EFFECT, name) || OTHER_DEFAULTS.includes(name)) return [];
+    if (Object.hasOwn(ETCD_WITHOUT_EFFECT, name) || DIFFERENT_DEFAULTS.includes(name)) return [];
     const isEmpty = value === '' && spec.kind !== 'string';
     const theirs = isEmpty ? [] : parseFlagValue(spec, value, `for ${flag}`);
     return JSON.stringify(theirs) === JSON.stringify(spec.default)
       ? []
       : [`${flag}: ${value}, here ${JSON.stringify(spec.default)}`];
   });
-  expect(other).toEqual([]);
+  expect(mismatches).toEqual([]);
 });

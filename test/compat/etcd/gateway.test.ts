@@ -8,7 +8,7 @@ interface Step {
   readonly p: string;
   readonly body?: string;
   readonly h?: Record<string, string>;
-  /** The response doesn't end: as many lines are read as etcd sent. */
+  /** Set for a streaming response. The test reads as many lines as etcd sent. */
   readonly stream?: number;
   /** The name of a request whose response is read by the step with `join`. */
   readonly bg?: string;
@@ -30,10 +30,10 @@ const HEADERS = [
   'location',
 ];
 /** Values that differ between two servers. */
-const OWN =
+const SERVER_SPECIFIC =
   /"(cluster_id|member_id|raft_term|dbSize|dbSizeInUse|raftIndex|raftTerm|raftAppliedIndex|ID|leader|lease|hash)":("?)[1-9]\d*\2/g;
-/** Added after etcd 3.4. An alarm response has had a header since 3.6. */
-const NEWER = ['dbSizeQuota', 'downgradeInfo', 'storageVersion'];
+/** Fields that were added after etcd 3.4. An alarm response has also had a header since 3.6. */
+const NEWER_FIELDS = ['dbSizeQuota', 'downgradeInfo', 'storageVersion'];
 
 const groups: readonly { readonly group: string; readonly steps: readonly Step[] }[] = readFileSync(
   new URL('../../support/fixtures/etcd-gateway.jsonl', import.meta.url),
@@ -51,7 +51,7 @@ test('the recording is complete', () => {
 });
 
 for (const { group, steps } of groups) {
-  test(`as etcd 3.4 responds: ${group}`, async () => {
+  test(`responds like etcd 3.4: ${group}`, async () => {
     server = await startServer('confetd', '--reported-version=3.4.23', '--cors=*');
     const open = new Map<string, Response>();
     for (const { m, p, body = null, h = {}, stream, bg, join, want } of steps) {
@@ -62,17 +62,17 @@ for (const { group, steps } of groups) {
       if (want === undefined) continue;
       const lines = Array.isArray(want.body) ? want.body.length : 1;
       const text =
-        stream === undefined && join === undefined ? await response.text() : await read(response, lines);
+        stream === undefined && join === undefined ? await response.text() : await readLines(response, lines);
       const head = Object.fromEntries(
         HEADERS.flatMap((name) => (response.headers.has(name) ? [[name, response.headers.get(name)]] : [])),
       );
-      expect({ status: response.status, head, body: bodyOf(text, p) }, `${m} ${p} ${body}`).toEqual(want);
+      expect({ status: response.status, head, body: parseBody(text, p) }, `${m} ${p} ${body}`).toEqual(want);
     }
   });
 }
 
-/** The first lines of a response that doesn't end. */
-async function read(response: Response, lines: number): Promise<string> {
+/** Reads the first lines of a streaming response. */
+async function readLines(response: Response, lines: number): Promise<string> {
   let text = '';
   for await (const chunk of response.body?.pipeThrough(new TextDecoderStream()) ?? []) {
     text += chunk;
@@ -81,16 +81,16 @@ async function read(response: Response, lines: number): Promise<string> {
   return text;
 }
 
-function bodyOf(text: string, path = ''): unknown {
+function parseBody(text: string, path = ''): unknown {
   if (!text.startsWith('{')) return text;
   const masked = text
-    .replace(OWN, (_, name: string) => `"${name}":"N"`)
+    .replace(SERVER_SPECIFIC, (_, name: string) => `"${name}":"N"`)
     .replace(/http:\/\/[\w.]+:\d+/g, 'http://127.0.0.1:PORT');
   const values = masked
     .trim()
     .split('\n')
     .map((line) => JSON.parse(line));
-  for (const name of NEWER) delete values[0][name];
+  for (const name of NEWER_FIELDS) delete values[0][name];
   if (path === '/v3/maintenance/alarm') delete values[0].header;
   return values.length === 1 ? values[0] : values;
 }

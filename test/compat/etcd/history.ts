@@ -5,42 +5,42 @@ import {
   type WatchCreateRequest,
   type WatchCreateRequest_FilterType,
 } from '../../../src/proto/generated/etcd_rpc.js';
-import type { Now, Step } from './requests.js';
-import { bytes, type Rpc, type Watching } from './rpc.js';
+import type { Revisions, Step } from './requests.js';
+import { bytes, type Rpc, type WatchStream } from './rpc.js';
 
 interface Watch {
   readonly id: bigint;
   readonly request: WatchCreateRequest;
-  /** The first revision whose events it gets. */
+  /** The first revision whose events the watch receives. */
   readonly from: number;
-  /** Refused for its revision: the second response says so. */
+  /** Whether the start revision is compacted, in which case a second response cancels the watch. */
   readonly compacted: boolean;
 }
 
-/** Plays a random history on one server, with a watch on everything as the record of what happened. */
+/** Executes a random history on one server. A watch on all keys records the events that other watches must match. */
 export class History {
   readonly #name: string;
   readonly #rpc: Rpc;
-  readonly #all: Watching;
-  readonly #some: Watching;
+  readonly #fullStream: WatchStream;
+  readonly #testStream: WatchStream;
   readonly #watches: Watch[] = [];
   readonly #open: Watch[] = [];
 
   private constructor(name: string, rpc: Rpc) {
     this.#name = name;
     this.#rpc = rpc;
-    this.#all = rpc.watching();
-    this.#some = rpc.watching();
+    this.#fullStream = rpc.watchStream();
+    this.#testStream = rpc.watchStream();
   }
 
   static async begin(name: string, rpc: Rpc): Promise<History> {
     const history = new History(name, rpc);
-    await history.#all.created({ key: bytes('\0'), rangeEnd: bytes('\0') });
+    await history.#fullStream.created({ key: bytes('\0'), rangeEnd: bytes('\0') });
     return history;
   }
 
-  /** What the server says to a step, without what may differ between two sound servers. */
-  async play(step: Step, now: Now): Promise<unknown> {
+  /** Executes a step. Returns the response, without the parts that may differ between two correct servers. */
+  async execute(step: Step, revisions: Revisions): Promise<unknown> {
     switch (step.kind) {
       case 'put':
         return this.#rpc.outcome(KVService.put, step.request);
@@ -51,8 +51,8 @@ export class History {
       case 'txn':
         return this.#rpc.outcome(KVService.txn, step.request);
       case 'compact':
-        // What a watch finds of the past, and of previous values, must not depend on who is faster.
-        await this.settle(now);
+        // Watches must catch up first, or their events and previous values would depend on a race with the compaction.
+        await this.waitForWatches(revisions);
         return this.#rpc.outcome(KVService.compact, step.request);
       case 'grant':
         return this.#rpc.outcome(LeaseService.leaseGrant, step.request);
@@ -60,14 +60,14 @@ export class History {
         return this.#rpc.outcome(LeaseService.leaseRevoke, step.request);
       case 'leases': {
         const { leases, ...rest } = await this.#rpc.call(LeaseService.leaseLeases, {});
-        // etcd sorts by what is left of each, which the clock decides.
+        // etcd sorts leases by their remaining TTL, which depends on timing.
         return { ...rest, leases: new Set(leases.map(({ ID }) => ID)) };
       }
       case 'timeToLive': {
         const outcome = await this.#rpc.outcome(LeaseService.leaseTimeToLive, step.request);
         if (!('response' in outcome)) return outcome;
         const { TTL, keys, ...rest } = outcome.response;
-        // The clock is nobody's; and etcd gives keys in the order of a hash table.
+        // The remaining TTL depends on timing, and etcd returns the keys in the order of a hash table.
         return {
           ...rest,
           keys: new Set(keys.map((key) => key.toString('latin1'))),
@@ -75,34 +75,34 @@ export class History {
         };
       }
       case 'watch':
-        return this.#watch(step.request, now);
+        return this.#watch(step.request, revisions);
       case 'unwatch': {
         const watch = this.#open[0];
         if (watch === undefined) return undefined;
-        await this.settle(now);
+        await this.waitForWatches(revisions);
         this.#open.shift();
-        const before = this.#some.responses.length;
-        this.#some.stop(watch.id);
-        return this.#some.that(() => this.#some.responses.slice(before).find(({ canceled }) => canceled));
+        const before = this.#testStream.responses.length;
+        this.#testStream.stop(watch.id);
+        return this.#testStream.waitFor(() => this.#testStream.responses.slice(before).find(({ canceled }) => canceled));
       }
     }
   }
 
-  /** Waits until every watch has what is due to it up to now. */
-  async settle({ revision }: Now): Promise<void> {
-    await this.#all.that(() => {
-      const last = this.record().at(-1);
-      const seen = last?.kv?.modRevision ?? this.#all.responses[0]?.header?.revision ?? 0;
+  /** Waits until every watch has received its events up to the current revision. */
+  async waitForWatches({ revision }: Revisions): Promise<void> {
+    await this.#fullStream.waitFor(() => {
+      const last = this.allEvents().at(-1);
+      const seen = last?.kv?.modRevision ?? this.#fullStream.responses[0]?.header?.revision ?? 0;
       return seen >= revision ? true : undefined;
     });
     for (const watch of this.#open) {
-      const due = this.#due(watch).length;
-      await this.#some
-        .that(() => (this.#some.events(watch.id).length >= due ? true : undefined))
+      const expected = this.#expectedEvents(watch).length;
+      await this.#testStream
+        .waitFor(() => (this.#testStream.events(watch.id).length >= expected ? true : undefined))
         .catch((error) => {
-          const got = this.#some.events(watch.id).length;
+          const actual = this.#testStream.events(watch.id).length;
           throw new Error(
-            `${this.#name}: watch ${watch.id} got ${got} of ${due} events: ${show(watch.request)}`,
+            `${this.#name}: watch ${watch.id} got ${actual} of ${expected} events: ${format(watch.request)}`,
             {
               cause: error,
             },
@@ -111,40 +111,40 @@ export class History {
     }
   }
 
-  /** Every event since it began, in order. */
-  record(): readonly Event[] {
-    return this.#all.responses.flatMap(({ events }) => events);
+  /** Returns every event since the start of the history, in order. */
+  allEvents(): readonly Event[] {
+    return this.#fullStream.responses.flatMap(({ events }) => events);
   }
 
-  /** What each watch was given. */
-  watched(): readonly { readonly request: string; readonly events: readonly Event[] }[] {
+  /** Returns the events that each watch has received. */
+  eventsByWatch(): readonly { readonly request: string; readonly events: readonly Event[] }[] {
     return this.#watches.map((watch) => ({
-      request: show(watch.request),
-      events: this.#some.events(watch.id),
+      request: format(watch.request),
+      events: this.#testStream.events(watch.id),
     }));
   }
 
-  /** Throws where a watch was given what isn't its own, or missed some, or a revision was torn apart. */
-  check(): void {
+  /** Throws if a watch received an unexpected event or missed one, or if a revision was split across responses. */
+  verifyWatches(): void {
     for (const watch of this.#watches) {
-      const got = this.#some.events(watch.id).map(({ type, kv }) => ({ type, kv }));
-      // A watch that was stopped may lack what came after.
-      const due = this.#due(watch).slice(0, this.#open.includes(watch) ? undefined : got.length);
+      const actual = this.#testStream.events(watch.id).map(({ type, kv }) => ({ type, kv }));
+      // A cancelled watch lacks the events after its cancellation.
+      const expected = this.#expectedEvents(watch).slice(0, this.#open.includes(watch) ? undefined : actual.length);
       if (
-        JSON.stringify(got, plain) !==
+        JSON.stringify(actual, jsonReplacer) !==
         JSON.stringify(
-          due.map(({ type, kv }) => ({ type, kv })),
-          plain,
+          expected.map(({ type, kv }) => ({ type, kv })),
+          jsonReplacer,
         )
       ) {
         throw new Error(
-          `${this.#name}: watch ${show(watch.request)} got\n${show(got)}\nand not\n${show(due)}`,
+          `${this.#name}: watch ${format(watch.request)} got\n${format(actual)}\nand not\n${format(expected)}`,
         );
       }
     }
-    for (const watching of [this.#all, this.#some]) {
+    for (const watchStream of [this.#fullStream, this.#testStream]) {
       const newest = new Map<bigint, number>();
-      for (const { watchId, events, header } of watching.responses) {
+      for (const { watchId, events, header } of watchStream.responses) {
         const first = events[0]?.kv?.modRevision;
         const last = events.at(-1)?.kv?.modRevision;
         if (first === undefined || last === undefined) continue;
@@ -159,45 +159,45 @@ export class History {
   }
 
   end(): void {
-    this.#all.cancel();
-    this.#some.cancel();
+    this.#fullStream.cancel();
+    this.#testStream.cancel();
   }
 
-  async #watch(asked: WatchCreateRequest, now: Now): Promise<unknown> {
-    const request = await this.#visiblySynced(asked, now);
-    const created = await this.#some.created(request);
+  async #watch(original: WatchCreateRequest, revisions: Revisions): Promise<unknown> {
+    const request = await this.#withObservableStart(original, revisions);
+    const created = await this.#testStream.created(request);
     const { canceled, watchId: id } = created;
     if (canceled) return created;
-    const from = request.startRevision === 0 ? now.revision + 1 : request.startRevision;
-    const watch = { id, request, from, compacted: from < now.compacted };
+    const from = request.startRevision === 0 ? revisions.revision + 1 : request.startRevision;
+    const watch = { id, request, from, compacted: from < revisions.compacted };
     if (!watch.compacted) {
       this.#watches.push(watch);
       this.#open.push(watch);
       return created;
     }
-    const refused = await this.#some.that(() =>
-      this.#some.responses.find((response) => response.watchId === id && response.canceled),
+    const cancellation = await this.#testStream.waitFor(() =>
+      this.#testStream.responses.find((response) => response.watchId === id && response.canceled),
     );
-    // Sent when the server gets round to it, so at any revision; etcd leaves the reason to the client, we say it.
-    return [created, { ...refused, header: undefined, cancelReason: '' }];
+    // The cancellation is asynchronous, so its revision varies. Only confetd sets a cancel reason.
+    return [created, { ...cancellation, header: undefined, cancelReason: '' }];
   }
 
   /**
-   * A watch that starts in the past, but at nothing, gives no sign of having caught up; a compaction that overtakes it
-   * ends it. It starts now instead.
+   * A watch that starts in the past but matches no past event gives no sign of having caught up, so a later compaction
+   * might cancel it. Such a watch is changed to start at the current revision.
    */
-  async #visiblySynced(asked: WatchCreateRequest, now: Now): Promise<WatchCreateRequest> {
-    const { startRevision: from } = asked;
-    if (from < Math.max(1, now.compacted) || from > now.revision) return asked;
-    await this.settle(now);
-    return this.#due({ request: asked, from }).length > 0 ? asked : { ...asked, startRevision: 0 };
+  async #withObservableStart(original: WatchCreateRequest, revisions: Revisions): Promise<WatchCreateRequest> {
+    const { startRevision: from } = original;
+    if (from < Math.max(1, revisions.compacted) || from > revisions.revision) return original;
+    await this.waitForWatches(revisions);
+    return this.#expectedEvents({ request: original, from }).length > 0 ? original : { ...original, startRevision: 0 };
   }
 
-  #due({ request, from }: Pick<Watch, 'request' | 'from'>): readonly Event[] {
+  #expectedEvents({ request, from }: Pick<Watch, 'request' | 'from'>): readonly Event[] {
     const { rangeEnd, filters } = request;
-    // To watch no key is to watch the first possible one.
+    // An empty key means the smallest possible key.
     const key = request.key.length === 0 ? bytes('\0') : request.key;
-    return this.record().filter((event) => {
+    return this.allEvents().filter((event) => {
       const at = event.kv?.key ?? bytes('');
       if ((event.kv?.modRevision ?? 0) < from) return false;
       // PUT is type 0 and NOPUT filter 0, DELETE 1 and NODELETE 1.
@@ -209,12 +209,12 @@ export class History {
   }
 }
 
-/** For messages: keys and values as text, IDs in hex. */
-export function show(value: unknown): string {
-  return JSON.stringify(value, plain);
+/** Formats a value for error messages, with keys and values as text and IDs in hex. */
+export function format(value: unknown): string {
+  return JSON.stringify(value, jsonReplacer);
 }
 
-function plain(_name: string, value: unknown): unknown {
+function jsonReplacer(_name: string, value: unknown): unknown {
   if (typeof value === 'bigint') return value.toString(16);
   if (
     typeof value === 'object' &&

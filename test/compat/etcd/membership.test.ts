@@ -5,9 +5,9 @@ import { confetctl, eventually, runConfetd, scratch } from '../../support/daemon
 import { peer } from '../../support/peers.js';
 import { KINDS } from './servers.js';
 
-/** The tests of a cluster build on each other: it has three members, a fourth comes and goes. */
+/** The tests build on each other: the cluster has three members, and a fourth is added and removed. */
 describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
-  'etcdctl on three members of %s: changes of the membership',
+  'etcdctl on three members of %s: membership changes',
   (kind) => {
     let cluster: Cluster;
     let clusterId = '';
@@ -24,11 +24,11 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
         },
         { timeoutMs: 20_000 },
       );
-      await ctl('member', 'remove', await idAt('http://127.0.0.1:9'));
+      await ctl('member', 'remove', await findMemberId('http://127.0.0.1:9'));
     }, 60_000);
     afterAll(() => cluster?.close());
 
-    /** Through a follower: the leader decides all the same. */
+    /** Runs etcdctl against a follower, which has to forward changes to the leader. */
     async function ctl(...args: readonly string[]) {
       const [follower] = cluster.others(await cluster.leader()).filter(({ running }) => running);
       const { code, stdout, stderr } = await cluster.etcdctl(args, follower === undefined ? [] : [follower]);
@@ -44,15 +44,15 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
         .map((line) => line.split(', '));
     }
 
-    async function idAt(peerUrl: string): Promise<string> {
+    async function findMemberId(peerUrl: string): Promise<string> {
       const row = (await rows()).find((cells) => cells[3] === peerUrl);
-      if (row?.[0] === undefined) throw new Error(`nobody at ${peerUrl}`);
+      if (row?.[0] === undefined) throw new Error(`no member has ${peerUrl}`);
       return row[0];
     }
 
-    const refused = (sentence: string) => ({ code: 1, stdout: '', error: `Error: etcdserver: ${sentence}` });
+    const rejectedWith = (message: string) => ({ code: 1, stdout: '', error: `Error: etcdserver: ${message}` });
 
-    test('three members, started, with the URLs they were given', async () => {
+    test('lists three started members with their URLs', async () => {
       const listed = (await rows()).map(([, ...cells]) => cells);
       const expected = cluster.members.map(({ name, peerUrl, endpoint }) => [
         'started',
@@ -64,34 +64,34 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
       expect(new Set(listed.map(String))).toEqual(new Set(expected.map(String)));
     });
 
-    test('what can’t be', async () => {
+    test('rejects duplicate peer URLs, the promotion of a voter, and unknown members', async () => {
       const [one] = cluster.members;
-      const taken = one?.peerUrl ?? '';
-      const id = await idAt(taken);
+      const usedUrl = one?.peerUrl ?? '';
+      const id = await findMemberId(usedUrl);
       const other = cluster.members[1]?.peerUrl ?? '';
-      expect(await ctl('member', 'add', 'x', `--peer-urls=${taken}`)).toEqual(
-        refused('Peer URLs already exists'),
+      expect(await ctl('member', 'add', 'x', `--peer-urls=${usedUrl}`)).toEqual(
+        rejectedWith('Peer URLs already exists'),
       );
       expect(await ctl('member', 'update', id, `--peer-urls=${other}`)).toEqual(
-        refused('Peer URLs already exists'),
+        rejectedWith('Peer URLs already exists'),
       );
-      expect(await ctl('member', 'promote', id)).toEqual(refused('can only promote a learner member'));
-      for (const words of [
+      expect(await ctl('member', 'promote', id)).toEqual(rejectedWith('can only promote a learner member'));
+      for (const args of [
         ['remove', 'abc'],
         ['promote', 'abc'],
         ['update', 'abc', '--peer-urls=http://x:1'],
       ])
-        expect(await ctl('member', ...words)).toEqual(refused('member not found'));
+        expect(await ctl('member', ...args)).toEqual(rejectedWith('member not found'));
     });
 
-    test('a learner is added, one at most, and not promoted before it has caught up', async () => {
+    test('adds at most one learner, and doesn’t promote it before it has caught up', async () => {
       fourth = await cluster.createMember('m4');
       const { code, stdout } = await ctl('member', 'add', 'm4', `--peer-urls=${fourth.peerUrl}`, '--learner');
       expect(code).toBe(0);
-      const id = await idAt(fourth.peerUrl);
+      const id = await findMemberId(fourth.peerUrl);
       const [added, blank, name, initial, urls, state, end] = stdout.split('\n');
       expect([added, blank, name, urls, state, end]).toEqual([
-        // etcdctl 3.4 doesn't say as what.
+        // etcdctl 3.4 omits "as learner".
         expect.stringMatching(`^Member +${id} added( as learner)? to cluster +${clusterId}$`),
         '',
         'ETCD_NAME="m4"',
@@ -103,14 +103,14 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
       expect(new Set(members)).toEqual(new Set(cluster.initialCluster.split(',')));
       expect(await rows()).toContainEqual([id, 'unstarted', '', fourth.peerUrl, '', 'true']);
       expect(await ctl('member', 'add', 'm5', '--peer-urls=http://127.0.0.1:8', '--learner')).toEqual(
-        refused('too many learner members in cluster'),
+        rejectedWith('too many learner members in cluster'),
       );
       expect(await ctl('member', 'promote', id)).toEqual(
-        refused('can only promote a learner member which is in sync with leader'),
+        rejectedWith('can only promote a learner member which is in sync with leader'),
       );
     });
 
-    test('a learner serves its status and local reads alone', async () => {
+    test('a learner serves only its status and serializable reads', async () => {
       fourth.start('existing');
       await fourth.ready();
       const { stdout } = await cluster.etcdctl(['endpoint', 'status', '-w', 'json'], [fourth]);
@@ -122,19 +122,19 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
         return stdout;
       });
       expect(local).toBe('k\nv\n');
-      for (const words of [
+      for (const args of [
         ['get', 'k'],
         ['put', 'k', 'w'],
         ['member', 'list'],
       ]) {
-        const { code, stderr } = await cluster.etcdctl(words, [fourth]);
+        const { code, stderr } = await cluster.etcdctl(args, [fourth]);
         expect(code).toBe(1);
         expect(stderr).toContain('etcdserver: rpc not supported for learner');
       }
     });
 
     test('a learner that has caught up is promoted', async () => {
-      const id = await idAt(fourth.peerUrl);
+      const id = await findMemberId(fourth.peerUrl);
       const promoted = await eventually(
         async () => {
           const run = await ctl('member', 'promote', id);
@@ -146,7 +146,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
       expect(promoted.stdout).toBe(
         `Member ${id.padStart(16)} promoted in cluster ${clusterId.padStart(16)}\n`,
       );
-      // It makes itself known by the log, as the others hear of it when they apply that.
+      // A member publishes its name and client URLs through the Raft log, so the others learn them with a delay.
       await eventually(async () => {
         const row = [id, 'started', 'm4', fourth.peerUrl, `http://${fourth.endpoint}`, 'false'];
         expect(await rows()).toContainEqual(row);
@@ -157,23 +157,23 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
       });
     });
 
-    test('endpoint status and health of the whole cluster, asked of one', async () => {
+    test('endpoint status and health discover the whole cluster from one endpoint', async () => {
       const { stdout } = await ctl('endpoint', 'status', '--cluster', '-w', 'json');
       const status: { Status: { leader: number; header: { member_id: number } } }[] = JSON.parse(stdout);
       expect(status).toHaveLength(4);
-      const leads = status.filter(({ Status: { leader, header } }) => leader === header.member_id);
-      expect(leads).toHaveLength(1);
+      const leaders = status.filter(({ Status: { leader, header } }) => leader === header.member_id);
+      expect(leaders).toHaveLength(1);
       const [follower] = cluster.others(await cluster.leader());
       const health = await cluster.etcdctl(['endpoint', 'health', '--cluster'], follower && [follower]);
       expect(health.code).toBe(0);
       expect(`${health.stdout}${health.stderr}`.match(/ is healthy: /g)).toHaveLength(4);
     });
 
-    test('the leader moves to another, and not to nobody', async () => {
+    test('move-leader transfers leadership, and rejects an unknown member', async () => {
       const leader = await cluster.leader();
-      const from = await idAt(leader.peerUrl);
+      const from = await findMemberId(leader.peerUrl);
       const [target = leader] = cluster.others(leader);
-      const to = await idAt(target.peerUrl);
+      const to = await findMemberId(target.peerUrl);
       const moved = await cluster.etcdctl(['move-leader', to]);
       expect(moved).toMatchObject({
         code: 0,
@@ -185,8 +185,8 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
       expect(stderr).toContain('Error: etcdserver: bad leader transferee');
     });
 
-    test('a removed member stops, and is not known any more', async () => {
-      const id = await idAt(fourth.peerUrl);
+    test('a removed member exits and is no longer listed', async () => {
+      const id = await findMemberId(fourth.peerUrl);
       const process = fourth.process;
       cluster.forget(fourth);
       const removed = await eventually(
@@ -203,13 +203,13 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
       expect(await rows()).toHaveLength(3);
       await process?.exited;
       if (kind === 'confetd') expect(process?.output).toContain('was removed from the cluster');
-      expect(await ctl('member', 'remove', id)).toEqual(refused('member not found'));
+      expect(await ctl('member', 'remove', id)).toEqual(rejectedWith('member not found'));
       await fourth.close();
     });
 
-    describe.runIf(kind === 'confetd')('ours, with flags that don’t fit', () => {
-      /** A process of its own that is to refuse: what it prints. */
-      async function attempt(name: string, initialCluster: string, ...args: readonly string[]) {
+    describe.runIf(kind === 'confetd')('confetd with flags that contradict the cluster', () => {
+      /** Starts a confetd that must exit with an error, and returns its output. */
+      async function startAndFail(name: string, initialCluster: string, ...args: readonly string[]) {
         const url = 'http://127.0.0.1:9';
         const run = await runConfetd(
           [
@@ -231,16 +231,16 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
       }
 
       test('an --initial-cluster that does not name the member', async () => {
-        expect(await attempt('m9', cluster.initialCluster)).toContain('add m9=http://127.0.0.1:9 to it');
+        expect(await startAndFail('m9', cluster.initialCluster)).toContain('add m9=http://127.0.0.1:9 to it');
       });
 
-      test('a new member where the others are another cluster', async () => {
-        const text = await attempt('m9', `${cluster.initialCluster},m9=http://127.0.0.1:9`);
+      test('a new member whose peers belong to another cluster', async () => {
+        const text = await startAndFail('m9', `${cluster.initialCluster},m9=http://127.0.0.1:9`);
         expect(text).toMatch(new RegExp(`belongs to cluster ${clusterId}.*--initial-cluster-token`));
       });
 
-      test('one that joins and was not added', async () => {
-        const text = await attempt(
+      test('a member that joins without having been added', async () => {
+        const text = await startAndFail(
           'm9',
           `${cluster.initialCluster},m9=http://127.0.0.1:9`,
           '--initial-cluster-state=existing',
@@ -249,7 +249,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
         expect(text).toContain('confetctl member add m9 --peer-urls=http://127.0.0.1:9');
       });
 
-      test('confetctl prints what etcdctl printed', async () => {
+      test('confetctl lists the members like etcdctl', async () => {
         const [follower] = cluster.others(await cluster.leader());
         const list = await confetctl(['--endpoints', follower?.endpoint ?? '', 'member', 'list']);
         expect(list.stdout).toBe((await ctl('member', 'list')).stdout);

@@ -7,7 +7,7 @@ import { eventually } from '../../support/daemon.js';
 import { type Metrics, type Sample, samplesOf, scrape, total } from '../../support/metrics.js';
 import { peer } from '../../support/peers.js';
 
-/** What the dashboard 3070 of Grafana, and the dashboards and alerts of etcd's repository ask for. */
+/** The series that Grafana's dashboard 3070 and the dashboards and alerts in etcd's repository query. */
 const QUERIED: readonly (readonly [name: string, labels?: Readonly<Record<string, RegExp>>])[] = [
   ['etcd_disk_backend_commit_duration_seconds_bucket'],
   ['etcd_disk_wal_fsync_duration_seconds_bucket'],
@@ -42,16 +42,16 @@ describe.skipIf(peer('etcd') === undefined || peer('etcdctl') === undefined)('/m
   const clusters: Cluster[] = [];
   const children: Child[] = [];
   beforeAll(async () => {
-    theirs = await afterTrouble('etcd');
-    ours = await afterTrouble('confetd');
+    theirs = await scrapeAfterFailures('etcd');
+    ours = await scrapeAfterFailures('confetd');
   }, 240_000);
   afterAll(async () => {
     await Promise.all(children.map((child) => child.end('SIGKILL')));
     await Promise.all(clusters.map((cluster) => cluster.close()));
   });
 
-  /** The metrics of a member that has seen requests, the loss of the leader, and that of the majority. */
-  async function afterTrouble(kind: ClusterKind): Promise<Metrics> {
+  /** Returns the metrics of a member that has served requests, lost its leader, and then lost quorum. */
+  async function scrapeAfterFailures(kind: ClusterKind): Promise<Metrics> {
     const args = kind === 'etcd' ? ['--metrics', 'extensive'] : [];
     const cluster = await Cluster.start({ kind, args: () => args });
     clusters.push(cluster);
@@ -89,21 +89,21 @@ describe.skipIf(peer('etcd') === undefined || peer('etcdctl') === undefined)('/m
     );
   }
 
-  test('dashboards and alerts find every series that they ask for', () => {
-    const fits = (sample: Sample, labels: Readonly<Record<string, RegExp>>) =>
+  test('has every series that dashboards and alerts query', () => {
+    const matches = (sample: Sample, labels: Readonly<Record<string, RegExp>>) =>
       Object.entries(labels).every(([label, pattern]) => pattern.test(sample.labels[label] ?? ''));
     const missing = (metrics: Metrics) =>
-      QUERIED.filter(([name, labels = {}]) => !samplesOf(metrics, name).some((one) => fits(one, labels)));
+      QUERIED.filter(([name, labels = {}]) => !samplesOf(metrics, name).some((sample) => matches(sample, labels)));
     expect(missing(theirs)).toEqual([]);
     expect(missing(ours)).toEqual([]);
   });
 
-  test('what has happened is counted: nothing is 0 that isn’t 0 in etcd', () => {
+  test('no metric is 0 unless it is also 0 in etcd', () => {
     // The first leader, and its successor.
     expect(total(ours, 'etcd_server_leader_changes_seen_total')).toBeGreaterThanOrEqual(2);
     const names = new Set(ours.samples.map(({ name }) => name));
-    const never = [...names].filter((name) => total(theirs, name) !== 0 && total(ours, name) === 0);
-    expect(never).toEqual([]);
+    const stuckAtZero = [...names].filter((name) => total(theirs, name) !== 0 && total(ours, name) === 0);
+    expect(stuckAtZero).toEqual([]);
   });
 
   test('types and labels are etcd’s', () => {

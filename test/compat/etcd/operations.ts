@@ -1,7 +1,7 @@
 import type { RequestOp, TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
 import { bytes, put, range } from './rpc.js';
 
-/** A transaction that says the rest, too: nothing. */
+/** Builds a transaction whose omitted lists are empty. */
 export function txn(request: Partial<TxnRequest>): TxnRequest {
   return { compare: [], success: [], failure: [], ...request };
 }
@@ -24,7 +24,7 @@ export function txnOp(request: Partial<TxnRequest>): RequestOp {
   return { request: { $case: 'requestTxn', value: txn(request) } };
 }
 
-/** Of texts with a character a byte. */
-export function byBytes(a: string, b: string): number {
+/** Compares Latin-1 strings in byte order. */
+export function compareBytes(a: string, b: string): number {
   return a < b ? -1 : Number(a > b);
 }

@@ -4,19 +4,22 @@ import { bytes, put, range } from './rpc.js';
 
 const { AuthService, ClusterService, KVService, LeaseService, MaintenanceService, WatchService } = rpc;
 
-/** Who calls. `broken` has a token that was never valid; `web`, `reader` and `writer` have rights below /web/. */
+/**
+ * `nobody` has no token, `broken` an invalid one, and `idle` no role. `web`, `reader` and `writer` have permissions
+ * below /web/. These names and the keys of `CALLS` are keys of the recording in permissions.json.
+ */
 export const CALLERS = ['nobody', 'broken', 'idle', 'reader', 'writer', 'web', 'root'] as const;
 export type CallerName = (typeof CALLERS)[number];
 
-const RIGHTS = { reader: 'READ', writer: 'WRITE', web: 'READWRITE' } as const;
-/** The leases of a key that `web` may write, of one that it may not, and of none. */
+const PERMISSIONS = { reader: 'READ', writer: 'WRITE', web: 'READWRITE' } as const;
+/** Leases attached to a key that `web` may write, to a key that it may not write, and to no key. */
 const OWN = 7001n;
 const FOREIGN = 7002n;
 const EMPTY = 7003n;
 const UNKNOWN = 7999n;
 const DEADLINE_MS = 2_000;
 
-/** What a server does with one request of a caller: `ok`, or the status. */
+/** Sends one request with a caller's metadata. Returns `ok`, or the gRPC status. */
 type Call = (client: Client, metadata: Metadata) => Promise<string>;
 
 export const CALLS: Readonly<Record<string, Call>> = {
@@ -48,26 +51,26 @@ export const CALLS: Readonly<Record<string, Call>> = {
   'txn compares a key': txn({ compare: [exists('/web/a')] }),
   'txn compares a foreign key': txn({ compare: [exists('/db')] }),
   'txn compares a foreign range': txn({ compare: [exists('/web/a', '/x')] }),
-  'txn reads': txn({ success: [ranged('/web/a')] }),
-  'txn reads a foreign key in the other branch': txn({ failure: [ranged('/db')] }),
-  'txn writes': txn({ success: [written('/web/a')] }),
+  'txn reads': txn({ success: [rangeOp('/web/a')] }),
+  'txn reads a foreign key in the other branch': txn({ failure: [rangeOp('/db')] }),
+  'txn writes': txn({ success: [putOp('/web/a')] }),
   'txn writes and reads a foreign key in the other branch': txn({
-    success: [written('/web/a')],
-    failure: [ranged('/db')],
+    success: [putOp('/web/a')],
+    failure: [rangeOp('/db')],
   }),
   'txn writes a foreign key in the other branch': txn({
-    success: [written('/web/a')],
-    failure: [written('/db')],
+    success: [putOp('/web/a')],
+    failure: [putOp('/db')],
   }),
-  'txn writes with prev_kv': txn({ success: [written('/web/a', { prevKv: true })] }),
-  'txn writes with a foreign lease': txn({ success: [written('/web/a', { lease: FOREIGN })] }),
-  'txn deletes': txn({ success: [deleted('/web/d')] }),
-  'txn deletes with prev_kv': txn({ success: [deleted('/web/d', { prevKv: true })] }),
-  'txn deletes a foreign key': txn({ success: [deleted('/none')] }),
+  'txn writes with prev_kv': txn({ success: [putOp('/web/a', { prevKv: true })] }),
+  'txn writes with a foreign lease': txn({ success: [putOp('/web/a', { lease: FOREIGN })] }),
+  'txn deletes': txn({ success: [deleteOp('/web/d')] }),
+  'txn deletes with prev_kv': txn({ success: [deleteOp('/web/d', { prevKv: true })] }),
+  'txn deletes a foreign key': txn({ success: [deleteOp('/none')] }),
   'txn with a nested one that writes a foreign key': txn({
-    success: [nested({ success: [], failure: [written('/db')] })],
+    success: [txnOp({ success: [], failure: [putOp('/db')] })],
   }),
-  'txn without a key': txn({ success: [ranged('')] }),
+  'txn without a key': txn({ success: [rangeOp('')] }),
   compact: unary(KVService.compact, { revision: 99_999, physical: false }),
   'watch a key': watch('/web/a'),
   'watch a directory': watch('/web/', '/web0'),
@@ -141,7 +144,7 @@ export const CALLS: Readonly<Record<string, Call>> = {
   }),
 };
 
-/** The users, their tokens, and the keys and leases that the calls are about. */
+/** Creates the users and roles, enables authentication, and returns each caller's metadata. */
 export async function prepare(endpoint: string): Promise<Readonly<Record<CallerName, Metadata>>> {
   const post = async (path: string, body: object, token = ''): Promise<{ token?: string }> => {
     const headers = token === '' ? {} : { authorization: token };
@@ -154,11 +157,11 @@ export async function prepare(endpoint: string): Promise<Readonly<Record<CallerN
     return (await response.json()) as { token?: string };
   };
   const base64 = (text: string) => Buffer.from(text).toString('base64');
-  for (const name of ['root', 'idle', ...Object.keys(RIGHTS)])
+  for (const name of ['root', 'idle', ...Object.keys(PERMISSIONS)])
     await post('auth/user/add', { name, password: name });
   await post('auth/role/add', { name: 'root' });
   await post('auth/user/grant', { user: 'root', role: 'root' });
-  for (const [name, permType] of Object.entries(RIGHTS)) {
+  for (const [name, permType] of Object.entries(PERMISSIONS)) {
     await post('auth/role/add', { name });
     const perm = { permType, key: base64('/web/'), range_end: base64('/web0') };
     await post('auth/role/grant', { name, perm });
@@ -167,30 +170,30 @@ export async function prepare(endpoint: string): Promise<Readonly<Record<CallerN
   await post('auth/enable', {});
   const tokens: Partial<Record<CallerName, Metadata>> = {
     nobody: new Metadata(),
-    broken: tokened('nonsense'),
+    broken: withToken('nonsense'),
   };
   for (const name of ['root', 'idle', 'reader', 'writer', 'web'] as const)
-    tokens[name] = tokened((await post('auth/authenticate', { name, password: name })).token ?? '');
+    tokens[name] = withToken((await post('auth/authenticate', { name, password: name })).token ?? '');
   return tokens as Record<CallerName, Metadata>;
 }
 
-/** Calls everything as one caller. */
+/** Makes every call as one caller, and returns the results by the name of the call. */
 export async function callAll(
   client: Client,
   tokens: Readonly<Record<CallerName, Metadata>>,
   caller: CallerName,
 ): Promise<Record<string, string>> {
   const outcomes: Record<string, string> = {};
-  await renewLeases(client, tokens.root);
+  await recreateLeases(client, tokens.root);
   for (const [name, call] of Object.entries(CALLS)) {
     const outcome = await call(client, tokens[caller]);
     outcomes[name] = outcome;
-    if (outcome === 'ok' && /(with|revoke) .*lease/.test(name)) await renewLeases(client, tokens.root);
+    if (outcome === 'ok' && /(with|revoke) .*lease/.test(name)) await recreateLeases(client, tokens.root);
   }
   return outcomes;
 }
 
-async function renewLeases(client: Client, root: Metadata): Promise<void> {
+async function recreateLeases(client: Client, root: Metadata): Promise<void> {
   const keys = [
     [OWN, '/web/l'],
     [FOREIGN, '/db/l'],
@@ -207,7 +210,7 @@ export function connect(endpoint: string): Client {
   return new Client(endpoint, credentials.createInsecure(), { 'grpc.use_local_subchannel_pool': 1 });
 }
 
-function tokened(token: string): Metadata {
+function withToken(token: string): Metadata {
   const metadata = new Metadata();
   metadata.set('token', token);
   return metadata;
@@ -232,7 +235,7 @@ function unary<Q, R>(
     });
 }
 
-/** The first response of a stream. */
+/** A streaming call, whose result is derived from its first response. */
 function streamed<Q, R>(
   { path, requestStream, requestSerialize, responseDeserialize }: MethodDefinition<Q, R>,
   request: Q,
@@ -274,8 +277,8 @@ function alarm(action: rpc.AlarmRequest_AlarmAction): rpc.AlarmRequest {
   return rpc.AlarmRequest.fromPartial({ action, alarm: rpc.AlarmType.Nospace });
 }
 
-function del(key: string, more: Partial<rpc.DeleteRangeRequest> = {}): rpc.DeleteRangeRequest {
-  return rpc.DeleteRangeRequest.fromPartial({ key: bytes(key), ...more });
+function del(key: string, overrides: Partial<rpc.DeleteRangeRequest> = {}): rpc.DeleteRangeRequest {
+  return rpc.DeleteRangeRequest.fromPartial({ key: bytes(key), ...overrides });
 }
 
 function txn(request: Partial<rpc.TxnRequest>): Call {
@@ -292,19 +295,19 @@ function exists(key: string, rangeEnd = ''): rpc.Compare {
   });
 }
 
-function ranged(key: string): rpc.RequestOp {
+function rangeOp(key: string): rpc.RequestOp {
   return { request: { $case: 'requestRange', value: range(key) } };
 }
 
-function written(key: string, more: Partial<rpc.PutRequest> = {}): rpc.RequestOp {
-  return { request: { $case: 'requestPut', value: put(key, '1', more) } };
+function putOp(key: string, overrides: Partial<rpc.PutRequest> = {}): rpc.RequestOp {
+  return { request: { $case: 'requestPut', value: put(key, '1', overrides) } };
 }
 
-function deleted(key: string, more: Partial<rpc.DeleteRangeRequest> = {}): rpc.RequestOp {
-  return { request: { $case: 'requestDeleteRange', value: del(key, more) } };
+function deleteOp(key: string, overrides: Partial<rpc.DeleteRangeRequest> = {}): rpc.RequestOp {
+  return { request: { $case: 'requestDeleteRange', value: del(key, overrides) } };
 }
 
-function nested(request: Partial<rpc.TxnRequest>): rpc.RequestOp {
+function txnOp(request: Partial<rpc.TxnRequest>): rpc.RequestOp {
   return {
     request: { $case: 'requestTxn', value: { compare: [], success: [], failure: [], ...request } },
   };

@@ -3,15 +3,15 @@ import { expect, test } from 'vitest';
 import { CALLERS, callAll, connect, prepare } from './permission-calls.js';
 import { KINDS, startServer } from './servers.js';
 
-/** For each call and caller, what etcd 3.6.17 responds. `TEST_RECORD=1 TEST_NIGHTLY=1` records it again. */
+/** The response of etcd 3.6.17 for each call and caller. `TEST_RECORD=1 TEST_NIGHTLY=1` records it again. */
 const FIXTURE = new URL('../../support/fixtures/permissions.json', import.meta.url);
 
-/** An empty transaction from nobody: etcd responds with the revision of the store. */
+/** Where confetd is stricter: it requires a user even for an empty transaction. */
 const STRICTER = { 'txn without anything': { nobody: '3 etcdserver: user name is empty' } };
 
 type Matrix = Record<string, Record<string, string>>;
 
-test.each(KINDS)('%s lets everyone do what etcd 3.6 lets him do, and nothing else', async (kind) => {
+test.each(KINDS)('%s allows and denies the same calls as etcd 3.6, for every kind of caller', async (kind) => {
   const server = await startServer(kind);
   const tokens = await prepare(server.endpoint);
   const client = connect(server.endpoint);

@@ -29,41 +29,41 @@ export type Step =
   | { readonly kind: 'unwatch' };
 
 /**
- * Few keys, so that everything meets everything; neighbours in byte order, prefixes of each other, bytes that aren't
- * text. At most twelve: beyond that etcd's own sort isn't stable, so ties would come in any order.
+ * There are few keys, so that requests often overlap. They include neighbours in byte order, prefixes of each other,
+ * and bytes that aren't text. With more than twelve, etcd's sort isn't stable, and ties come in any order.
  */
 const KEYS = ['a', 'a\0', 'a/', 'a/b', 'a/c', 'b', 'b\xff', '\0', '\xff', '\xff\xff', '/x', '/x/y'];
 const ENDS = [...KEYS, 'c', '0', 'a0', '\xff\xff\xff'];
 const VALUES = ['', '0', '1', '2', 'a longer value', '\0\xff'];
 const LEASES = [1n, 2n, 3n, 0x7fff_ffff_ffff_ffffn];
 
-/** What a history is at: the newest and the compacted revision. */
-export interface Now {
+/** The current and the compacted revision of a history. */
+export interface Revisions {
   readonly revision: number;
   readonly compacted: number;
 }
 
-/** Makes requests: mostly sensible ones, all options, and every kind of wrong one. */
-export class Requests {
+/** Generates random requests that use every option. Most are valid, and every kind of invalid one occurs. */
+export class RequestGenerator {
   readonly #random: Prng;
 
   constructor(random: Prng) {
     this.#random = random;
   }
 
-  next(now: Now): Step {
-    const dice = this.#random.below(100);
-    if (dice < 30) return { kind: 'put', request: this.#put() };
-    if (dice < 50) return { kind: 'range', request: this.#range(now) };
-    if (dice < 60) return { kind: 'deleteRange', request: this.#deleteRange() };
-    if (dice < 80) return { kind: 'txn', request: this.#txn(now, 0) };
-    if (dice < 82) return { kind: 'compact', request: this.#compact(now) };
-    if (dice < 86) return { kind: 'grant', request: this.#grant() };
-    if (dice < 88) return { kind: 'revoke', request: { ID: this.#pick([...LEASES, 99n]) } };
-    if (dice < 91)
+  next(revisions: Revisions): Step {
+    const roll = this.#random.below(100);
+    if (roll < 30) return { kind: 'put', request: this.#put() };
+    if (roll < 50) return { kind: 'range', request: this.#range(revisions) };
+    if (roll < 60) return { kind: 'deleteRange', request: this.#deleteRange() };
+    if (roll < 80) return { kind: 'txn', request: this.#txn(revisions, 0) };
+    if (roll < 82) return { kind: 'compact', request: this.#compact(revisions) };
+    if (roll < 86) return { kind: 'grant', request: this.#grant() };
+    if (roll < 88) return { kind: 'revoke', request: { ID: this.#pick([...LEASES, 99n]) } };
+    if (roll < 91)
       return { kind: 'timeToLive', request: { ID: this.#pick([...LEASES, 99n]), keys: this.#chance(0.7) } };
-    if (dice < 92) return { kind: 'leases' };
-    if (dice < 98) return { kind: 'watch', request: this.#watch(now) };
+    if (roll < 92) return { kind: 'leases' };
+    if (roll < 98) return { kind: 'watch', request: this.#watch(revisions) };
     return { kind: 'unwatch' };
   }
 
@@ -72,7 +72,7 @@ export class Requests {
     const ignoreLease = this.#chance(0.08);
     return PutRequest.fromPartial({
       key: this.#key(),
-      // With ignore_value a value is an error: sometimes.
+      // A value together with ignore_value is an error, so generate that only occasionally.
       value: ignoreValue && this.#chance(0.8) ? bytes('') : bytes(this.#pick(VALUES)),
       lease: this.#chance(0.25) ? this.#pick([...LEASES, 99n]) : 0n,
       prevKv: this.#chance(0.4),
@@ -81,14 +81,14 @@ export class Requests {
     });
   }
 
-  #range(now: Now): RangeRequest {
+  #range(revisions: Revisions): RangeRequest {
     const sortTarget = this.#chance(0.5) ? this.#random.below(5) : 0;
-    const bound = (): number => (this.#chance(0.12) ? this.#revision(now) : 0);
+    const bound = (): number => (this.#chance(0.12) ? this.#revision(revisions) : 0);
     return RangeRequest.fromPartial({
-      ...this.#span(0.75),
+      ...this.#keyRange(0.75),
       limit: this.#chance(0.3) ? this.#pick([1, 2, 3, 100]) : 0,
-      revision: this.#chance(0.35) ? this.#revision(now) : 0,
-      // A target without an order sorts ascending; etcd limits such a range before it sorts it, we after.
+      revision: this.#chance(0.35) ? this.#revision(revisions) : 0,
+      // Always give a sort target an order. Without one, etcd applies the limit before sorting, and confetd after.
       sortOrder: sortTarget !== 0 ? 1 + this.#random.below(2) : this.#random.below(3),
       sortTarget,
       serializable: this.#chance(0.2),
@@ -102,42 +102,43 @@ export class Requests {
   }
 
   #deleteRange(): DeleteRangeRequest {
-    return DeleteRangeRequest.fromPartial({ ...this.#span(0.4), prevKv: this.#chance(0.5) });
+    return DeleteRangeRequest.fromPartial({ ...this.#keyRange(0.4), prevKv: this.#chance(0.5) });
   }
 
-  /** In a txn, etcd doesn't see that "every key from here on" overlaps a put, and does both; we refuse it. */
+  /** Avoids open-ended deletes in a txn: confetd rejects one that overlaps a put, while etcd executes both. */
   #boundedDelete(): DeleteRangeRequest {
     const request = this.#deleteRange();
     return request.rangeEnd.equals(bytes('\0')) ? { ...request, rangeEnd: bytes('\xff\xff\xff') } : request;
   }
 
-  #txn(now: Now, depth: number): TxnRequest {
-    const branch = (most: number): RequestOp[] => {
-      const ops = Array.from({ length: this.#random.below(most + 1) }, () => this.#op(now, depth));
-      // One nested txn a branch: etcd overlooks a put in one and a deletion of its key in a later one, we refuse it.
+  #txn(revisions: Revisions, depth: number): TxnRequest {
+    const branch = (maxOps: number): RequestOp[] => {
+      const ops = Array.from({ length: this.#random.below(maxOps + 1) }, () => this.#op(revisions, depth));
+      // At most one nested txn per branch: confetd rejects a put in one and a delete of that key in a later one, while
+      // etcd accepts them.
       const nested = ops.findIndex(({ request }) => request?.$case === 'requestTxn');
       return ops.filter(({ request }, at) => request?.$case !== 'requestTxn' || at === nested);
     };
-    const compare = Array.from({ length: this.#random.below(depth === 0 ? 3 : 2) }, () => this.#compare(now));
+    const compare = Array.from({ length: this.#random.below(depth === 0 ? 3 : 2) }, () => this.#compare(revisions));
     return { compare, success: branch(3), failure: branch(2) };
   }
 
-  #op(now: Now, depth: number): RequestOp {
-    const dice = this.#random.below(100);
-    if (dice < 40) return { request: { $case: 'requestPut', value: this.#put() } };
-    if (dice < 70) return { request: { $case: 'requestRange', value: this.#range(now) } };
-    if (dice < 85) return { request: { $case: 'requestDeleteRange', value: this.#boundedDelete() } };
-    if (depth < 2) return { request: { $case: 'requestTxn', value: this.#txn(now, depth + 1) } };
+  #op(revisions: Revisions, depth: number): RequestOp {
+    const roll = this.#random.below(100);
+    if (roll < 40) return { request: { $case: 'requestPut', value: this.#put() } };
+    if (roll < 70) return { request: { $case: 'requestRange', value: this.#range(revisions) } };
+    if (roll < 85) return { request: { $case: 'requestDeleteRange', value: this.#boundedDelete() } };
+    if (depth < 2) return { request: { $case: 'requestTxn', value: this.#txn(revisions, depth + 1) } };
     return { request: { $case: 'requestRange', value: RangeRequest.fromPartial({ key: this.#key() }) } };
   }
 
-  #compare(now: Now): Compare {
+  #compare(revisions: Revisions): Compare {
     const target = this.#random.below(5);
     const small = this.#pick([0, 1, 2, 3]);
     const union: Compare['targetUnion'][] = [
       { $case: 'version', value: small },
-      { $case: 'createRevision', value: this.#chance(0.3) ? 0 : this.#revision(now) },
-      { $case: 'modRevision', value: this.#chance(0.3) ? 0 : this.#revision(now) },
+      { $case: 'createRevision', value: this.#chance(0.3) ? 0 : this.#revision(revisions) },
+      { $case: 'modRevision', value: this.#chance(0.3) ? 0 : this.#revision(revisions) },
       { $case: 'value', value: bytes(this.#pick(VALUES)) },
       { $case: 'lease', value: this.#pick([0n, ...LEASES]) },
     ];
@@ -145,18 +146,18 @@ export class Requests {
       result: this.#random.below(4),
       target,
       targetUnion: union[target],
-      ...(this.#chance(0.7) ? { key: this.#key(), rangeEnd: bytes('') } : this.#span(1)),
+      ...(this.#chance(0.7) ? { key: this.#key(), rangeEnd: bytes('') } : this.#keyRange(1)),
     };
   }
 
-  #compact(now: Now): CompactionRequest {
-    // Mostly something in the middle, sometimes the far end and a wrong one. Not 0: a store that was never compacted
-    // lets it pass once in etcd, to no effect.
-    const middle = now.compacted + this.#random.below(now.revision - now.compacted + 1);
+  #compact(revisions: Revisions): CompactionRequest {
+    // Mostly a revision in the middle, sometimes the newest or an invalid one. Never 0: etcd accepts that once, without
+    // effect, on a store that was never compacted.
+    const middle = revisions.compacted + this.#random.below(revisions.revision - revisions.compacted + 1);
     const revision = this.#pick([
-      now.revision,
-      now.revision + 1,
-      now.compacted,
+      revisions.revision,
+      revisions.revision + 1,
+      revisions.compacted,
       -1,
       ...Array(8).fill(middle),
     ]);
@@ -167,39 +168,39 @@ export class Requests {
   }
 
   #grant(): LeaseGrantRequest {
-    // Long: no history may depend on the clock.
+    // TTLs are long, so that no lease expires during a history.
     return LeaseGrantRequest.fromPartial({
       ID: this.#pick(LEASES),
       TTL: this.#chance(0.1) ? 9_000_000_001 : 10_000 + 1_000 * this.#random.below(4),
     });
   }
 
-  #watch(now: Now): WatchCreateRequest {
+  #watch(revisions: Revisions): WatchCreateRequest {
     const filters = this.#pick([[], [], [], [0], [1], [0, 1]]);
     return WatchCreateRequest.fromPartial({
-      ...this.#span(0.8),
-      startRevision: this.#chance(0.5) ? 0 : this.#revision(now),
+      ...this.#keyRange(0.8),
+      startRevision: this.#chance(0.5) ? 0 : this.#revision(revisions),
       filters,
       prevKv: this.#chance(0.5),
       fragment: this.#chance(0.2),
     });
   }
 
-  /** Past, present, compacted and future ones. */
-  #revision({ revision, compacted }: Now): number {
+  /** Picks a past, current, compacted or future revision. */
+  #revision({ revision, compacted }: Revisions): number {
     if (this.#chance(0.06)) return revision + 1 + this.#random.below(3);
     if (this.#chance(0.06)) return Math.max(1, compacted - this.#random.below(3));
     return Math.max(1, compacted + this.#random.below(revision - compacted + 1));
   }
 
-  #span(probability: number): { key: Buffer; rangeEnd: Buffer } {
+  #keyRange(probability: number): { key: Buffer; rangeEnd: Buffer } {
     const key = this.#key();
     if (!this.#chance(probability)) return { key, rangeEnd: bytes('') };
-    const dice = this.#random.below(10);
-    if (dice < 2) return { key: bytes('\0'), rangeEnd: bytes('\0') };
-    if (dice < 4) return { key, rangeEnd: bytes('\0') };
-    // Any end: also one before the key, or the key itself.
-    if (dice < 6) return { key, rangeEnd: bytes(this.#pick(ENDS)) };
+    const roll = this.#random.below(10);
+    if (roll < 2) return { key: bytes('\0'), rangeEnd: bytes('\0') };
+    if (roll < 4) return { key, rangeEnd: bytes('\0') };
+    // The range end may also precede or equal the key.
+    if (roll < 6) return { key, rangeEnd: bytes(this.#pick(ENDS)) };
     return {
       key: bytes(this.#pick(['a', '/x', 'a/'])),
       rangeEnd: bytes(this.#pick(['b', '0', 'b\xff', 'c'])),

@@ -22,15 +22,15 @@ import {
   WatchService,
 } from '../../../src/proto/generated/etcd_rpc.js';
 
-/** What a server made of a request: its answer, or how it refused. Comparable with toEqual. */
+/** The response to a request, or its gRPC error status. Comparable with toEqual. */
 export type Outcome<R> = { readonly response: R } | { readonly code: number; readonly details: string };
 
 type Fields<Request> = { readonly [Key in keyof Request]?: Request[Key] };
 
-/** A channel without anything of ours in between: no retries, no defaults. */
+/** A plain gRPC client that bypasses confetd's own client, and so has no retries and no defaults. */
 export class Rpc {
   readonly #client: Client;
-  readonly #watches: Watching[] = [];
+  readonly #watchStreams: WatchStream[] = [];
 
   constructor(endpoint: string) {
     this.#client = new Client(endpoint, credentials.createInsecure(), {
@@ -62,30 +62,30 @@ export class Rpc {
     });
   }
 
-  /** The answer; throws the refusal. */
+  /** Returns the response. Throws if the call fails. */
   async call<Q, R>(method: MethodDefinition<Q, R>, request: Q): Promise<R> {
     const outcome = await this.outcome(method, request);
     if ('response' in outcome) return outcome.response;
     throw new Error(`${method.path}: ${outcome.code} ${outcome.details}`);
   }
 
-  /** How it was refused; throws where it wasn't. */
-  async refusal<Q, R>(method: MethodDefinition<Q, R>, request: Q): Promise<string> {
+  /** Returns the error status as `CODE DETAILS`. Throws if the call succeeds. */
+  async callError<Q, R>(method: MethodDefinition<Q, R>, request: Q): Promise<string> {
     const outcome = await this.outcome(method, request);
-    if ('response' in outcome) throw new Error(`${method.path} was not refused`);
+    if ('response' in outcome) throw new Error(`${method.path} was not rejected`);
     return `${outcome.code} ${outcome.details}`;
   }
 
-  put(key: string, value = '', more: Fields<PutRequest> = {}) {
-    return this.call(KVService.put, put(key, value, more));
+  put(key: string, value = '', overrides: Fields<PutRequest> = {}) {
+    return this.call(KVService.put, put(key, value, overrides));
   }
 
-  range(key: string, more: Fields<RangeRequest> = {}) {
-    return this.call(KVService.range, range(key, more));
+  range(key: string, overrides: Fields<RangeRequest> = {}) {
+    return this.call(KVService.range, range(key, overrides));
   }
 
-  del(key: string, more: Fields<DeleteRangeRequest> = {}) {
-    return this.call(KVService.deleteRange, DeleteRangeRequest.fromPartial({ key: bytes(key), ...more }));
+  del(key: string, overrides: Fields<DeleteRangeRequest> = {}) {
+    return this.call(KVService.deleteRange, DeleteRangeRequest.fromPartial({ key: bytes(key), ...overrides }));
   }
 
   txn(request: Fields<TxnRequest>) {
@@ -104,7 +104,7 @@ export class Rpc {
     return this.call(LeaseService.leaseRevoke, { ID });
   }
 
-  /** One renewal, on a stream of its own. */
+  /** Renews a lease once, on a new stream. */
   keepAlive(ID: bigint): Promise<LeaseKeepAliveResponse> {
     const { path, requestSerialize, responseDeserialize } = LeaseService.leaseKeepAlive;
     return new Promise((resolve, reject) => {
@@ -127,42 +127,42 @@ export class Rpc {
     return (await this.range('x')).header?.revision ?? 0;
   }
 
-  /** A stream of its own. */
-  watching(metadata = new Metadata()): Watching {
+  /** Opens a new watch stream. */
+  watchStream(metadata = new Metadata()): WatchStream {
     const { path, requestSerialize, responseDeserialize } = WatchService.watch;
-    const watching = new Watching(
+    const watchStream = new WatchStream(
       this.#client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize, metadata),
     );
-    this.#watches.push(watching);
-    return watching;
+    this.#watchStreams.push(watchStream);
+    return watchStream;
   }
 
   close(): void {
-    for (const watching of this.#watches) watching.cancel();
+    for (const watchStream of this.#watchStreams) watchStream.cancel();
     this.#client.close();
   }
 }
 
-/** One watch stream and all that it has said. */
-export class Watching {
+/** A watch stream that records every response. */
+export class WatchStream {
   readonly responses: WatchResponse[] = [];
   readonly #stream: ClientDuplexStream<WatchRequest, WatchResponse>;
-  #waiting = new Set<() => void>();
-  #ended: Error | undefined;
+  #waiters = new Set<() => void>();
+  #endError: Error | undefined;
 
   constructor(stream: ClientDuplexStream<WatchRequest, WatchResponse>) {
     this.#stream = stream;
     stream.on('data', (response: WatchResponse) => {
       this.responses.push(response);
-      this.#wake();
+      this.#notifyWaiters();
     });
     stream.on('error', (error) => {
-      this.#ended = error;
-      this.#wake();
+      this.#endError = error;
+      this.#notifyWaiters();
     });
     stream.on('end', () => {
-      this.#ended ??= new Error('the server ended the watch stream');
-      this.#wake();
+      this.#endError ??= new Error('the server ended the watch stream');
+      this.#notifyWaiters();
     });
   }
 
@@ -171,11 +171,11 @@ export class Watching {
     this.#stream.write({ requestUnion: { $case: 'createRequest', value } });
   }
 
-  /** Creates a watch and waits until the server says that it runs, or doesn't. Streams create in order. */
+  /** Creates a watch and returns its `created` response. A stream responds to create requests in order. */
   async created(fields: Fields<WatchCreateRequest> & { readonly key: Buffer }): Promise<WatchResponse> {
     const before = this.responses.filter(({ created }) => created).length;
     this.create(fields);
-    return this.that(() => this.responses.filter(({ created }) => created)[before]);
+    return this.waitFor(() => this.responses.filter(({ created }) => created)[before]);
   }
 
   stop(watchId: bigint): void {
@@ -190,48 +190,48 @@ export class Watching {
     this.#stream.cancel();
   }
 
-  /** Events of one watch so far. */
+  /** Returns the events that one watch has received so far. */
   events(watchId: bigint) {
     return this.responses.filter((response) => response.watchId === watchId).flatMap(({ events }) => events);
   }
 
-  /** Resolves with what the function finds, once it finds something; rejects when the stream ends, or after the bound. */
-  that<T>(find: () => T | undefined, timeoutMs = 10_000): Promise<T> {
+  /** Resolves with the first defined result of `find`. Rejects when the stream ends or the timeout expires. */
+  waitFor<T>(find: () => T | undefined, timeoutMs = 10_000): Promise<T> {
     return new Promise((resolve, reject) => {
       const done = (finish: () => void): void => {
         clearTimeout(timer);
-        this.#waiting.delete(look);
+        this.#waiters.delete(poll);
         finish();
       };
-      const look = (): void => {
+      const poll = (): void => {
         const found = find();
         if (found !== undefined) done(() => resolve(found));
-        else if (this.#ended !== undefined) done(() => reject(this.#ended));
+        else if (this.#endError !== undefined) done(() => reject(this.#endError));
       };
       const timer = setTimeout(
         () =>
-          done(() => reject(new Error(`not in ${timeoutMs} ms; so far ${this.responses.length} responses`))),
+          done(() => reject(new Error(`timed out after ${timeoutMs} ms and ${this.responses.length} responses`))),
         timeoutMs,
       );
-      this.#waiting.add(look);
-      look();
+      this.#waiters.add(poll);
+      poll();
     });
   }
 
-  #wake(): void {
-    for (const look of [...this.#waiting]) look();
+  #notifyWaiters(): void {
+    for (const poll of [...this.#waiters]) poll();
   }
 }
 
-/** A key or value from text, a character a byte. */
+/** Encodes a key or value as Latin-1: one byte per character. */
 export function bytes(text: string): Buffer {
   return Buffer.from(text, 'latin1');
 }
 
-export function put(key: string, value = '', more: Fields<PutRequest> = {}): PutRequest {
-  return PutRequest.fromPartial({ key: bytes(key), value: bytes(value), ...more });
+export function put(key: string, value = '', overrides: Fields<PutRequest> = {}): PutRequest {
+  return PutRequest.fromPartial({ key: bytes(key), value: bytes(value), ...overrides });
 }
 
-export function range(key: string, more: Fields<RangeRequest> = {}): RangeRequest {
-  return RangeRequest.fromPartial({ key: bytes(key), ...more });
+export function range(key: string, overrides: Fields<RangeRequest> = {}): RangeRequest {
+  return RangeRequest.fromPartial({ key: bytes(key), ...overrides });
 }

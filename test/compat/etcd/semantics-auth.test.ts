@@ -32,7 +32,7 @@ describe.each(KINDS)('users and roles of %s', (kind) => {
     await server.stop();
   });
 
-  /** `ok`, or the status. */
+  /** Returns `ok`, or the gRPC error status. */
   async function status<Q, R>(method: MethodDefinition<Q, R>, request: Q): Promise<string> {
     const outcome = await rpc.outcome(method, request, metadata);
     return 'response' in outcome ? OK : `${outcome.code} ${outcome.details}`;
@@ -101,7 +101,7 @@ describe.each(KINDS)('users and roles of %s', (kind) => {
     expect(await status(Auth.roleDelete, { role: 'a' })).toBe(OK);
     expect(await status(Auth.roleDelete, { role: 'a' })).toBe(NO_ROLE);
     expect(await response(Auth.userGet, { name: 'alice' })).toMatchObject({ roles: ['r'] });
-    // The role that is already granted is no change.
+    // Granting a role a second time doesn't increment the auth revision.
     expect(await revision()).toBe(9);
   });
 
@@ -140,12 +140,12 @@ describe.each(KINDS)('users and roles of %s', (kind) => {
     expect(await status(Auth.authEnable, {})).toBe(OK);
     for (const method of [Auth.authStatus, Auth.authEnable, Auth.userList, Auth.roleList])
       expect(await status(method as typeof Auth.userList, {})).toBe('3 etcdserver: user name is empty');
-    const wrong = [
+    const invalidCredentials = [
       ['root', 'bad'],
       ['none', 'bad'],
       ['', ''],
     ] as const;
-    for (const [name, password] of wrong)
+    for (const [name, password] of invalidCredentials)
       expect(await status(Auth.authenticate, { name, password })).toBe(FAILED);
     expect(await status(Auth.authenticate, { name: 'machine', password: '' })).toBe(
       '2 auth: authentication failed, password was given for no password user',
@@ -154,7 +154,7 @@ describe.each(KINDS)('users and roles of %s', (kind) => {
     expect(await status(Auth.userList, {})).toBe(INVALID_TOKEN);
   });
 
-  test('what root must keep', async () => {
+  test('the root user and its role can’t be removed while authentication is enabled', async () => {
     await logIn('root', 'root');
     expect(await status(Auth.authEnable, {})).toBe(OK);
     expect(await status(Auth.userDelete, { name: 'root' })).toBe(FORBIDDEN);
@@ -166,7 +166,7 @@ describe.each(KINDS)('users and roles of %s', (kind) => {
     });
   });
 
-  test('what others may ask', async () => {
+  test('other users may read only their own user and roles', async () => {
     const root = metadata;
     await logIn('alice', 'new');
     expect(await response(Auth.userGet, { name: 'alice' })).toMatchObject({ roles: ['r'] });

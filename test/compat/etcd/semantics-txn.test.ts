@@ -11,10 +11,10 @@ import { delOp, putOp, rangeOp, txn, txnOp } from './operations.js';
 import { bytes, put, Rpc, range } from './rpc.js';
 import { KINDS, type Server, startServer } from './servers.js';
 
-const ZERO = bytes('');
+const EMPTY = bytes('');
 const DUPLICATE = '3 etcdserver: duplicate key given in txn request';
 
-/** What clients depend on in transactions: each case holds for a real etcd too. */
+/** Transaction semantics that clients depend on. Each test also passes against a real etcd. */
 describe.each(KINDS)('transactions on %s', (kind) => {
   let server: Server & { stop(): Promise<void> };
   let rpc: Rpc;
@@ -27,26 +27,26 @@ describe.each(KINDS)('transactions on %s', (kind) => {
     await server?.stop();
   });
 
-  const refusedTxn = (request: Partial<TxnRequest>) => rpc.refusal(KVService.txn, txn(request));
+  const txnError = (request: Partial<TxnRequest>) => rpc.callError(KVService.txn, txn(request));
   const keys = async (key: string, more: Parameters<Rpc['range']>[1] = {}) =>
     (await rpc.range(key, more)).kvs.map((kv) => kv.key.toString('latin1'));
 
-  test('a key is written once on any path', async () => {
-    expect(await refusedTxn({ success: [putOp('d'), putOp('d')] })).toBe(DUPLICATE);
-    expect(await refusedTxn({ success: [putOp('d'), delOp('a', 'e')] })).toBe(DUPLICATE);
-    expect(await refusedTxn({ success: [putOp('d'), txnOp({ success: [putOp('d')] })] })).toBe(DUPLICATE);
-    expect(await refusedTxn({ success: [txnOp({ failure: [putOp('d')] }), delOp('d')] })).toBe(DUPLICATE);
-    expect(await refusedTxn({ failure: [putOp('d'), putOp('d')] })).toBe(DUPLICATE);
-    // Either branch may have it; so may two deletions, and a nested txn's two branches.
+  test('a key may be written only once on any execution path', async () => {
+    expect(await txnError({ success: [putOp('d'), putOp('d')] })).toBe(DUPLICATE);
+    expect(await txnError({ success: [putOp('d'), delOp('a', 'e')] })).toBe(DUPLICATE);
+    expect(await txnError({ success: [putOp('d'), txnOp({ success: [putOp('d')] })] })).toBe(DUPLICATE);
+    expect(await txnError({ success: [txnOp({ failure: [putOp('d')] }), delOp('d')] })).toBe(DUPLICATE);
+    expect(await txnError({ failure: [putOp('d'), putOp('d')] })).toBe(DUPLICATE);
+    // A key may occur in both branches, in two deletes, and in both branches of a nested txn.
     await rpc.txn({ success: [putOp('d')], failure: [putOp('d')] });
     await rpc.txn({ success: [delOp('d'), delOp('c', 'e')] });
     await rpc.txn({ success: [txnOp({ success: [putOp('d')], failure: [putOp('d')] })] });
   });
 
-  test('an operation that says nothing is a key not found; too many are refused', async () => {
-    expect(await refusedTxn({ success: [{ request: undefined }] })).toBe('3 etcdserver: key not found');
+  test('an empty operation fails with "key not found", and too many operations are rejected', async () => {
+    expect(await txnError({ success: [{ request: undefined }] })).toBe('3 etcdserver: key not found');
     const many = (count: number) => Array.from({ length: count }, (_, at) => putOp(`many/${at}`));
-    expect(await refusedTxn({ success: many(129) })).toBe('3 etcdserver: too many operations in txn request');
+    expect(await txnError({ success: many(129) })).toBe('3 etcdserver: too many operations in txn request');
     await rpc.txn({ success: many(128), failure: many(128) });
     await rpc.del('many/', { rangeEnd: bytes('many0') });
   });
@@ -62,13 +62,13 @@ describe.each(KINDS)('transactions on %s', (kind) => {
     expect(values).toEqual(['before', 'responsePut', 'within']);
   });
 
-  test('nested comparisons are made before any effect', async () => {
+  test('nested comparisons are evaluated before any write', async () => {
     await rpc.put('nest', 'old');
     const wasOld: Compare = {
       result: Is.Equal,
       target: Of.Value,
       key: bytes('nest'),
-      rangeEnd: ZERO,
+      rangeEnd: EMPTY,
       targetUnion: { $case: 'value', value: bytes('old') },
     };
     const { responses } = await rpc.txn({
@@ -80,26 +80,26 @@ describe.each(KINDS)('transactions on %s', (kind) => {
     expect(inner?.$case === 'responseRange' && inner.value.kvs[0]?.value.toString()).toBe('new');
   });
 
-  test('every check comes before the first effect', async () => {
+  test('all operations are validated before the first write', async () => {
     const bad: RequestOp = {
       request: { $case: 'requestPut', value: put('check/none', '', { ignoreValue: true }) },
     };
     const before = await rpc.revision();
-    expect(await refusedTxn({ success: [putOp('check/first'), bad] })).toBe('3 etcdserver: key not found');
+    expect(await txnError({ success: [putOp('check/first'), bad] })).toBe('3 etcdserver: key not found');
     const future: RequestOp = {
       request: { $case: 'requestRange', value: range('x', { revision: before + 10 }) },
     };
-    expect(await refusedTxn({ success: [putOp('check/first'), future] })).toBe(
+    expect(await txnError({ success: [putOp('check/first'), future] })).toBe(
       '11 etcdserver: mvcc: required revision is a future revision',
     );
     expect(await keys('check/', { rangeEnd: bytes('check0') })).toEqual([]);
     expect(await rpc.revision()).toBe(before);
   });
 
-  test('on a missing key a value compares false and all else with 0; a range must hold throughout', async () => {
+  test('for a missing key, value comparisons fail and other targets are 0; a range comparison must hold for every key', async () => {
     await rpc.put('cmp/a', 'same');
     await rpc.put('cmp/b', 'same');
-    const holds = async (compare: Partial<Compare>) =>
+    const succeeds = async (compare: Partial<Compare>) =>
       (
         await rpc.txn({
           compare: [
@@ -107,7 +107,7 @@ describe.each(KINDS)('transactions on %s', (kind) => {
               result: Is.Equal,
               target: Of.Version,
               key: bytes('cmp/none'),
-              rangeEnd: ZERO,
+              rangeEnd: EMPTY,
               targetUnion: undefined,
               ...compare,
             },
@@ -118,19 +118,19 @@ describe.each(KINDS)('transactions on %s', (kind) => {
       target: Of.Value,
       targetUnion: { $case: 'value', value: bytes(text) },
     });
-    expect(await holds(value(''))).toBe(false);
-    expect(await holds({ ...value('x'), result: Is.NotEqual })).toBe(false);
-    expect(await holds({ targetUnion: { $case: 'version', value: 0 } })).toBe(true);
-    expect(await holds({ target: Of.Lease, targetUnion: { $case: 'lease', value: 0n } })).toBe(true);
-    expect(await holds({ target: Of.Create, targetUnion: { $case: 'createRevision', value: 1 } })).toBe(
+    expect(await succeeds(value(''))).toBe(false);
+    expect(await succeeds({ ...value('x'), result: Is.NotEqual })).toBe(false);
+    expect(await succeeds({ targetUnion: { $case: 'version', value: 0 } })).toBe(true);
+    expect(await succeeds({ target: Of.Lease, targetUnion: { $case: 'lease', value: 0n } })).toBe(true);
+    expect(await succeeds({ target: Of.Create, targetUnion: { $case: 'createRevision', value: 1 } })).toBe(
       false,
     );
     const both = { key: bytes('cmp/'), rangeEnd: bytes('cmp0') };
-    expect(await holds({ ...value('same'), ...both })).toBe(true);
+    expect(await succeeds({ ...value('same'), ...both })).toBe(true);
     await rpc.put('cmp/b', 'other');
-    expect(await holds({ ...value('same'), ...both })).toBe(false);
-    // None in it: nothing there speaks against it.
+    expect(await succeeds({ ...value('same'), ...both })).toBe(false);
+    // An empty range compares like a missing key.
     const none = { key: bytes('cmp/x'), rangeEnd: bytes('cmp/z') };
-    expect(await holds({ ...none, targetUnion: { $case: 'version', value: 0 } })).toBe(true);
+    expect(await succeeds({ ...none, targetUnion: { $case: 'version', value: 0 } })).toBe(true);
   });
 });

@@ -1,14 +1,16 @@
 import { Metadata } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ClusterService, KVService, type TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { byBytes, delOp, putOp, rangeOp, txn } from './operations.js';
+import { compareBytes, delOp, putOp, rangeOp, txn } from './operations.js';
 import { bytes, put, Rpc, range } from './rpc.js';
 import { KINDS, type Server, startServer } from './servers.js';
 
-const EVERY = { rangeEnd: bytes('\0') };
+const FROM_KEY = { rangeEnd: bytes('\0') };
 
-/** What clients depend on, beyond what the message types say: each case holds for a real etcd too. Transactions, watches and leases have files of their own. */
-describe.each(KINDS)('semantics on %s', (kind) => {
+/**
+ * KV semantics that clients depend on, beyond what the message types define. Each test also passes against a real etcd.
+ */
+describe.each(KINDS)('KV semantics on %s', (kind) => {
   let server: Server & { stop(): Promise<void> };
   let rpc: Rpc;
   beforeAll(async () => {
@@ -20,13 +22,13 @@ describe.each(KINDS)('semantics on %s', (kind) => {
     await server?.stop();
   });
 
-  const refusedTxn = (request: Partial<TxnRequest>) => rpc.refusal(KVService.txn, txn(request));
-  const keys = async (key: string, more: Parameters<Rpc['range']>[1] = {}) =>
-    (await rpc.range(key, more)).kvs.map((kv) => kv.key.toString('latin1'));
+  const txnError = (request: Partial<TxnRequest>) => rpc.callError(KVService.txn, txn(request));
+  const keys = async (key: string, overrides: Parameters<Rpc['range']>[1] = {}) =>
+    (await rpc.range(key, overrides)).kvs.map((kv) => kv.key.toString('latin1'));
 
   describe('revisions', () => {
-    // The only case that wants an empty store.
-    test('an empty store is at 1; what changes nothing moves nothing; the first write makes 2', async () => {
+    // This test needs an empty store, so it runs first.
+    test('an empty store is at revision 1, a no-op doesn’t increment it, and the first write creates revision 2', async () => {
       expect(await rpc.revision()).toBe(1);
       expect((await rpc.del('nothing')).header?.revision).toBe(1);
       expect((await rpc.txn({})).header?.revision).toBe(1);
@@ -35,7 +37,7 @@ describe.each(KINDS)('semantics on %s', (kind) => {
       expect(first.header).toMatchObject({ revision: 2, raftTerm: 2 });
     });
 
-    test('a txn’s writes share one, its answers’ headers carry nothing else, and the cluster service none', async () => {
+    test('a txn’s writes share one revision, its nested headers have only that, and cluster responses have none', async () => {
       const before = await rpc.revision();
       const { header, responses } = await rpc.txn({ success: [putOp('t/1'), putOp('t/2'), rangeOp('t/1')] });
       expect(header?.revision).toBe(before + 1);
@@ -66,7 +68,7 @@ describe.each(KINDS)('semantics on %s', (kind) => {
       ]);
     });
 
-    test('the past can be read as it was until it is compacted; the compacted revision itself remains', async () => {
+    test('past revisions are readable until they are compacted, and the compact revision stays readable', async () => {
       const at = (await rpc.put('past', 'one')).header?.revision ?? 0;
       await rpc.put('past', 'two');
       await rpc.del('past');
@@ -75,14 +77,14 @@ describe.each(KINDS)('semantics on %s', (kind) => {
       expect([await value(at), await value(at + 1), await value(at + 2)]).toEqual(['one', 'two', undefined]);
       await rpc.compact(at + 1, true);
       expect(await value(at + 1)).toBe('two');
-      const read = (revision: number) => rpc.refusal(KVService.range, range('past', { revision }));
+      const read = (revision: number) => rpc.callError(KVService.range, range('past', { revision }));
       expect(await read(at)).toBe('11 etcdserver: mvcc: required revision has been compacted');
       expect(await read(at + 100)).toBe('11 etcdserver: mvcc: required revision is a future revision');
-      const compact = (revision: number) => rpc.refusal(KVService.compact, { revision, physical: false });
+      const compact = (revision: number) => rpc.callError(KVService.compact, { revision, physical: false });
       expect(await compact(at + 1)).toBe('11 etcdserver: mvcc: required revision has been compacted');
       expect(await compact(at + 100)).toBe('11 etcdserver: mvcc: required revision is a future revision');
       expect(
-        await refusedTxn({
+        await txnError({
           success: [{ request: { $case: 'requestRange', value: range('past', { revision: at }) } }],
         }),
       ).toBe('11 etcdserver: mvcc: required revision has been compacted');
@@ -102,17 +104,17 @@ describe.each(KINDS)('semantics on %s', (kind) => {
       await rpc.put('r/a', '3');
     });
 
-    test('an end of one zero byte is every key from here; an end at or before the key is none', async () => {
-      expect(await keys('r/c', EVERY)).toEqual(['r/c', 'r/d', 't/1', 't/2', 'v']);
-      const all = await keys('\0', EVERY);
-      expect(all).toEqual([...all].sort(byBytes));
+    test('a range end of one zero byte means all keys from the key on; an end at or before the key matches nothing', async () => {
+      expect(await keys('r/c', FROM_KEY)).toEqual(['r/c', 'r/d', 't/1', 't/2', 'v']);
+      const all = await keys('\0', FROM_KEY);
+      expect(all).toEqual([...all].sort(compareBytes));
       expect(all).toContain('first');
       expect(await keys('r/c', { rangeEnd: bytes('r/c') })).toEqual([]);
       expect(await keys('r/c', { rangeEnd: bytes('r/a') })).toEqual([]);
-      expect(await rpc.refusal(KVService.range, range(''))).toBe('3 etcdserver: key is not provided');
+      expect(await rpc.callError(KVService.range, range(''))).toBe('3 etcdserver: key is not provided');
     });
 
-    test('count ignores the limit and the revision filters; more says that the limit cut', async () => {
+    test('count ignores the limit and the revision filters, and more reports that the limit was exceeded', async () => {
       const span = { rangeEnd: bytes('r0') };
       const limited = await rpc.range('r/', { ...span, limit: 2 });
       expect([limited.kvs.length, limited.count, limited.more]).toEqual([2, 4, true]);
@@ -127,7 +129,7 @@ describe.each(KINDS)('semantics on %s', (kind) => {
       expect(bare.kvs.map(({ value }) => value.length)).toEqual([0, 0, 0, 0]);
     });
 
-    test('sorting goes before the limit; a target without an order sorts ascending', async () => {
+    test('sorting precedes the limit; a target without an order sorts ascending', async () => {
       const span = { rangeEnd: bytes('r0') };
       expect(await keys('r/', { ...span, sortOrder: 2, limit: 1 })).toEqual(['r/d']);
       expect(await keys('r/', { ...span, sortTarget: 4 })).toEqual(['r/b', 'r/d', 'r/c', 'r/a']);
@@ -143,7 +145,7 @@ describe.each(KINDS)('semantics on %s', (kind) => {
   });
 
   describe('puts', () => {
-    test('ignore_value and ignore_lease keep what there is, and want a key', async () => {
+    test('ignore_value and ignore_lease keep the current value and lease, and require an existing key', async () => {
       const { ID } = await rpc.grant(1000);
       await rpc.put('ig', 'kept', { lease: ID });
       await rpc.put('ig', '', { ignoreValue: true, ignoreLease: true });
@@ -152,18 +154,18 @@ describe.each(KINDS)('semantics on %s', (kind) => {
       expect((await rpc.range('ig')).kvs[0]).toMatchObject({ value: bytes('new'), lease: ID });
       await rpc.put('ig', '', { ignoreValue: true });
       expect((await rpc.range('ig')).kvs[0]).toMatchObject({ value: bytes('new'), lease: 0n });
-      const refused = (more: Parameters<typeof put>[2], value = '') =>
-        rpc.refusal(KVService.put, put('ig', value, more));
-      expect(await refused({ ignoreValue: true }, 'x')).toBe('3 etcdserver: value is provided');
-      expect(await refused({ ignoreLease: true, lease: ID })).toBe('3 etcdserver: lease is provided');
-      expect(await refused({ lease: 4711n })).toBe('5 etcdserver: requested lease not found');
-      expect(await rpc.refusal(KVService.put, put('ig/none', '', { ignoreValue: true }))).toBe(
+      const putError = (overrides: Parameters<typeof put>[2], value = '') =>
+        rpc.callError(KVService.put, put('ig', value, overrides));
+      expect(await putError({ ignoreValue: true }, 'x')).toBe('3 etcdserver: value is provided');
+      expect(await putError({ ignoreLease: true, lease: ID })).toBe('3 etcdserver: lease is provided');
+      expect(await putError({ lease: 4711n })).toBe('5 etcdserver: requested lease not found');
+      expect(await rpc.callError(KVService.put, put('ig/none', '', { ignoreValue: true }))).toBe(
         '3 etcdserver: key not found',
       );
-      expect(await rpc.refusal(KVService.put, put(''))).toBe('3 etcdserver: key is not provided');
+      expect(await rpc.callError(KVService.put, put(''))).toBe('3 etcdserver: key is not provided');
     });
 
-    test('a put without a lease takes the key out of its lease’s fate', async () => {
+    test('a put without a lease detaches the key from its lease', async () => {
       const { ID } = await rpc.grant(1000);
       await rpc.put('fate/a', 'x', { lease: ID });
       await rpc.put('fate/b', 'x', { lease: ID });
@@ -172,19 +174,19 @@ describe.each(KINDS)('semantics on %s', (kind) => {
       expect(await keys('fate/', { rangeEnd: bytes('fate0') })).toEqual(['fate/a']);
     });
 
-    test('one byte over the limits: of a request, and of a message', async () => {
-      expect(await rpc.refusal(KVService.put, put('big', 'x'.repeat(1_572_864)))).toBe(
+    test('rejects a put that exceeds the request size limit or the gRPC message size limit', async () => {
+      expect(await rpc.callError(KVService.put, put('big', 'x'.repeat(1_572_864)))).toBe(
         '3 etcdserver: request is too large',
       );
       expect((await rpc.put('big', 'x'.repeat(1_500_000))).header?.revision).toBeGreaterThan(1);
-      expect(await rpc.refusal(KVService.put, put('big', 'x'.repeat(2_200_000)))).toMatch(
+      expect(await rpc.callError(KVService.put, put('big', 'x'.repeat(2_200_000)))).toMatch(
         /^8 grpc: received message larger than max \(22000\d\d vs\. 2097152\)$/,
       );
       await rpc.del('big');
     });
   });
 
-  test('hasleader: with a leader nothing is different', async () => {
+  test('the hasleader metadata has no effect while there is a leader', async () => {
     const metadata = new Metadata();
     metadata.set('hasleader', 'true');
     expect(await rpc.outcome(KVService.range, range('x'), metadata)).toHaveProperty('response');

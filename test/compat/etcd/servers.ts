@@ -4,10 +4,10 @@ import { startEtcd } from '../../support/etcd.js';
 import { NIGHTLY } from '../../support/nightly.js';
 import { peer } from '../../support/peers.js';
 
-/** Real etcd first: what it can't pass is no test of ours. */
+/** The implementation under test. A test that a real etcd fails is not a valid compatibility test. */
 export type Kind = 'etcd' | 'confetd';
 
-/** The real etcd shows that the tests ask for no more than etcd does: once a night, and with TEST_NIGHTLY=1. */
+/** With TEST_NIGHTLY=1, tests also run against a real etcd, to show that they expect nothing that etcd doesn't do. */
 export const KINDS: readonly Kind[] =
   NIGHTLY && peer('etcd') !== undefined ? ['etcd', 'confetd'] : ['confetd'];
 
@@ -21,11 +21,11 @@ export interface Server {
 const CLIENT_URL = 'http://localhost:2379';
 const PEER_URL = 'http://localhost:2380';
 
-/** Of a member with default flags. */
+/** The IDs of a member that is started with default flags. */
 export const MEMBER_ID = 10276657743932975437n;
 export const CLUSTER_ID = 14841639068965178418n;
 
-/** Ended with the test file, or by its `stop`. The flags are for confetd. */
+/** Starts a server, which runs until `stop` or the end of the test file. The flags apply only to confetd. */
 export async function startServer(
   kind: Kind,
   ...flags: readonly string[]
@@ -46,7 +46,7 @@ export async function startServer(
   return { kind, endpoint: etcd.endpoint, stop: () => etcd.stop() };
 }
 
-/** Stock etcdctl, run to its end. */
+/** Runs stock etcdctl until it exits. */
 export function etcdctl(
   server: Server,
   args: readonly string[],
@@ -55,7 +55,7 @@ export function etcdctl(
   return run(peer('etcdctl') ?? 'etcdctl', ['--endpoints', server.endpoint, ...args], options);
 }
 
-/** Stock etcdctl's standard output, where it must succeed in silence on standard error. */
+/** Returns the standard output of stock etcdctl. Throws if it fails or writes to standard error. */
 export async function output(server: Server, ...args: readonly string[]): Promise<string> {
   const { code, stdout, stderr } = await etcdctl(server, args);
   if (code !== 0 || stderr !== '') {
@@ -64,7 +64,7 @@ export async function output(server: Server, ...args: readonly string[]): Promis
   return stdout;
 }
 
-/** Stock etcdctl that goes on: watch, lock, keep-alive. */
-export function etcdctlGoing(server: Server, ...args: readonly string[]): Child {
+/** Starts a long-running command of stock etcdctl, such as watch, lock or keep-alive. */
+export function spawnEtcdctl(server: Server, ...args: readonly string[]): Child {
   return new Child(peer('etcdctl') ?? 'etcdctl', ['--endpoints', server.endpoint, ...args]);
 }

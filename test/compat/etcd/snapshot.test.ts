@@ -9,7 +9,7 @@ import { etcdVersion, type PeerName, peer, peers } from '../../support/peers.js'
 const etcdctl = (...args: readonly string[]): Promise<Result> =>
   run(peer('etcdctl') as string, args, { env: { ETCDCTL_API: '3' } });
 
-/** What restores and checks files: since 3.6 etcdctl doesn't. */
+/** The program that restores and checks snapshots. Since 3.6, etcdctl no longer does. */
 const tool: PeerName = etcdVersion()?.startsWith('3.4.') === true ? 'etcdctl' : 'etcdutl';
 const snapshotTool = (...args: readonly string[]): Promise<Result> =>
   run(peer(tool) as string, ['snapshot', ...args], { env: { ETCDCTL_API: '3' } });
@@ -20,7 +20,7 @@ async function output(endpoint: string, ...args: readonly string[]): Promise<str
   return stdout;
 }
 
-/** Keys of several lives and revisions, some of them compacted, with a lease. */
+/** Writes keys with several generations and revisions, some of them compacted, and one key with a lease. */
 async function fill(endpoint: string): Promise<void> {
   const put = (key: string, value: string, ...flags: readonly string[]) =>
     output(endpoint, 'put', key, value, ...flags);
@@ -39,8 +39,8 @@ async function fill(endpoint: string): Promise<void> {
   await output(endpoint, 'del', 'b');
 }
 
-/** What a client can see of a store: every revision, the history since the compaction, and the leases. */
-async function visible(endpoint: string): Promise<unknown> {
+/** Returns all that a client can observe: every revision, the events since the compaction, and the leases. */
+async function observableState(endpoint: string): Promise<unknown> {
   const read = async (revision: number) => {
     const { code, stdout } = await etcdctl(
       '--endpoints',
@@ -80,7 +80,7 @@ async function history(endpoint: string, revision: number): Promise<string> {
   return watch.stdout;
 }
 
-/** Reaches a restored member, which was made with the default identity. */
+/** A restored member has the default identity, so it must advertise the default URLs. */
 const advertise = { client: 'http://localhost:2379', peer: 'http://localhost:2380' };
 
 describe.skipIf(!peers('etcd', 'etcdctl', tool))('snapshots and stock etcd', () => {
@@ -96,19 +96,19 @@ describe.skipIf(!peers('etcd', 'etcdctl', tool))('snapshots and stock etcd', () 
     await etcd?.stop();
   });
 
-  test('etcdctl saves a running confetd, and etcd goes on from that with the same revisions, history and leases', async () => {
+  test('etcd restores a snapshot of confetd with the same revisions, history and leases', async () => {
     await output(daemon.endpoint, 'snapshot', 'save', file);
     const dataDir = join(scratch(), 'restored');
     expect(await snapshotTool('restore', file, '--data-dir', dataDir)).toMatchObject({ code: 0 });
     etcd = await startEtcd('--data-dir', dataDir);
-    expect(await visible(etcd.endpoint)).toEqual(await visible(daemon.endpoint));
+    expect(await observableState(etcd.endpoint)).toEqual(await observableState(daemon.endpoint));
   });
 
-  test('nothing of a snapshot stays in the data directory', async () => {
+  test('saving a snapshot leaves no files in the data directory', async () => {
     await eventually(async () => expect(await readdir(join(daemon.dataDir, 'member/snap'))).toEqual(['db']));
   });
 
-  test('confetd goes on from a snapshot of etcd, which confetctl saves, checks and restores', async () => {
+  test('confetd starts from a snapshot of etcd that confetctl saves, checks and restores', async () => {
     const saved = join(scratch(), 'etcd.db');
     const save = await confetctl(['--endpoints', etcd.endpoint, 'snapshot', 'save', saved]);
     expect(save).toMatchObject({ code: 0, stdout: expect.stringContaining(`Snapshot saved at ${saved}\n`) });
@@ -122,12 +122,12 @@ describe.skipIf(!peers('etcd', 'etcdctl', tool))('snapshots and stock etcd', () 
       stdout: `Restored revision ${revision} to ${dataDir}\n`,
     });
     const restored = await Daemon.start({ dataDir, advertise, args: ['--no-render'] });
-    expect(await visible(restored.endpoint)).toEqual(await visible(etcd.endpoint));
+    expect(await observableState(restored.endpoint)).toEqual(await observableState(etcd.endpoint));
     expect(await output(restored.endpoint, 'put', 'goes', 'on')).toBe('OK\n');
     await restored.stop();
   });
 
-  test('with --bump-revision clients never see the revision fall', async () => {
+  test('with --bump-revision, clients never see the revision decrease', async () => {
     const dataDir = join(scratch(), 'bumped');
     const flags = ['--bump-revision', '1000000', '--mark-compacted'];
     expect(await confetctl(['snapshot', 'restore', file, '--data-dir', dataDir, ...flags])).toMatchObject({
@@ -138,7 +138,7 @@ describe.skipIf(!peers('etcd', 'etcdctl', tool))('snapshots and stock etcd', () 
     expect([header.revision, kvs[0].mod_revision]).toEqual([1_000_014, 12]);
     const old = await etcdctl('--endpoints', restored.endpoint, 'get', 'c', '--rev=14');
     expect(old.stderr).toContain('required revision has been compacted');
-    // And once more through a file: its newest change is older than its revision.
+    // Save and restore again: this snapshot's newest change is older than its revision.
     const again = join(scratch(), 'again.db');
     await output(restored.endpoint, 'snapshot', 'save', again);
     await restored.stop();
@@ -147,7 +147,7 @@ describe.skipIf(!peers('etcd', 'etcdctl', tool))('snapshots and stock etcd', () 
     });
   });
 
-  test('a damaged, cut or missing file is refused, and so is a directory with a member', async () => {
+  test('rejects a corrupt, truncated or missing snapshot, and a data directory that is in use', async () => {
     const bytes = await readFile(file);
     const directory = scratch();
     const damaged = join(directory, 'damaged.db');
@@ -161,19 +161,19 @@ describe.skipIf(!peers('etcd', 'etcdctl', tool))('snapshots and stock etcd', () 
         dataDir,
         ...flags,
       ]);
-      return { code, stderr, made: await readdir(dataDir).catch(() => []) };
+      return { code, stderr, created: await readdir(dataDir).catch(() => []) };
     };
-    const refusal = (why: string) => ({ code: 1, stderr: expect.stringContaining(why), made: [] });
+    const rejectedWith = (reason: string) => ({ code: 1, stderr: expect.stringContaining(reason), created: [] });
     await writeFile(
       damaged,
       Buffer.concat([bytes.subarray(0, 30_000), Buffer.from('?'), bytes.subarray(30_001)]),
     );
-    expect(await restore(damaged)).toEqual(refusal(`${damaged}: its SHA-256 doesn't match`));
+    expect(await restore(damaged)).toEqual(rejectedWith(`${damaged}: its SHA-256 doesn't match`));
     expect((await confetctl(['snapshot', 'status', damaged])).stderr).toContain("its SHA-256 doesn't match");
     await writeFile(damaged, bytes.subarray(0, 20_480));
-    expect(await restore(damaged)).toEqual(refusal(`${damaged}: it has no SHA-256 at its end`));
-    expect(await restore(damaged, '--skip-hash-check')).toEqual(refusal(`${damaged}: it is truncated`));
-    expect(await restore(join(directory, 'none'))).toEqual(refusal('there is no such file'));
+    expect(await restore(damaged)).toEqual(rejectedWith(`${damaged}: it has no SHA-256 at its end`));
+    expect(await restore(damaged, '--skip-hash-check')).toEqual(rejectedWith(`${damaged}: it is truncated`));
+    expect(await restore(join(directory, 'none'))).toEqual(rejectedWith('there is no such file'));
     const { dataDir } = daemon;
     expect(await confetctl(['snapshot', 'restore', file, '--data-dir', dataDir])).toMatchObject({
       code: 1,

@@ -5,19 +5,19 @@ import { startEtcd } from '../../support/etcd.js';
 import { peer } from '../../support/peers.js';
 import { Certificates } from '../../unit/server/certificates.js';
 
-/** How others start etcd. DIR, CLIENT, PEER and METRICS stand for a directory and ports that are free here. */
-interface Start {
+/** A common way to start etcd. DIR, CLIENT, PEER and METRICS are placeholders for a directory and free ports. */
+interface Deployment {
   /** The lines of a unit, an environment file or a compose file that set variables. */
   readonly env?: string;
   readonly args?: string;
-  /** What confetd says about settings that have no effect. */
+  /** The warnings that confetd must log. */
   readonly warnings?: readonly RegExp[];
 }
 
 /** Debian's unit, which adds the lines of /etc/default/etcd. */
 const DEBIAN = 'DAEMON_ARGS=\nETCD_NAME=HOST\nETCD_DATA_DIR=DIR/default';
 
-/** Of guides for Patroni: a member of a cluster, here of one. */
+/** The environment file from guides for Patroni, reduced to a cluster of one member. */
 const PATRONI = `${DEBIAN}
 ETCD_NAME="etcd-1"
 ETCD_DATA_DIR="DIR"
@@ -37,7 +37,7 @@ const KUBEADM = `--name=node --listen-client-urls=https://127.0.0.1:CLIENT --adv
   --peer-cert-file=SERVER.crt --peer-key-file=SERVER.key --peer-trusted-ca-file=CA.crt --peer-client-cert-auth=true
   --listen-metrics-urls=http://127.0.0.1:METRICS`;
 
-const STARTS: Readonly<Record<string, Start>> = {
+const DEPLOYMENTS: Readonly<Record<string, Deployment>> = {
   'Debian’s unit': {
     env: `${DEBIAN}\nETCD_LISTEN_CLIENT_URLS=http://127.0.0.1:CLIENT\nETCD_ADVERTISE_CLIENT_URLS=http://127.0.0.1:CLIENT
 ETCD_LISTEN_PEER_URLS=http://127.0.0.1:PEER\nETCD_INITIAL_ADVERTISE_PEER_URLS=http://127.0.0.1:PEER`,
@@ -71,39 +71,39 @@ ETCD_UNSUPPORTED_ARCH=arm64`,
 
 describe('etcd’s command lines and environment files', () => {
   let files: Certificates;
-  let places: Readonly<Record<string, string>>;
+  let paths: Readonly<Record<string, string>>;
   beforeAll(async () => {
     files = await Certificates.create();
     const ca = await files.authority('ca');
     const server = await files.issue('server', ca, 'IP:127.0.0.1');
-    places = { 'CA.crt': ca.certFile, 'SERVER.crt': server.certFile, 'SERVER.key': server.keyFile };
+    paths = { 'CA.crt': ca.certFile, 'SERVER.crt': server.certFile, 'SERVER.key': server.keyFile };
   });
   afterAll(() => files.remove());
 
-  test.each(Object.entries(STARTS))('%s', async (_, { env = '', args = '', warnings = [] }) => {
+  test.each(Object.entries(DEPLOYMENTS))('%s', async (_, { env = '', args = '', warnings = [] }) => {
     const cwd = scratch();
     const [client, peerPort, metrics] = [await claimPort(), await claimPort(), await claimPort()];
-    const here = (text: string) =>
+    const substitute = (text: string) =>
       Object.entries({
-        ...places,
+        ...paths,
         DIR: `${cwd}/etcd`,
         CLIENT: String(client),
         PEER: String(peerPort),
         METRICS: String(metrics),
       }).reduce(
-        (adapted, [name, place]) =>
-          adapted.replaceAll(new RegExp(`(?<![A-Z_])${name}(?![A-Z_])`, 'g'), place),
+        (adapted, [name, replacement]) =>
+          adapted.replaceAll(new RegExp(`(?<![A-Z_])${name}(?![A-Z_])`, 'g'), replacement),
         text,
       );
-    const variables = [...here(env).matchAll(/^(\w+)="?(.*?)"?$/gm)].map(([, name, value]) => [name, value]);
-    const words = here(args)
+    const variables = [...substitute(env).matchAll(/^(\w+)="?(.*?)"?$/gm)].map(([, name, value]) => [name, value]);
+    const argv = substitute(args)
       .split(/\s+/)
-      .filter((word) => word !== '');
-    const daemon = spawnConfetd([...words, '--no-render'], { cwd, env: Object.fromEntries(variables) });
+      .filter((arg) => arg !== '');
+    const daemon = spawnConfetd([...argv, '--no-render'], { cwd, env: Object.fromEntries(variables) });
     const isSecure = args.includes('--cert-file');
     const flags = isSecure
       ? ['--cacert', 'CA.crt', '--cert', 'SERVER.crt', '--key', 'SERVER.key'].map(
-          (word) => places[word] ?? word,
+          (arg) => paths[arg] ?? arg,
         )
       : [];
     const endpoint = `${isSecure ? 'https' : 'http'}://127.0.0.1:${client}`;
@@ -129,7 +129,7 @@ describe('etcd’s command lines and environment files', () => {
 });
 
 test.skipIf(peer('etcd') === undefined)(
-  'etcd’s data directory is refused with the command that moves its keys',
+  'rejects etcd’s data directory, and prints the command that migrates its keys',
   async () => {
     const etcd = await startEtcd();
     try {
@@ -138,16 +138,16 @@ test.skipIf(peer('etcd') === undefined)(
           200,
         );
       await post('kv/put', '{"key":"YQ==","value":"Yg=="}');
-      // Writes everything to the database, as a regular end does.
+      // Defragmenting flushes everything to the database, as a graceful shutdown does.
       await post('maintenance/defragment', '{}');
       await etcd.kill();
       const cwd = scratch();
-      const { process: refused } = await Daemon.spawn({ dataDir: etcd.dataDir, args: ['--no-render'] });
-      expect((await refused.exited).code).toBe(78);
+      const { process: rejected } = await Daemon.spawn({ dataDir: etcd.dataDir, args: ['--no-render'] });
+      expect((await rejected.exited).code).toBe(78);
       const [, command = ''] =
-        /stop etcd and create a member .* with `confetctl (.*)`/.exec(refused.output) ?? [];
+        /stop etcd and create a member .* with `confetctl (.*)`/.exec(rejected.output) ?? [];
       const restored = await confetctl(command.replace('NEW-DIRECTORY', 'new').split(' '), { cwd });
-      expect(restored, refused.output).toMatchObject({ code: 0 });
+      expect(restored, rejected.output).toMatchObject({ code: 0 });
       const daemon = await Daemon.start({ dataDir: join(cwd, 'new'), args: ['--no-render'] });
       expect((await daemon.confetctl('get', 'a')).stdout).toBe('a\nb\n');
       await daemon.stop();

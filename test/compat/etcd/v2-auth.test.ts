@@ -5,10 +5,10 @@ import { type Server, startServer } from './servers.js';
 const ROOT = 'root:r';
 const WEB = 'web:w';
 
-/** The bodies with which etcd 3.4 refuses a request for keys, and any other request. */
-const KEY_REFUSED =
+/** The responses with which etcd 3.4 denies a request for keys, and any other request. */
+const KEY_DENIED =
   '401 {"errorCode":110,"message":"The request requires user authentication","cause":"Insufficient credentials","index":0}';
-const REFUSED = '401 {"message":"Insufficient credentials"}';
+const DENIED = '401 {"message":"Insufficient credentials"}';
 
 let server: Server & { stop(): Promise<void> };
 
@@ -51,24 +51,24 @@ test('a user of the v3 API logs in through v2, and gets the responses of etcd 3.
 });
 
 test.each([
-  ['PUT', '/keys/web/a', 'web:bad', KEY_REFUSED],
-  ['PUT', '/keys/web/a', undefined, KEY_REFUSED],
-  ['PUT', '/keys/other', WEB, KEY_REFUSED],
-  ['GET', '/keys/?recursive=true', WEB, KEY_REFUSED],
-  ['GET', '/keys/other?wait=true', WEB, KEY_REFUSED],
-  ['DELETE', '/members/77', WEB, REFUSED],
-])('%s %s as %s is refused', async (method, path, login, refusal) => {
-  expect(await request(method, path, login)).toBe(refusal);
+  ['PUT', '/keys/web/a', 'web:bad', KEY_DENIED],
+  ['PUT', '/keys/web/a', undefined, KEY_DENIED],
+  ['PUT', '/keys/other', WEB, KEY_DENIED],
+  ['GET', '/keys/?recursive=true', WEB, KEY_DENIED],
+  ['GET', '/keys/other?wait=true', WEB, KEY_DENIED],
+  ['DELETE', '/members/77', WEB, DENIED],
+])('%s %s as %s is denied', async (method, path, login, expected) => {
+  expect(await request(method, path, login)).toBe(expected);
 });
 
 test('not even root disables authentication through v2', async () => {
   expect(await request('DELETE', '/auth/enable', ROOT)).toMatch(/^410 .*v3 API/);
-  expect(await request('PUT', '/keys/other')).toBe(KEY_REFUSED);
+  expect(await request('PUT', '/keys/other')).toBe(KEY_DENIED);
 });
 
 test('requests without credentials have the permissions of the user guest', async () => {
-  expect(await request('PUT', '/keys/web/guest')).toBe(KEY_REFUSED);
+  expect(await request('PUT', '/keys/web/guest')).toBe(KEY_DENIED);
   await administer(`--user ${ROOT} user add guest --no-password`, `--user ${ROOT} user grant-role guest web`);
   expect(await request('PUT', '/keys/web/guest')).toMatch(/^201 /);
-  expect(await request('PUT', '/keys/other')).toBe(KEY_REFUSED);
+  expect(await request('PUT', '/keys/other')).toBe(KEY_DENIED);
 });

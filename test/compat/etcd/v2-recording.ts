@@ -66,7 +66,7 @@ export async function replay(endpoint: string, { steps }: Group): Promise<readon
       open.set(step.bg, { step, response });
       continue;
     }
-    const got = shape(response, await textOf(response), base, sent.p?.includes('sorted=true') === true);
+    const got = normalizeResponse(response, await readBody(response), base, sent.p?.includes('sorted=true') === true);
     if (step.want !== undefined) compared.push({ request: `${sent.m} ${sent.p}`, want: step.want, got });
   }
   return compared;
@@ -74,10 +74,10 @@ export async function replay(endpoint: string, { steps }: Group): Promise<readon
 
 /** Resolves when the headers have arrived. */
 function send(endpoint: string, { m, p = '/', form, body, h }: Step, base: number): Promise<IncomingMessage> {
-  const place = (text: string) =>
+  const resolveIndexes = (text: string) =>
     text.replace(/\{\+(-?\d+)\}/g, (_, index: string) => String(base + Number(index)));
   const fields = form && new URLSearchParams(form);
-  for (const [name, value] of Object.entries(form ?? {})) fields?.set(name, place(value));
+  for (const [name, value] of Object.entries(form ?? {})) fields?.set(name, resolveIndexes(value));
   const content = fields?.toString() ?? body;
   const type = fields === undefined ? {} : { 'Content-Type': 'application/x-www-form-urlencoded' };
   const [host = '', port = ''] = endpoint.split(':');
@@ -86,7 +86,7 @@ function send(endpoint: string, { m, p = '/', form, body, h }: Step, base: numbe
       host,
       port,
       method: m,
-      path: place(p),
+      path: resolveIndexes(p),
       headers: {
         ...type,
         ...h,
@@ -97,7 +97,7 @@ function send(endpoint: string, { m, p = '/', form, body, h }: Step, base: numbe
   });
 }
 
-async function textOf(response: IncomingMessage): Promise<string> {
+async function readBody(response: IncomingMessage): Promise<string> {
   let text = '';
   for await (const chunk of response.setEncoding('utf8')) text += chunk;
   return text;
@@ -114,7 +114,7 @@ const HEADERS = [
 const INDEXES = new Set(['modifiedIndex', 'createdIndex', 'index']);
 
 /** A response with indexes relative to `base`, and without times. */
-function shape(
+function normalizeResponse(
   { statusCode = 0, headers }: IncomingMessage,
   text: string,
   base: number,

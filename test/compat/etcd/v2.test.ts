@@ -18,29 +18,29 @@ const set = async (path: string, value: string): Promise<number> => {
 };
 
 const groups = readRecording();
-/** The first elements of all paths in the recording: hidden ones aren't listed. */
-const used = new Set(
+/** The top-level keys of the recording. They are deleted by name, because a listing omits hidden keys. */
+const topLevelKeys = new Set(
   groups.flatMap(({ steps }) => steps.map(({ p }) => /^\/v2\/keys\/+([^/?]+)/.exec(p ?? '')?.[1] ?? '')),
 );
 
 beforeEach(async () => {
-  for (const name of used)
+  for (const name of topLevelKeys)
     if (!/^(\.|%2F)?$/.test(name)) await keys(`/${name}?recursive=true`, { method: 'DELETE' });
   expect(await (await keys('/')).json()).toEqual({ action: 'get', node: { dir: true } });
 });
 
-/** etcd forgets events after 1,000 others; confetd keeps them until they are compacted. */
-const isForgotten = (step: Group['steps'][number]) =>
+/** etcd keeps only the last 1,000 events; confetd keeps events until they are compacted. */
+const expectsClearedEvent = (step: Group['steps'][number]) =>
   JSON.stringify(step.want?.body ?? '').includes('"errorCode":401');
 
 test('the recording is complete', () => {
   expect(groups.flatMap(({ steps }) => steps.filter(({ want }) => want !== undefined))).toHaveLength(221);
-  expect(groups.flatMap(({ steps }) => steps.filter(isForgotten))).toHaveLength(1);
+  expect(groups.flatMap(({ steps }) => steps.filter(expectsClearedEvent))).toHaveLength(1);
 });
 
 for (const { group, steps } of groups) {
-  test(`as etcd 3.4 responds: ${group}`, async () => {
-    const kept = steps.filter((step) => !isForgotten(step));
+  test(`responds like etcd 3.4: ${group}`, async () => {
+    const kept = steps.filter((step) => !expectsClearedEvent(step));
     const compared = await replay(server.endpoint, { group, steps: kept });
     expect(compared).not.toEqual([]);
     for (const { request, want, got } of compared) expect(got, request).toEqual(want);
@@ -57,9 +57,9 @@ test('an event can be waited for until it is compacted', async () => {
   const rpc = new Rpc(server.endpoint);
   const compacted = await rpc.outcome(KVService.compact, CompactionRequest.fromPartial({ revision: second }));
   expect(compacted).toHaveProperty('response');
-  const refused = await wait(first);
-  expect([refused.status, refused.headers.get('x-etcd-index')]).toEqual([400, String(third)]);
-  expect(await refused.json()).toEqual({
+  const rejected = await wait(first);
+  expect([rejected.status, rejected.headers.get('x-etcd-index')]).toEqual([400, String(third)]);
+  expect(await rejected.json()).toEqual({
     errorCode: 401,
     message: 'The event in requested index is outdated and cleared',
     cause: `the requested history has been cleared [${second}/${first}]`,

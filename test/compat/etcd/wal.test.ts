@@ -8,13 +8,13 @@ import { Wal } from '../../../src/store/wal/wal.js';
 import { startEtcd } from '../../support/etcd.js';
 import { peer, peers } from '../../support/peers.js';
 
-describe.skipIf(!peers('etcd', 'etcdctl'))('etcd', () => {
+describe.skipIf(!peers('etcd', 'etcdctl'))('the WAL format', () => {
   const etcdctl = (endpoint: string, ...args: string[]) =>
     execFileSync(peer('etcdctl') as string, ['--endpoints', endpoint, ...args], {
       encoding: 'utf8',
     });
 
-  it('its log is read here, and a log written here is read by it: the same keys come out', async () => {
+  it('confetd reads etcd’s WAL, and etcd recovers the same keys from a WAL that confetd wrote', async () => {
     const etcd = await startEtcd();
     try {
       for (let count = 0; count < 20; count++)
@@ -30,7 +30,7 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('etcd', () => {
       expect(entries.filter(({ data }) => data.includes('key'))).toHaveLength(20);
       expect(hardState?.commit).toBeGreaterThanOrEqual(20);
 
-      // Its database goes too, so that everything it knows afterwards comes from the log written here.
+      // Delete the database too, so that etcd has to recover everything from the rewritten WAL.
       await rm(join(etcd.dataDir, 'member/snap'), { recursive: true });
       await rename(directory, `${directory}.theirs`);
       const ours = await Wal.create(disk, directory, metadata, options);

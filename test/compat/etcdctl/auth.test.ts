@@ -11,7 +11,7 @@ const DENIED = 'Error: etcdserver: permission denied';
 const NO_USER = 'Error: etcdserver: user name is empty';
 const FAILED = 'Error: etcdserver: authentication failed, invalid user ID or password';
 
-/** Commands with their output, or their last line of errors, as recorded with etcd. */
+/** Commands with their output or their last error line, as recorded with etcd. */
 const SESSION: readonly (readonly [command: string, output: string])[] = [
   ['user add root:pw', 'User root created\n'],
   ['auth enable', 'Authentication Enabled\n'],
@@ -90,7 +90,7 @@ test('health checks and metrics need no user', async () => {
   await daemon.stop();
 });
 
-test('a lost password of root can be replaced', async () => {
+test('a lost root password can be replaced', async () => {
   const file = join(scratch(), 'password');
   writeFileSync(file, 'lost\n');
   const daemon = await Daemon.start({ args: ['--no-render', '--root-password-file', file] });
@@ -106,7 +106,7 @@ test('a lost password of root can be replaced', async () => {
   await daemon.stop();
 });
 
-test('root gets a password although he was created without one', async () => {
+test('--root-password-file sets a password for a root user that was created without one', async () => {
   const daemon = await Daemon.start({ args: ['--no-render'] });
   for (const command of ['user add root --no-password', 'user grant-role root root', 'auth enable'])
     expect((await daemon.confetctl(...command.split(' '))).code, command).toBe(0);

@@ -8,7 +8,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
   'etcdctl on %s: members, status, health',
   (kind) => {
     let server: Server & { stop(): Promise<void> };
-    /** confetd serves the API of this etcd. */
+    /** confetd reports the version of etcd whose API it implements. */
     const version = kind === 'etcd' ? (etcdVersion() ?? '') : '3.6.17';
     const ctl = (...args: readonly string[]) => output(server, ...args);
     beforeAll(async () => {
@@ -29,8 +29,8 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
       );
     });
 
-    test('endpoint status: one leader, its indexes equal and growing', async () => {
-      const status = async () => JSON.parse(await ctl('endpoint', 'status', '-w', 'json').then(exactIds))[0];
+    test('endpoint status: the member is the leader, and its Raft index is applied and grows with a put', async () => {
+      const status = async () => JSON.parse(await ctl('endpoint', 'status', '-w', 'json').then(quoteIds))[0];
       const before = await status();
       expect(before.Endpoint).toBe(server.endpoint);
       const { Status } = before;
@@ -78,7 +78,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
       );
     });
 
-    test('alarms: none, and disarming none', async () => {
+    test('alarm list and alarm disarm print nothing without alarms', async () => {
       expect(await ctl('alarm', 'list')).toBe('');
       expect(await ctl('alarm', 'disarm')).toBe('');
     });
@@ -95,7 +95,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
   },
 );
 
-/** IDs as text, since they don't fit a JavaScript number. */
-function exactIds(json: string): string {
+/** Quotes the IDs in JSON, since they don't fit a JavaScript number. */
+function quoteIds(json: string): string {
   return json.replace(/:(\d{16,})/g, ':"$1"');
 }

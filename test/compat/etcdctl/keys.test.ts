@@ -4,7 +4,7 @@ import { CLUSTER_ID, etcdctl, KINDS, MEMBER_ID, output, type Server, startServer
 
 const IDS = `"cluster_id":${CLUSTER_ID},"member_id":${MEMBER_ID}`;
 
-/** Stock etcdctl reads and writes keys: every expectation holds for the real server, to the byte. */
+/** Stock etcdctl reads and writes keys. Every expected output matches a real etcd byte for byte. */
 describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: keys', (kind) => {
   let server: Server & { stop(): Promise<void> };
   const ctl = (...args: readonly string[]) => output(server, ...args);
@@ -13,8 +13,8 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: keys'
   });
   afterAll(() => server?.stop());
 
-  // The only one that knows the store's revision, so it goes first.
-  test('a new store’s first put makes revision 2, as JSON with default identities', async () => {
+  // This test depends on the store's revision, so it runs first.
+  test('the first put creates revision 2, and headers have the default IDs', async () => {
     expect(await ctl('get', 'foo')).toBe('');
     expect(await ctl('put', 'foo', 'bar')).toBe('OK\n');
     expect(await ctl('get', 'foo', '-w', 'json')).toBe(
@@ -44,13 +44,14 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: keys'
     expect(await etcdctl(server, ['get', 'pg/nothing'])).toMatchObject({ code: 0, stdout: '', stderr: '' });
   });
 
-  test('table is no format of get, and says so', async () => {
+  test('get rejects the table format', async () => {
     const { code, stderr } = await etcdctl(server, ['get', 'pg/foo', '-w', 'table']);
     expect([code, stderr]).toEqual([4, 'Error: table not supported as output format\n']);
   });
 
   test('the tutorial’s JSON without quotes arrives as the shell splits it', async () => {
-    // etcdctl put json {"a": "b", "c": 1}: the shell takes the quotes and splits at blanks; etcdctl takes two words.
+    // In `etcdctl put json {"a": "b", "c": 1}`, the shell strips the quotes and splits at spaces, and etcdctl uses only
+    // the first two arguments.
     expect(await ctl('put', 'json', '{a:', 'b,', 'c:', '1}')).toBe('OK\n');
     expect(await ctl('get', 'json')).toBe('json\n{a:\n');
     expect(await ctl('put', 'json', '{name:me,list:[1,2]}')).toBe('OK\n');
@@ -65,7 +66,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: keys'
     expect(await ctl('get', 'empty')).toBe('empty\n\n');
   });
 
-  test('prefixes, in byte order', async () => {
+  test('get returns prefixes and ranges in byte order', async () => {
     for (const key of [
       'node',
       'service',
@@ -105,7 +106,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: keys'
     expect([counted.count, counted.more, counted.kvs.length]).toEqual([9, true, 2]);
   });
 
-  test('del says how many', async () => {
+  test('del prints the number of deleted keys', async () => {
     for (const key of ['web1', 'web2', 'web3']) await ctl('put', key, 'x');
     expect(await ctl('get', 'web', '--prefix')).toBe('web1\nx\nweb2\nx\nweb3\nx\n');
     expect(await ctl('del', 'web')).toBe('0\n');
@@ -115,7 +116,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: keys'
     expect(await ctl('get', 'one')).toBe('');
   });
 
-  test('a trailing slash names another key; with --prefix both jobs', async () => {
+  test('a key with a trailing slash matches its children only with --prefix', async () => {
     await ctl('put', '/project/jobs/a', '1');
     await ctl('put', '/project/jobs/b', '2');
     expect(await ctl('get', '/project/jobs/')).toBe('');
@@ -123,7 +124,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: keys'
     expect(await ctl('del', '/project/jobs/', '--prefix')).toBe('2\n');
   });
 
-  test('txn: either branch, its responses in order', async () => {
+  test('txn runs either branch, and prints the responses in order', async () => {
     await ctl('put', 'balance', '10');
     const txn = async (input: string) => (await etcdctl(server, ['txn'], { input })).stdout;
     expect(
@@ -140,7 +141,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: keys'
     ]);
   });
 
-  test('old revisions until they are compacted, and etcd’s errors', async () => {
+  test('get reads old revisions until they are compacted, and errors match etcd’s', async () => {
     await ctl('put', 'hist', 'one');
     const { header } = JSON.parse(await ctl('put', 'hist', 'two', '-w', 'json'));
     expect(await ctl('get', 'hist', '--rev', String(header.revision - 1))).toBe('hist\none\n');

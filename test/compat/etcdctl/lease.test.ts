@@ -3,7 +3,7 @@ import { LockService } from '../../../src/proto/generated/etcd_lock.js';
 import { eventually } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 import { bytes, Rpc } from '../etcd/rpc.js';
-import { etcdctl, etcdctlGoing, KINDS, output, type Server, startServer } from '../etcd/servers.js';
+import { etcdctl, spawnEtcdctl, KINDS, output, type Server, startServer } from '../etcd/servers.js';
 
 describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
   'etcdctl on %s: leases, locks, elections',
@@ -22,10 +22,10 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
       return id?.[1] ?? '';
     }
 
-    test('grant, put, timetolive, list, revoke: one lease, many keys, gone in one revision', async () => {
+    test('grant, put, timetolive, list and revoke; revoking deletes all attached keys in one revision', async () => {
       expect(await ctl('lease', 'list')).toBe('found 0 leases\n');
       const id = await grant(200);
-      // The member's low two bytes lead a lease's ID.
+      // A lease ID starts with the low two bytes of the member ID.
       expect(id.slice(0, 4)).toBe('694d');
       for (const key of ['l/a', 'l/b', 'l/c']) expect(await ctl('put', key, 'x', '--lease', id)).toBe('OK\n');
       await ctl('put', 'l/b', 'detached');
@@ -60,10 +60,10 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
       const text = await ctl('lease', 'grant', '1');
       const id = /^lease ([0-9a-f]{16}) granted with TTL\(2s\)\n$/.exec(text)?.[1] ?? '';
       await ctl('put', 'brief', 'x', '--lease', id);
-      const began = Date.now();
-      const watch = etcdctlGoing(server, 'watch', 'brief', '--rev', '2');
+      const startedAt = Date.now();
+      const watch = spawnEtcdctl(server, 'watch', 'brief', '--rev', '2');
       await watch.printed('DELETE\nbrief\n', 15_000);
-      expect(Date.now() - began).toBeGreaterThan(1_000);
+      expect(Date.now() - startedAt).toBeGreaterThan(1_000);
       await watch.end('SIGKILL');
       expect(await ctl('get', 'brief')).toBe('');
       expect(await ctl('lease', 'timetolive', id)).toBe(`lease ${id} already expired\n`);
@@ -73,8 +73,8 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
       const id = await grant(2);
       await ctl('put', 'kept', 'x', '--lease', id);
       const line = `lease ${id} keepalived with TTL(2)\n`;
-      const keep = etcdctlGoing(server, 'lease', 'keep-alive', id);
-      // One about every third of the TTL: five of them last longer than it.
+      const keep = spawnEtcdctl(server, 'lease', 'keep-alive', id);
+      // A renewal is sent about every third of the TTL, so five renewals outlast it.
       await keep.until(() => keep.stdout.length >= 5 * line.length, 'five renewals');
       expect(keep.stdout.slice(0, 5 * line.length)).toBe(line.repeat(5));
       expect(await ctl('get', 'kept')).toBe('kept\nx\n');
@@ -85,18 +85,18 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
       expect(await ctl('get', 'kept')).toBe('');
     });
 
-    test('lock: the second waits until the first goes', async () => {
-      const first = etcdctlGoing(server, 'lock', 'mutex1');
-      const held = await first.printed(/^mutex1\/[0-9a-f]+\n/);
-      const second = etcdctlGoing(server, 'lock', 'mutex1');
+    test('lock: the second client waits until the first releases the lock', async () => {
+      const first = spawnEtcdctl(server, 'lock', 'mutex1');
+      const firstKey = await first.printed(/^mutex1\/[0-9a-f]+\n/);
+      const second = spawnEtcdctl(server, 'lock', 'mutex1');
       await eventually(async () => {
         const { count } = JSON.parse(await ctl('get', '--prefix', 'mutex1/', '-w', 'json'));
         expect(count).toBe(2);
       });
       expect(second.stdout).toBe('');
       await first.end('SIGINT');
-      const taken = await second.printed(/^mutex1\/[0-9a-f]+\n/);
-      expect(taken).not.toBe(held);
+      const secondKey = await second.printed(/^mutex1\/[0-9a-f]+\n/);
+      expect(secondKey).not.toBe(firstKey);
       await second.end('SIGINT');
       expect(await ctl('get', '--prefix', 'mutex1/')).toBe('');
     });
@@ -104,16 +104,16 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
     test('etcdctl and clients of the Lock service exclude each other, also when the holder is killed', async () => {
       const rpc = new Rpc(server.endpoint);
       const lock = () => rpc.call(LockService.lock, { name: bytes('shared'), lease: 0n });
-      const waiting = async (places: number) => {
+      const expectQueueLength = async (expectedCount: number) => {
         const { count } = JSON.parse(await ctl('get', '--prefix', 'shared/', '-w', 'json'));
-        expect(count).toBe(places);
+        expect(count).toBe(expectedCount);
       };
-      const first = etcdctlGoing(server, 'lock', 'shared', '--ttl', '2');
+      const first = spawnEtcdctl(server, 'lock', 'shared', '--ttl', '2');
       await first.printed(/^shared\/[0-9a-f]+\n/);
       const second = lock();
-      await eventually(() => waiting(2));
-      const third = etcdctlGoing(server, 'lock', 'shared');
-      await eventually(() => waiting(3));
+      await eventually(() => expectQueueLength(2));
+      const third = spawnEtcdctl(server, 'lock', 'shared');
+      await eventually(() => expectQueueLength(3));
       await first.end('SIGKILL');
       const { key } = await second;
       expect(third.stdout).toBe('');
@@ -133,10 +133,10 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
     });
 
     test('elect: one leader, the next when it resigns, and listeners see both', async () => {
-      const listener = etcdctlGoing(server, 'elect', '-l', 'chief');
-      const first = etcdctlGoing(server, 'elect', 'chief', 'anna');
+      const listener = spawnEtcdctl(server, 'elect', '-l', 'chief');
+      const first = spawnEtcdctl(server, 'elect', 'chief', 'anna');
       await first.printed(/^chief\/[0-9a-f]+\nanna\n/);
-      const second = etcdctlGoing(server, 'elect', 'chief', 'bert');
+      const second = spawnEtcdctl(server, 'elect', 'chief', 'bert');
       await eventually(async () => {
         const { count } = JSON.parse(await ctl('get', '--prefix', 'chief/', '-w', 'json'));
         expect(count).toBe(2);

@@ -4,10 +4,10 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { RangeResponse } from '../../../src/proto/generated/etcd_rpc.js';
 import { eventually } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
-import { etcdctl, etcdctlGoing, output, type Server, startServer } from '../etcd/servers.js';
+import { etcdctl, spawnEtcdctl, output, type Server, startServer } from '../etcd/servers.js';
 
 describe.skipIf(peer('etcdctl') === undefined)(
-  'what confetctl leaves to stock etcdctl',
+  'commands that only stock etcdctl has',
   { timeout: 90_000 },
   () => {
     let server: Server & { stop(): Promise<void> };
@@ -34,7 +34,7 @@ describe.skipIf(peer('etcdctl') === undefined)(
       const mirrored = (expected: string) =>
         eventually(async () => expect(await output(destination, 'get', '--prefix', '')).toBe(expected));
       await output(server, 'put', '/app/a', '1');
-      const mirror = etcdctlGoing(server, 'make-mirror', '--prefix=/app/', destination.endpoint);
+      const mirror = spawnEtcdctl(server, 'make-mirror', '--prefix=/app/', destination.endpoint);
       await mirrored('/app/a\n1\n');
       await output(server, 'put', '/app/b', '2');
       await output(server, 'del', '/app/a');
@@ -50,7 +50,7 @@ describe.skipIf(peer('etcdctl') === undefined)(
     });
 
     test('check perf', async () => {
-      const check = etcdctlGoing(server, 'check', 'perf', '--prefix=/perf/');
+      const check = spawnEtcdctl(server, 'check', 'perf', '--prefix=/perf/');
       await eventually(async () =>
         expect(await output(server, 'get', '--prefix', '/perf/', '--limit=1', '--keys-only')).not.toBe(''),
       );

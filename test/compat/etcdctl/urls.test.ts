@@ -3,9 +3,9 @@ import { run } from '../../support/child.js';
 import { Daemon } from '../../support/daemon.js';
 import { startEtcd } from '../../support/etcd.js';
 import { peer } from '../../support/peers.js';
-import { etcdctl, etcdctlGoing, KINDS, output, type Server } from '../etcd/servers.js';
+import { etcdctl, spawnEtcdctl, KINDS, output, type Server } from '../etcd/servers.js';
 
-/** Servers that advertise where they listen, for `--cluster`. */
+/** Starts a server that advertises the URL it listens on, which `--cluster` needs. */
 async function start(kind: Server['kind']): Promise<Server & { stop(): Promise<void> }> {
   if (kind === 'etcd') {
     const etcd = await startEtcd();
@@ -15,14 +15,14 @@ async function start(kind: Server['kind']): Promise<Server & { stop(): Promise<v
   return { kind, endpoint: daemon.endpoint, stop: async () => void (await daemon.stop()) };
 }
 
-/** The endpoint as a person may write it. */
+/** The ways in which users write an endpoint. */
 const FORMS: readonly (readonly [string, (endpoint: string) => string])[] = [
   ['HOST:PORT', (endpoint) => endpoint],
   ['http://HOST:PORT', (endpoint) => `http://${endpoint}`],
   ['http://HOST:PORT/', (endpoint) => `http://${endpoint}/`],
 ];
 
-/** Some commands dial with the URL as it is, which then is the authority of their requests. */
+/** Some commands dial the URL verbatim, so it becomes the :authority of their requests. */
 describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: endpoints', (kind) => {
   let real: Server & { stop(): Promise<void> };
   beforeAll(async () => {
@@ -30,11 +30,11 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: endpo
   });
   afterAll(() => real?.stop());
 
-  describe.each(FORMS)('written %s', (_form, written) => {
+  describe.each(FORMS)('written as %s', (_form, formatEndpoint) => {
     let server: Server;
     const ctl = (...args: readonly string[]) => output(server, ...args);
     beforeAll(() => {
-      server = { kind, endpoint: written(real.endpoint) };
+      server = { kind, endpoint: formatEndpoint(real.endpoint) };
     });
 
     test('endpoint status, hashkv and health', async () => {
@@ -48,12 +48,12 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: endpo
 
     test('endpoint status and hashkv --cluster, whose endpoints are the members’ URLs', async () => {
       for (const command of ['status', 'hashkv']) {
-        const answers = JSON.parse(await ctl('endpoint', command, '--cluster', '-w', 'json'));
-        expect(answers).toMatchObject([{ Endpoint: `http://${real.endpoint}` }]);
+        const responses = JSON.parse(await ctl('endpoint', command, '--cluster', '-w', 'json'));
+        expect(responses).toMatchObject([{ Endpoint: `http://${real.endpoint}` }]);
       }
     });
 
-    test('move-leader asks who leads before it is refused', async () => {
+    test('move-leader finds the leader, which rejects an unknown transferee', async () => {
       const { stderr } = await etcdctl(server, ['move-leader', '123']);
       expect(stderr).toContain('Error: etcdserver: bad leader transferee');
     });
@@ -62,7 +62,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: endpo
       expect(await ctl('put', 'u', 'v')).toBe('OK\n');
       expect(await ctl('get', 'u')).toBe('u\nv\n');
       const { header } = JSON.parse(await ctl('get', 'u', '-w', 'json'));
-      const watch = etcdctlGoing(server, 'watch', 'u', '--rev', String(header.revision + 1));
+      const watch = spawnEtcdctl(server, 'watch', 'u', '--rev', String(header.revision + 1));
       await ctl('put', 'u', 'w');
       await watch.until(() => watch.stdout === 'PUT\nu\nw\n', 'the change');
       await watch.end('SIGKILL');
@@ -70,7 +70,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: endpo
     });
 
     test('a client that is idle at first', async () => {
-      // It connects, and a second later reads what to ask for.
+      // etcdctl connects at once, but gets its request from standard input a second later.
       const late = '(sleep 1; printf "\\nput idle first\\n\\n\\n") | "$@"';
       const program = peer('etcdctl') ?? 'etcdctl';
       const args = ['-c', late, 'sh', program, '--endpoints', server.endpoint, 'txn'];

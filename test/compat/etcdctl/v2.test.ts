@@ -6,7 +6,7 @@ import { Daemon, scratch } from '../../support/daemon.js';
 import { NIGHTLY } from '../../support/nightly.js';
 import { etcdctlWithApi2 } from '../../support/peers.js';
 
-interface Outcome {
+interface CommandResult {
   readonly out: string;
   readonly err: string;
   readonly code: number | null | 'still running';
@@ -20,7 +20,7 @@ interface Step {
   readonly join?: string;
   /** Seconds. */
   readonly sleep?: number;
-  readonly want?: Outcome;
+  readonly want?: CommandResult;
 }
 
 interface Group {
@@ -28,18 +28,18 @@ interface Group {
   readonly steps: readonly Step[];
 }
 
-/** The others run at night: each command is a process. */
-const ALWAYS = ['v2-basic', 'v2-cas', 'v2-exec-watch'];
+/** The other groups run only nightly, because each command starts a process. */
+const QUICK_GROUPS = ['v2-basic', 'v2-cas', 'v2-exec-watch'];
 
 /** What etcdctl 3.4.23 prints against etcd 3.4.23. IDs, ports and indexes are masked, and listings are sorted. */
 const GROUPS = readFileSync(join(import.meta.dirname, '../../support/fixtures/etcdctl/api-2.jsonl'), 'utf8')
   .trimEnd()
   .split('\n')
   .map((line): Group => JSON.parse(line))
-  .filter(({ group }) => NIGHTLY || ALWAYS.includes(group));
+  .filter(({ group }) => NIGHTLY || QUICK_GROUPS.includes(group));
 
-/** Where etcdctl drops words of the command line, confetctl does what they say. */
-const BETTER: Readonly<Record<string, string>> = {
+/** Commands in which etcdctl ignores some arguments, with the output of confetctl, which honours them. */
+const CORRECTED_OUTPUT: Readonly<Record<string, string>> = {
   // etcdctl ignores flags after the directory if another flag precedes it.
   'etcdctl ls -p / --recursive': '/foo/\n/foo/bar\n/message1\n',
   // etcdctl takes the last word for the key if no flag precedes the first one, so it never runs the command.
@@ -81,41 +81,41 @@ describe.each([
     for (const { c: line = '', bg, join: joined, sleep = 0, want } of steps) {
       await pause(sleep * 1_000);
       if (bg !== undefined) {
-        // Changes before the watch has begun are not missed.
-        const watch = line.replace(/watch/, `watch --after-index ${await indexOf(daemon)}`);
+        // With --after-index, the watch also sees changes that are made while it starts.
+        const watch = line.replace(/watch/, `watch --after-index ${await currentIndex(daemon)}`);
         background.set(bg, {
           line,
           child: new Child('sh', ['-c', `exec ${watch}`], { cwd: directory, env }),
         });
       }
       if (want === undefined) continue;
-      const ran = background.get(joined ?? '') ?? {
+      const command = background.get(joined ?? '') ?? {
         line,
         child: new Child('sh', ['-c', line], { cwd: directory, env, input: '' }),
       };
       const expected =
-        client === 'confetctl' ? { ...want, out: BETTER[ran.line] ?? OWN_HELP[ran.line] ?? want.out } : want;
-      expect({ line: ran.line, ...(await outcome(ran, daemon, expected)) }).toEqual({
-        line: ran.line,
+        client === 'confetctl' ? { ...want, out: CORRECTED_OUTPUT[command.line] ?? OWN_HELP[command.line] ?? want.out } : want;
+      expect({ line: command.line, ...(await waitForResult(command, daemon, expected)) }).toEqual({
+        line: command.line,
         ...expected,
       });
     }
   });
 });
 
-/** Waits for the end of a command, or for its output if it is expected to go on. */
-async function outcome(
+/** Waits until a command exits, or until it has printed its output if it is expected to keep running. */
+async function waitForResult(
   { line, child }: { readonly line: string; readonly child: Child },
   daemon: Daemon,
-  want: Outcome,
-): Promise<Outcome> {
+  want: CommandResult,
+): Promise<CommandResult> {
   const printed = () => ({ out: mask(child.stdout, daemon, line), err: mask(child.stderr, daemon, line) });
   if (want.code !== 'still running') {
     const { code } = await child.exited;
     return { ...printed(), code };
   }
   await child.until(() => printed().out === want.out, want.out);
-  // What must not be printed, or must not end the command, would follow at once.
+  // Leave time for unexpected output or an unexpected exit.
   await pause(200);
   const code = child.running ? want.code : (await child.exited).code;
   await child.end('SIGKILL');
@@ -124,17 +124,17 @@ async function outcome(
 
 /** Replaces what differs from run to run, as it was done when the recording was made. */
 function mask(text: string, { clientPort, peerPort }: Daemon, line: string): string {
-  const ofMembers = /member (add|list)|cluster-health/.test(line);
-  const masked = (ofMembers ? text.replace(/\b[0-9a-f]{10,16}\b/g, 'ID') : text)
+  const listsMembers = /member (add|list)|cluster-health/.test(line);
+  const masked = (listsMembers ? text.replace(/\b[0-9a-f]{10,16}\b/g, 'ID') : text)
     .replaceAll(String(clientPort), 'CLIENT')
     .replaceAll(String(peerPort), 'PEER')
     .replace(/(ETCD_INITIAL_CLUSTER=")(.*)"/, (_all, name, urls) => `${name}${urls.split(',').sort()}"`)
     .replace(/\[\d+\]$/gm, '[N]');
-  if (!ofMembers && !/\bls\b/.test(line)) return masked;
+  if (!listsMembers && !/\bls\b/.test(line)) return masked;
   return (masked.match(/.*\n/g) ?? []).sort().join('');
 }
 
-async function indexOf(daemon: Daemon): Promise<string | null> {
+async function currentIndex(daemon: Daemon): Promise<string | null> {
   return (await fetch(`${daemon.url}/v2/keys/`)).headers.get('x-etcd-index');
 }
 

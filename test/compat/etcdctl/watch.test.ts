@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { peer } from '../../support/peers.js';
-import { etcdctlGoing, KINDS, output, type Server, startServer } from '../etcd/servers.js';
+import { spawnEtcdctl, KINDS, output, type Server, startServer } from '../etcd/servers.js';
 
 describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: watch', (kind) => {
   let server: Server & { stop(): Promise<void> };
@@ -11,14 +11,16 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: watch
   });
   afterAll(() => server?.stop());
 
-  /** What a watch prints for the changes, from its first revision on: nothing depends on when it began. */
-  async function watched(
+  /**
+   * Asserts what a watch prints for `changes`. It starts at an explicit revision, so its start-up time doesn't matter.
+   */
+  async function expectWatchOutput(
     args: readonly string[],
     expected: string,
     changes: () => Promise<void>,
   ): Promise<void> {
     const from = (await revision()) + 1;
-    const watch = etcdctlGoing(server, 'watch', ...args, '--rev', String(from));
+    const watch = spawnEtcdctl(server, 'watch', ...args, '--rev', String(from));
     await changes();
     await watch.until(() => watch.stdout.length >= expected.length, 'its changes');
     expect(watch.stdout).toBe(expected);
@@ -26,7 +28,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: watch
   }
 
   test('PUT and DELETE, each with its key and value on lines of their own', async () => {
-    await watched(
+    await expectWatchOutput(
       ['stock1'],
       'PUT\nstock1\n10\nPUT\nstock1\n20\nDELETE\nstock1\n\nPUT\nstock1\n30\n',
       async () => {
@@ -40,19 +42,19 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: watch
     );
   });
 
-  test('--prefix, and a deletion of many in key order', async () => {
+  test('--prefix prints the events of a range delete in key order', async () => {
     const lines = ['PUT\nshop/b\n1\n', 'PUT\nshop/a\n2\n', 'DELETE\nshop/a\n\n', 'DELETE\nshop/b\n\n'];
-    await watched(['shop', '--prefix'], lines.join(''), async () => {
+    await expectWatchOutput(['shop', '--prefix'], lines.join(''), async () => {
       await ctl('put', 'shop/b', '1');
       await ctl('put', 'shop/a', '2');
       await ctl('del', 'shop/', '--prefix');
     });
   });
 
-  test('--prev-kv shows what was there', async () => {
+  test('--prev-kv prints the previous key and value', async () => {
     await ctl('put', 'pv', 'zero');
     await ctl('del', 'pv');
-    const watch = etcdctlGoing(server, 'watch', 'pv', '--prev-kv', '--rev', String((await revision()) + 1));
+    const watch = spawnEtcdctl(server, 'watch', 'pv', '--prev-kv', '--rev', String((await revision()) + 1));
     await ctl('put', 'pv', 'one');
     await ctl('put', 'pv', 'two');
     await ctl('del', 'pv');
@@ -61,20 +63,20 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: watch
     await watch.end('SIGKILL');
   });
 
-  test('from a revision: history, then what comes', async () => {
+  test('--rev replays the history, and then prints new events', async () => {
     await ctl('put', 'past', '1');
     const from = await revision();
     await ctl('put', 'past', '2');
-    const watch = etcdctlGoing(server, 'watch', 'past', '--rev', String(from));
+    const watch = spawnEtcdctl(server, 'watch', 'past', '--rev', String(from));
     await watch.until(() => watch.stdout === 'PUT\npast\n1\nPUT\npast\n2\n', 'the past');
     await ctl('put', 'past', '3');
     await watch.until(() => watch.stdout.endsWith('PUT\npast\n3\n'), 'the present');
     await watch.end('SIGKILL');
   });
 
-  test('from now on: a watch that was seen to run misses nothing after', async () => {
-    const watch = etcdctlGoing(server, 'watch', 'now/', '--prefix');
-    // It has no sign of having begun, but its first event.
+  test('without --rev, a watch misses nothing after its first event', async () => {
+    const watch = spawnEtcdctl(server, 'watch', 'now/', '--prefix');
+    // The first event is the only sign that the watch has started.
     for (let n = 0; watch.stdout === ''; n++) {
       await ctl('put', 'now/begun', String(n));
       if (n > 200) throw new Error('the watch never began');
@@ -85,11 +87,11 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: watch
     await watch.end('SIGKILL');
   });
 
-  test('a compacted start is refused with the revision', async () => {
+  test('a watch from a compacted revision is cancelled', async () => {
     await ctl('put', 'gone', '1');
     await ctl('put', 'gone', '2');
     await ctl('compaction', String(await revision()));
-    const watch = etcdctlGoing(server, 'watch', 'gone', '--rev', '2');
+    const watch = spawnEtcdctl(server, 'watch', 'gone', '--rev', '2');
     const { code } = await watch.exited;
     expect(code).not.toBe(0);
     expect(watch.output).toContain(
@@ -100,7 +102,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: watch
   test('a command per event, with the key and value in its environment', async () => {
     const from = String((await revision()) + 1);
     const script = 'echo "$ETCD_WATCH_EVENT_TYPE $ETCD_WATCH_KEY $ETCD_WATCH_VALUE"';
-    const watch = etcdctlGoing(server, 'watch', 'run', '--rev', from, '--', 'sh', '-c', script);
+    const watch = spawnEtcdctl(server, 'watch', 'run', '--rev', from, '--', 'sh', '-c', script);
     await ctl('put', 'run', 'it now');
     await watch.printed('"PUT" "run" "it now"\n');
     await watch.end('SIGKILL');

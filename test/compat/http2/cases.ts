@@ -5,21 +5,23 @@ import { frame, WINDOW_UPDATE } from '../../unit/server/http2-wire.js';
 import type { Kind } from '../etcd/servers.js';
 import { Connection } from './connection.js';
 import { request } from './request.js';
-import { Witness } from './witness.js';
+import { Canary } from './witness.js';
 
 type Setting = readonly [name: number, value: number];
 
-export interface Case {
-  /** Unique in all tests. */
-  readonly what: string;
-  /** Sent after the preface and the settings; a function is given the connection, for what the server has announced. */
+export interface ConformanceCase {
+  /** The test's title, unique among all cases. */
+  readonly title: string;
+  /**
+   * The bytes to send after the preface and SETTINGS. A function gets the connection, to read the server's settings.
+   */
   readonly sent: Buffer | readonly Buffer[] | ((connection: Connection) => Buffer | readonly Buffer[]);
   /**
    * The outcomes that the RFCs permit, separated by ` | `: `GOAWAY` with an error code for a connection error,
    * `RST_STREAM` with an error code for a stream error, `HTTP` or `grpc-status` with a number, or `ignored`.
    */
   readonly expected: string;
-  /** The stream whose outcome it is; 1 by default. */
+  /** The stream whose outcome is checked; 1 by default. */
   readonly stream?: number;
   /** The client's settings. */
   readonly settings?: readonly Setting[];
@@ -27,9 +29,9 @@ export interface Case {
 
 export const OK = 'grpc-status 0';
 
-/** A stream that no case uses: its request must be answered unless the connection is closed. */
+/** A stream that no case uses. Its request must get a response unless the connection is closed. */
 const PROBE = 1001;
-const SILENCE_MS = 5_000;
+const RESPONSE_TIMEOUT_MS = 5_000;
 
 const START: Readonly<Record<Kind, () => Promise<{ port: number; stop(): Promise<void> }>>> = {
   confetd: () => Harness.start({ maxConcurrentStreams: 100 }),
@@ -39,38 +41,38 @@ const START: Readonly<Record<Kind, () => Promise<{ port: number; stop(): Promise
   },
 };
 
-/** A test for each case. A client on another connection must be served all the time. */
-export function check(title: string, cases: readonly Case[], kind: Kind = 'confetd'): void {
+/** Defines a test for each case. After each one, a client on another connection must still be served. */
+export function describeCases(title: string, cases: readonly ConformanceCase[], kind: Kind = 'confetd'): void {
   describe(title, () => {
     let server: Awaited<ReturnType<(typeof START)[Kind]>>;
-    let other: Witness;
+    let canary: Canary;
     beforeAll(async () => {
       server = await START[kind]();
-      other = await Witness.open(server.port);
+      canary = await Canary.open(server.port);
     });
     afterAll(async () => {
-      other.close();
+      canary.close();
       await server.stop();
     });
 
-    for (const one of cases) {
-      test(one.what, async () => {
-        expect(one.expected.split(' | ')).toContain(await outcome(server.port, one));
-        await other.ask();
+    for (const testCase of cases) {
+      test(testCase.title, async () => {
+        expect(testCase.expected.split(' | ')).toContain(await runCase(server.port, testCase));
+        await canary.probe();
       });
     }
   });
 }
 
-async function outcome(port: number, { sent, expected, stream = 1, settings = [] }: Case): Promise<string> {
+async function runCase(port: number, { sent, expected, stream = 1, settings = [] }: ConformanceCase): Promise<string> {
   const connection = await Connection.open(port, ...settings);
   const bytes = typeof sent === 'function' ? sent(connection) : sent;
   // The case may have closed the window of new streams.
   const window = frame(WINDOW_UPDATE, 0, PROBE, Buffer.from([0, 0, 0xff, 0xff]));
   connection.send(...(Buffer.isBuffer(bytes) ? [bytes] : bytes), request(PROBE), window);
-  const isOver = (last: number) => () => connection.error !== undefined || connection.ended(last);
-  await connection.until(isOver(PROBE), SILENCE_MS);
-  if (/HTTP|grpc-status/.test(expected)) await connection.until(isOver(stream), SILENCE_MS);
+  const isFinished = (last: number) => () => connection.error !== undefined || connection.ended(last);
+  await connection.until(isFinished(PROBE), RESPONSE_TIMEOUT_MS);
+  if (/HTTP|grpc-status/.test(expected)) await connection.until(isFinished(stream), RESPONSE_TIMEOUT_MS);
   const found = await describeOutcome(connection, stream);
   connection.close();
   return found;
@@ -78,16 +80,16 @@ async function outcome(port: number, { sent, expected, stream = 1, settings = []
 
 async function describeOutcome(connection: Connection, stream: number): Promise<string> {
   if (connection.error !== undefined) {
-    if (!(await connection.until(() => false, SILENCE_MS)))
+    if (!(await connection.until(() => false, RESPONSE_TIMEOUT_MS)))
       return `GOAWAY ${connection.error}, but the connection stays open`;
     return `GOAWAY ${connection.error}`;
   }
-  const answer = await connection.answer(stream);
+  const response = await connection.response(stream);
   const reset = connection.reset(stream);
   if (reset !== undefined && reset !== 'NO_ERROR') return `RST_STREAM ${reset}`;
-  if (answer === undefined) return connection.ended(PROBE) ? 'ignored' : 'no answer to any request';
-  const status = answer.trailers['grpc-status'];
-  return Number(answer.headers[':status']) === 200 && status !== undefined
+  if (response === undefined) return connection.ended(PROBE) ? 'ignored' : 'no response to any request';
+  const status = response.trailers['grpc-status'];
+  return Number(response.headers[':status']) === 200 && status !== undefined
     ? `grpc-status ${String(status)}`
-    : `HTTP ${String(answer.headers[':status'])}`;
+    : `HTTP ${String(response.headers[':status'])}`;
 }

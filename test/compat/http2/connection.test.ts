@@ -30,20 +30,20 @@ beforeAll(async () => {
 });
 afterAll(() => harness.stop());
 
-const number = (value: number) => {
+const uint32 = (value: number) => {
   const bytes = Buffer.alloc(4);
   bytes.writeUInt32BE(value);
   return bytes;
 };
-const window = (stream: number, bytes: number) => frame(WINDOW_UPDATE, 0, stream, number(bytes));
+const window = (stream: number, bytes: number) => frame(WINDOW_UPDATE, 0, stream, uint32(bytes));
 const ping = (text: string) => frame(PING, 0, 0, Buffer.from(text.padEnd(8)));
 
 /** Resolves when the server has handled everything that was sent before. */
-async function handled(connection: Connection): Promise<void> {
-  const answers = () => connection.received.filter(({ type, flags }) => type === PING && flags === 1).length;
-  const before = answers();
+async function roundTrip(connection: Connection): Promise<void> {
+  const pingAcks = () => connection.received.filter(({ type, flags }) => type === PING && flags === 1).length;
+  const before = pingAcks();
   connection.send(ping('handled'));
-  expect(await connection.until(() => answers() > before)).toBe(true);
+  expect(await connection.until(() => pingAcks() > before)).toBe(true);
 }
 
 test('the server begins with SETTINGS, and acknowledges the client’s', async () => {
@@ -60,7 +60,7 @@ test('the server begins with SETTINGS, and acknowledges the client’s', async (
 });
 
 test.each([
-  ['another preface', Buffer.from('PRI * HTTP/2.0\r\n\r\nXX\r\n\r\n')],
+  ['an invalid preface', Buffer.from('PRI * HTTP/2.0\r\n\r\nXX\r\n\r\n')],
   ['no SETTINGS after the preface', Buffer.concat([PREFACE, ping('first')])],
 ])('%s closes the connection', async (_, bytes) => {
   const connection = new Connection(harness.port);
@@ -70,10 +70,10 @@ test.each([
   connection.close();
 });
 
-test('PING is answered with its payload', async () => {
+test('PING is acknowledged with the same payload', async () => {
   const connection = await Connection.open(harness.port);
   connection.send(ping('one'), ping('two'));
-  await handled(connection);
+  await roundTrip(connection);
   const pings = connection.received.filter(({ type }) => type === PING);
   expect(pings.map(({ flags, payload }) => [flags, payload.toString().trim()])).toEqual([
     [1, 'one'],
@@ -89,7 +89,7 @@ test('the server sends no more than the windows of stream and connection permit'
   expect(await connection.until(() => connection.bytesOn(1) === 3)).toBe(true);
   // The window is -2 now: it has to grow by 2 before anything is sent.
   connection.send(settings([INITIAL_WINDOW_SIZE, 1]), window(1, 2));
-  await handled(connection);
+  await roundTrip(connection);
   expect(connection.bytesOn(1)).toBe(3);
   connection.send(window(1, 4));
   expect(await connection.until(() => connection.bytesOn(1) === 7)).toBe(true);
@@ -97,11 +97,11 @@ test('the server sends no more than the windows of stream and connection permit'
   expect(await connection.until(() => connection.bytesOn(1) === 17)).toBe(true);
   connection.send(window(1, 2 * VALUE_BYTES));
   expect(await connection.until(() => connection.bytesOn(1) === DEFAULT_WINDOW)).toBe(true);
-  await handled(connection);
+  await roundTrip(connection);
   expect(connection.bytesOn(1)).toBe(DEFAULT_WINDOW);
   connection.send(window(0, VALUE_BYTES));
   await connection.until(() => connection.ended(1));
-  expect((await connection.answer(1))?.trailers['grpc-status']).toBe('0');
+  expect((await connection.response(1))?.trailers['grpc-status']).toBe('0');
   expect(connection.bytesOn(1)).toBeGreaterThan(VALUE_BYTES);
   connection.close();
 });
@@ -117,11 +117,11 @@ test('frames are no longer than the client’s SETTINGS_MAX_FRAME_SIZE, and othe
   expect(longest(1)).toBeLessThanOrEqual(2 ** 14);
   connection.send(settings([MAX_FRAME_SIZE, 2 ** 24 - 1]), request(3));
   await connection.until(() => connection.ended(3));
-  expect((await connection.answer(3))?.trailers['grpc-status']).toBe('0');
+  expect((await connection.response(3))?.trailers['grpc-status']).toBe('0');
   connection.close();
 });
 
-test('a stream without a window doesn’t hold up the others', async () => {
+test('a stream with an exhausted window doesn’t block other streams', async () => {
   const connection = await Connection.open(harness.port, [INITIAL_WINDOW_SIZE, 0]);
   connection.send(request(1), request(3), window(3, VALUE_BYTES * 2), window(0, VALUE_BYTES * 2));
   expect(await connection.until(() => connection.ended(3))).toBe(true);
@@ -130,7 +130,7 @@ test('a stream without a window doesn’t hold up the others', async () => {
   connection.close();
 });
 
-test('a client that keeps to the windows can send requests for ever, finished, refused and reset ones', async () => {
+test('the connection window is replenished for completed, rejected and reset requests', async () => {
   const connection = await Connection.open(harness.port);
   const chunk = Buffer.alloc(2 ** 14);
   const credit = () =>
@@ -147,7 +147,7 @@ test('a client that keeps to the windows can send requests for ever, finished, r
         RANGE.map(([name, value]) => [name, name === ':path' ? path : value]),
       ),
       frame(DATA, 0, stream, chunk),
-      frame(RST_STREAM, 0, stream, number(8)),
+      frame(RST_STREAM, 0, stream, uint32(8)),
       frame(DATA, END_STREAM, stream, chunk),
     );
     sent += 2 * chunk.length;
@@ -155,7 +155,7 @@ test('a client that keeps to the windows can send requests for ever, finished, r
   connection.close();
 });
 
-test('a server that shuts down finishes open requests and tells which it has seen', async () => {
+test('a graceful shutdown completes open requests, and GOAWAY reports the last stream', async () => {
   const other = await Harness.start();
   const connection = await Connection.open(other.port, [INITIAL_WINDOW_SIZE, 0]);
   connection.send(request(1));
@@ -166,7 +166,7 @@ test('a server that shuts down finishes open requests and tells which it has see
   await stopped;
   expect(await connection.until(() => connection.closed)).toBe(true);
   expect(connection.error).toBe(undefined);
-  expect((await connection.answer(1))?.trailers['grpc-status']).toBe('0');
+  expect((await connection.response(1))?.trailers['grpc-status']).toBe('0');
   const goaways = connection.received.filter(({ type }) => type === GOAWAY);
   expect(goaways.at(-1)?.payload.readUInt32BE(0)).toBeGreaterThanOrEqual(1);
   connection.close();

@@ -45,7 +45,7 @@ const ERRORS = [
 ] as const;
 
 /** `trailers` are the headers if the response has only these. */
-export interface Answer {
+export interface Response {
   readonly headers: IncomingHttpHeaders;
   readonly trailers: IncomingHttpHeaders;
   readonly body: Buffer;
@@ -53,7 +53,7 @@ export interface Answer {
 
 /** A TCP connection to an HTTP/2 server, on which a test sends whatever bytes it likes. */
 export class Connection {
-  /** All that the server has sent. */
+  /** Every frame that the server has sent. */
   readonly received: Frame[] = [];
   closed = false;
   readonly socket: net.Socket;
@@ -63,14 +63,14 @@ export class Connection {
   #decoding: Promise<void> = Promise.resolve();
   /** The header blocks that the server has sent on each stream. */
   readonly #blocks = new Map<number, IncomingHttpHeaders[]>();
-  #rest: Buffer = Buffer.alloc(0);
+  #partialFrame: Buffer = Buffer.alloc(0);
   #wake = () => {};
 
   constructor(port: number, headerTableSize?: number) {
     this.#decoder = new HeaderDecoder(headerTableSize);
     this.socket = net.connect(port, '127.0.0.1');
     this.socket.setNoDelay(true);
-    this.socket.on('data', (chunk) => this.#take(chunk));
+    this.socket.on('data', (chunk) => this.#onData(chunk));
     this.socket.on('error', () => {});
     this.socket.on('close', () => {
       this.closed = true;
@@ -78,7 +78,7 @@ export class Connection {
     });
   }
 
-  /** With the preface and the settings exchanged. */
+  /** Connects, and exchanges the preface and SETTINGS. */
   static async open(port: number, ...pairs: readonly (readonly [number, number])[]): Promise<Connection> {
     const connection = new Connection(port, pairs.find(([name]) => name === HEADER_TABLE_SIZE)?.[1]);
     connection.send(PREFACE, settings([ENABLE_PUSH, 0], ...pairs));
@@ -93,12 +93,12 @@ export class Connection {
 
   /** Resolves when `done` returns true or the connection is closed; false if neither happens within `ms`. */
   async until(done: () => boolean, ms = 30_000): Promise<boolean> {
-    let isLate = false;
+    let timedOut = false;
     const deadline = setTimeout(() => {
-      isLate = true;
+      timedOut = true;
       this.#wake();
     }, ms);
-    while (!this.closed && !done() && !isLate)
+    while (!this.closed && !done() && !timedOut)
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
@@ -106,8 +106,8 @@ export class Connection {
     return this.closed || done();
   }
 
-  /** What the server has sent on a stream so far; undefined before its first headers. */
-  async answer(stream: number): Promise<Answer | undefined> {
+  /** Returns the response on a stream so far, or undefined before its first headers. */
+  async response(stream: number): Promise<Response | undefined> {
     this.#decoding = this.#decoding.then(() => this.#decode());
     await this.#decoding;
     const [headers, trailers = headers] = this.#blocks.get(stream) ?? [];
@@ -116,7 +116,7 @@ export class Connection {
     return { headers, trailers, body: Buffer.concat(data.map(({ payload }) => payload)) };
   }
 
-  /** What the server has announced, or the protocol's default. */
+  /** Returns the value that the server has announced for a setting, or else `initial`. */
   setting(name: number, initial: number): number {
     let value = initial;
     for (const { payload } of this.received.filter(({ type }) => type === SETTINGS))
@@ -150,8 +150,8 @@ export class Connection {
     );
   }
 
-  /** Forgets what was received, for connections with many answers. */
-  forget(): void {
+  /** Discards the received frames, to bound the memory of connections with many responses. */
+  clearReceived(): void {
     this.received.length = 0;
     this.#decoded = 0;
     this.#blocks.clear();
@@ -188,13 +188,13 @@ export class Connection {
     }
   }
 
-  #take(chunk: Buffer): void {
-    const bytes = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
+  #onData(chunk: Buffer): void {
+    const bytes = this.#partialFrame.length === 0 ? chunk : Buffer.concat([this.#partialFrame, chunk]);
     let end = 0;
     while (end + 9 <= bytes.length && end + 9 + bytes.readUIntBE(end, 3) <= bytes.length)
       end += 9 + bytes.readUIntBE(end, 3);
     this.received.push(...frames(bytes.subarray(0, end)));
-    this.#rest = bytes.subarray(end);
+    this.#partialFrame = bytes.subarray(end);
     this.#wake();
   }
 }

@@ -17,47 +17,47 @@ import {
 import { Connection, END_HEADERS, END_STREAM, INITIAL_WINDOW_SIZE } from './connection.js';
 import { usedBytes } from './memory.js';
 import { block, fields, headers, message, RANGE, request } from './request.js';
-import { Witness } from './witness.js';
+import { Canary } from './witness.js';
 
 const MiB = 2 ** 20;
 const FLOOD_BYTES = (NIGHTLY ? 20 : 4) * MiB;
 const CHUNK_BYTES = 2 ** 16;
 const MAX_STREAMS = 1_000;
-/** What one client may cost, besides what garbage collection leaves over. */
+/** The memory that one client may cost, measured after garbage collection. */
 const MAX_GROWTH_BYTES = 16 * MiB;
-const MAX_HELD_BYTES = 64 * MiB;
+const MAX_BUFFERED_BYTES = 64 * MiB;
 const LARGE = Buffer.alloc(MiB, 'v');
-/** Answers to another client, after which a connection that takes no more bytes is considered as stalled. */
-const PATIENCE = 100;
+/** A connection counts as stalled if it accepts no bytes during this many calls of the canary. */
+const STALL_PROBES = 100;
 
 let harness: Harness;
-let other: Witness;
+let canary: Canary;
 let bytesBefore = 0;
 
 beforeEach(async () => {
   harness = await Harness.start({
     maxConcurrentStreams: MAX_STREAMS,
-    maxBufferedBytes: MAX_HELD_BYTES,
+    maxBufferedBytes: MAX_BUFFERED_BYTES,
     listener: { firstBytesMs: 300 },
   });
   harness.member.putAll([['large', LARGE]]);
-  other = await Witness.open(harness.port);
+  canary = await Canary.open(harness.port);
   bytesBefore = await usedBytes();
 });
 afterEach(async () => {
-  other.close();
+  canary.close();
   await harness.stop();
 });
 
-/** Sends `bytes` again and again, until the server closes the connection or takes no more. */
+/** Sends `bytes` repeatedly, until the server closes the connection or stops reading. */
 async function flood(connection: Connection, bytes: Buffer): Promise<void> {
   const chunk = Buffer.concat(Array.from({ length: Math.ceil(CHUNK_BYTES / bytes.length) }, () => bytes));
   const { socket } = connection;
   for (let sent = 0; sent < FLOOD_BYTES && !connection.closed; sent += chunk.length) {
     socket.write(chunk);
-    for (let answers = 0; socket.writableLength > 0 && !connection.closed; answers++) {
-      if (answers === PATIENCE) return;
-      await other.ask();
+    for (let probes = 0; socket.writableLength > 0 && !connection.closed; probes++) {
+      if (probes === STALL_PROBES) return;
+      await canary.probe();
     }
   }
 }
@@ -80,11 +80,11 @@ test.each([
   connection.send(first);
   await flood(connection, repeated);
   expect((await usedBytes()) - bytesBefore).toBeLessThan(MAX_GROWTH_BYTES);
-  await other.ask();
+  await canary.probe();
   connection.close();
 });
 
-test('streams that are reset at once (CVE-2023-44487) don’t pile up behind the limit of streams', async () => {
+test('rapid reset (CVE-2023-44487) doesn’t bypass the limit on concurrent streams', async () => {
   let release = () => {};
   harness.member.gate = new Promise((resolve) => {
     release = resolve;
@@ -97,7 +97,7 @@ test('streams that are reset at once (CVE-2023-44487) don’t pile up behind the
       frame(DATA, 0, stream, message(Buffer.from([0x08, 1]))),
       frame(RST_STREAM, 0, stream, Buffer.from([0, 0, 0, 8])),
     );
-    if (stream % 100 === 1) await other.ask();
+    if (stream % 100 === 1) await canary.probe();
   }
   expect(harness.member.maxKeepAlives).toBeLessThanOrEqual(2 * MAX_STREAMS);
   expect((await usedBytes()) - bytesBefore).toBeLessThan(MAX_GROWTH_BYTES);
@@ -105,33 +105,33 @@ test('streams that are reset at once (CVE-2023-44487) don’t pile up behind the
   connection.close();
 });
 
-for (const [what, window] of [
+for (const [title, window] of [
   ['a client whose windows stay closed', 0],
   ['a client that reads nothing', 2 ** 31 - 1],
 ] as const) {
-  test(what, async () => {
+  test(title, async () => {
     const range = message(Buffer.concat([Buffer.from([0x0a, 5]), Buffer.from('large')]));
     const connection = await Connection.open(harness.port, [INITIAL_WINDOW_SIZE, window]);
     connection.socket.pause();
     connection.send(frame(WINDOW_UPDATE, 0, 0, Buffer.from([0x7f, 0, 0, 0])));
     for (let stream = 1; stream < 200 && !connection.closed; stream += 2) {
       connection.send(request(stream, RANGE, range));
-      await other.ask();
+      await canary.probe();
     }
     expect((await usedBytes()) - bytesBefore).toBeLessThan(64 * MiB);
     connection.close();
   });
 }
 
-test('many large answers that are asked for at once, and not read', async () => {
+test('many large responses that are requested at once and never read', async () => {
   const range = message(Buffer.concat([Buffer.from([0x0a, 5]), Buffer.from('large')]));
   const connection = await Connection.open(harness.port, [INITIAL_WINDOW_SIZE, 0]);
   const streams = Array.from({ length: 200 }, (_, index) => 1 + 2 * index);
   connection.send(...streams.map((stream) => request(stream, RANGE, range)));
   const isReset = () => streams.some((stream) => connection.reset(stream) === 'ENHANCE_YOUR_CALM');
   expect(await connection.until(isReset)).toBe(true);
-  expect((await usedBytes()) - bytesBefore).toBeLessThan(MAX_HELD_BYTES + MAX_GROWTH_BYTES);
-  await other.ask();
+  expect((await usedBytes()) - bytesBefore).toBeLessThan(MAX_BUFFERED_BYTES + MAX_GROWTH_BYTES);
+  await canary.probe();
   connection.close();
 });
 
@@ -146,7 +146,7 @@ test('many watches of a client that reads nothing for a while', async () => {
       headers(1 + 2 * index, fields({ ':path': '/etcdserverpb.Watch/Watch' })),
       frame(DATA, 0, 1 + 2 * index, message(Buffer.from(WatchRequest.encode(create).finish()))),
     );
-  while (harness.member.watchers.size < watches) await other.ask();
+  while (harness.member.watchers.size < watches) await canary.probe();
   const value = Buffer.alloc(10_000, 'v');
   for (let index = 0; index < puts; index++) {
     harness.member.putAll([['a', value]]);
@@ -162,12 +162,12 @@ test('many watches of a client that reads nothing for a while', async () => {
   connection.close();
 });
 
-test('a byte of a message in each stream, in packets that are full of something else', async () => {
+test('one message byte per stream, in packets that are padded with unknown frames', async () => {
   const connection = await Connection.open(harness.port);
-  const rest = Buffer.concat(Array.from({ length: 3 }, () => frame(0x42, 0, 0, Buffer.alloc(2 ** 14))));
+  const filler = Buffer.concat(Array.from({ length: 3 }, () => frame(0x42, 0, 0, Buffer.alloc(2 ** 14))));
   for (let stream = 1; stream < MAX_STREAMS && !connection.closed; stream += 2) {
-    connection.send(headers(stream), frame(DATA, 0, stream, Buffer.alloc(1)), rest);
-    await other.ask();
+    connection.send(headers(stream), frame(DATA, 0, stream, Buffer.alloc(1)), filler);
+    await canary.probe();
   }
   expect((await usedBytes()) - bytesBefore).toBeLessThan(MAX_GROWTH_BYTES);
   connection.close();
@@ -176,7 +176,7 @@ test('a byte of a message in each stream, in packets that are full of something 
 test('as many idle streams as permitted', async () => {
   const connection = await Connection.open(harness.port);
   for (let stream = 1; stream < 2 * MAX_STREAMS; stream += 2) connection.send(headers(stream));
-  for (let answers = 0; answers < PATIENCE; answers++) await other.ask();
+  for (let probes = 0; probes < STALL_PROBES; probes++) await canary.probe();
   expect((await usedBytes()) - bytesBefore).toBeLessThan(MAX_STREAMS * 16 * 1024);
   connection.close();
 });
@@ -188,10 +188,10 @@ test('headers that the dynamic table makes large', async () => {
   connection.send(frame(HEADERS, END_HEADERS | END_STREAM, 1, Buffer.concat([block(RANGE), entry])));
   for (let stream = 3; stream < 40 && !connection.closed; stream += 2) {
     connection.send(frame(HEADERS, END_HEADERS, stream, Buffer.concat([block(RANGE), references])));
-    await other.ask();
+    await canary.probe();
   }
   expect(await connection.until(() => connection.error !== undefined || connection.ended(3))).toBe(true);
-  expect((await connection.answer(3))?.trailers['grpc-status']).not.toBe('0');
+  expect((await connection.response(3))?.trailers['grpc-status']).not.toBe('0');
   expect((await usedBytes()) - bytesBefore).toBeLessThan(MAX_GROWTH_BYTES);
   connection.close();
 });
@@ -204,5 +204,5 @@ test.each([
   const connections = Array.from({ length: 100 }, () => new Connection(harness.port));
   for (const connection of connections) connection.send(bytes);
   for (const connection of connections) expect(await connection.until(() => connection.closed)).toBe(true);
-  await other.ask();
+  await canary.probe();
 });

@@ -8,37 +8,37 @@ import { Harness } from '../../unit/server/harness.js';
 import { Connection } from './connection.js';
 import { usedBytes } from './memory.js';
 import { fields, message, request } from './request.js';
-import { Sessions } from './sessions.js';
-import { Witness } from './witness.js';
+import { SessionGenerator } from './sessions.js';
+import { Canary } from './witness.js';
 
-/** A session has 24 frames on average, so the server gets more than two million at night. */
+/** A session has 24 frames on average, so the nightly run sends more than two million. */
 const SESSIONS = NIGHTLY ? 90_000 : 300;
 const SPLIT_FRAMES = NIGHTLY ? 3_000_000 : 10_000;
 const MALFORMED_MESSAGES = NIGHTLY ? 200_000 : 500;
 const TIMEOUT_MS = NIGHTLY ? 7_200_000 : 120_000;
-/** Open at a time. */
-const WIDTH = 20;
+/** The number of sessions that are open at a time. */
+const CONCURRENCY = 20;
 const MAX_GROWTH_BYTES = 16 * 2 ** 20;
 
 const errors: object[] = [];
 let harness: Harness;
-let other: Witness;
+let canary: Canary;
 beforeAll(async () => {
   harness = await Harness.start({
     log: { ...silentLog, error: (fields, text) => errors.push({ ...fields, text }) },
   });
-  other = await Witness.open(harness.port);
+  canary = await Canary.open(harness.port);
 });
 afterAll(async () => {
-  other.close();
+  canary.close();
   await harness.stop();
 });
 
-/** Sends a session, and leaves; the server must close its side as well. */
-async function visit(seed: number): Promise<void> {
-  const sessions = new Sessions(seed);
+/** Sends a session and disconnects. The server must close its side too. */
+async function runSession(seed: number): Promise<void> {
+  const sessions = new SessionGenerator(seed);
   const connection = new Connection(harness.port);
-  const bytes = Buffer.concat(sessions.chance(0.1) ? sessions.valid() : sessions.damaged());
+  const bytes = Buffer.concat(sessions.chance(0.1) ? sessions.valid() : sessions.corrupted());
   for (const piece of sessions.split(bytes)) {
     if (connection.closed) break;
     connection.send(piece);
@@ -52,21 +52,21 @@ async function visit(seed: number): Promise<void> {
 }
 
 test(
-  `${SESSIONS} damaged sessions neither stop the server nor leave anything behind`,
+  `${SESSIONS} corrupted sessions neither crash the server nor leak watches or memory`,
   async () => {
     let next = 0;
     let before = 0;
-    const visitor = async () => {
+    const worker = async () => {
       while (next < SESSIONS) {
         const number = next++;
-        await visit(SEED * SESSIONS + number);
+        await runSession(SEED * SESSIONS + number);
         if (number === SESSIONS / 10) before = await usedBytes();
       }
     };
-    const ask = async () => {
-      while (next < SESSIONS) await other.ask();
+    const probeContinuously = async () => {
+      while (next < SESSIONS) await canary.probe();
     };
-    await Promise.all([ask(), ...Array.from({ length: WIDTH }, visitor)]);
+    await Promise.all([probeContinuously(), ...Array.from({ length: CONCURRENCY }, worker)]);
     await expect.poll(() => harness.member.watchers.size, { timeout: 30_000 }).toBe(0);
     expect((await usedBytes()) - before).toBeLessThan(MAX_GROWTH_BYTES);
   },
@@ -74,9 +74,9 @@ test(
 );
 
 test(
-  `${MALFORMED_MESSAGES} malformed messages are refused, each by itself`,
+  `${MALFORMED_MESSAGES} malformed messages are rejected without affecting the connection`,
   async () => {
-    const random = new Sessions(SEED);
+    const random = new SessionGenerator(SEED);
     const put = fields({ ':path': '/etcdserverpb.KV/Put' });
     const connection = await Connection.open(harness.port);
     for (let number = 0; number < MALFORMED_MESSAGES; number++) {
@@ -87,26 +87,26 @@ test(
         }),
       ).finish();
       const body = random.pick<() => Uint8Array>([
-        // Ends within the value, the last field.
+        // Truncated within the value, which is the last field.
         () => valid.subarray(0, valid.length - 1),
         // A field whose length exceeds the message.
         () => Buffer.concat([valid, Buffer.from([0x0a, 0x80 | random.below(128), 0x7f])]),
-        // A number that never ends.
+        // An unterminated varint.
         () => Buffer.concat([valid, Buffer.alloc(11, 0x80)]),
-        // Types of fields that don't exist.
+        // Invalid wire types.
         () => Buffer.concat([valid, Buffer.from([random.pick([0x0e, 0x0f, 0x16, 0x17])])]),
       ])();
       const stream = 1 + 2 * number;
       connection.send(request(stream, put, message(Buffer.from(body))));
       await connection.until(() => connection.ended(stream));
-      const status = (await connection.answer(stream))?.trailers['grpc-status'];
+      const status = (await connection.response(stream))?.trailers['grpc-status'];
       if (status !== '13')
         expect({ body: Buffer.from(body).toString('hex'), status }, `TEST_SEED=${SEED}`).toBe('13');
-      connection.forget();
+      connection.clearReceived();
     }
     connection.close();
     expect(harness.member.revision).toBe(1);
-    await other.ask();
+    await canary.probe();
   },
   TIMEOUT_MS,
 );
@@ -128,10 +128,10 @@ function framesIn(pieces: readonly Buffer[]): string[] {
 
 // TCP may join pieces again, so these go to the reader directly.
 test(
-  `${SPLIT_FRAMES} frames of damaged sessions are read alike when they are split at every byte`,
+  `${SPLIT_FRAMES} frames of corrupted sessions are parsed identically when they are split at every byte`,
   async () => {
     for (let seed = SEED * SPLIT_FRAMES, count = 0; count < SPLIT_FRAMES; seed++) {
-      const bytes = Buffer.concat(new Sessions(seed).damaged().slice(1));
+      const bytes = Buffer.concat(new SessionGenerator(seed).corrupted().slice(1));
       const whole = framesIn([bytes]);
       const split = framesIn(Array.from(bytes, (_, at) => bytes.subarray(at, at + 1)));
       expect(split, `seed ${seed}`).toEqual(whole);

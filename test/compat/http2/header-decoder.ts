@@ -9,7 +9,7 @@ const END_HEADERS = 4;
 const STATUS_200 = Buffer.from([0x88]);
 
 /**
- * Decodes the header blocks of one connection with Node's HTTP/2 client, which also refuses what a response must not
+ * Decodes the header blocks of one connection with Node's HTTP/2 client, which also rejects what a response must not
  * contain. Blocks must be given in the order in which they arrived.
  */
 export class HeaderDecoder {
@@ -30,12 +30,12 @@ export class HeaderDecoder {
   async #connect(): Promise<void> {
     await once(this.#session, 'connect');
     this.#wire.push(settings());
-    // It refuses to have settings acknowledged, or requests answered, that it has still to send.
+    // Node's client rejects an acknowledgement or a response for frames that it hasn't sent yet.
     await new Promise(setImmediate);
     this.#wire.push(ACK);
   }
 
-  /** The first block of a response, or its trailers. */
+  /** Decodes the headers or the trailers of a response. */
   async decode(block: Buffer, kind: 'response' | 'trailers'): Promise<IncomingHttpHeaders> {
     await this.#connected;
     const request = this.#session.request({ ':path': '/' });

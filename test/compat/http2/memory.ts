@@ -4,10 +4,10 @@ import { runInNewContext } from 'node:vm';
 setFlagsFromString('--expose-gc');
 const collectGarbage: () => void = runInNewContext('gc');
 
-/** What this process uses after garbage collection, inside and outside of the heap. */
+/** Returns the bytes that this process uses after garbage collection, on and off the heap. */
 export async function usedBytes(): Promise<number> {
   collectGarbage();
-  // What was freed outside of the heap is counted until the next turn.
+  // Freed off-heap memory is still counted until the next iteration of the event loop.
   await new Promise(setImmediate);
   collectGarbage();
   const { heapUsed, arrayBuffers } = process.memoryUsage();

@@ -3,7 +3,7 @@ import { END_HEADERS, END_STREAM } from './connection.js';
 
 export type Field = readonly [name: string, value: string];
 
-/** The header fields of a call that any etcd answers. */
+/** The header fields of a valid Range call. */
 export const RANGE: readonly Field[] = [
   [':method', 'POST'],
   [':scheme', 'http'],
@@ -25,10 +25,10 @@ export function fields(changes: Readonly<Record<string, string | undefined>>): F
 
 /** An integer (RFC 7541, section 5.1) after the bits of `first`. */
 export function integer(value: number, prefixBits: number, first = 0): Buffer {
-  const most = 2 ** prefixBits - 1;
-  if (value < most) return Buffer.from([first | value]);
-  const bytes = [first | most];
-  let rest = value - most;
+  const prefixMax = 2 ** prefixBits - 1;
+  if (value < prefixMax) return Buffer.from([first | value]);
+  const bytes = [first | prefixMax];
+  let rest = value - prefixMax;
   for (; rest >= 128; rest = Math.floor(rest / 128)) bytes.push((rest % 128) + 128);
   return Buffer.from([...bytes, rest]);
 }
@@ -46,7 +46,7 @@ export function block(pairs: readonly Field[], representation = 0): Buffer {
   );
 }
 
-/** A message with its prefix. */
+/** A gRPC message with its five-byte prefix. */
 export function message(bytes: Buffer, compressed = 0): Buffer {
   const prefix = Buffer.alloc(5);
   prefix.writeUInt8(compressed);

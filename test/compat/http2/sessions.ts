@@ -25,14 +25,14 @@ const PATHS = [
 ] as const;
 const WATCH_K = message(Buffer.from([0x0a, 3, 0x0a, 1, 0x6b]));
 
-/** Random sessions of a client, valid at first, then damaged. The same seed gives the same session. */
-export class Sessions extends Prng {
+/** Generates random client sessions, valid or corrupted. The same seed gives the same session. */
+export class SessionGenerator extends Prng {
   pick<T>(items: readonly T[]): T {
     return items[this.below(items.length)] as T;
   }
 
-  bytes(most: number): Buffer {
-    return Buffer.from(Array.from({ length: this.below(most + 1) }, () => this.below(256)));
+  bytes(maxLength: number): Buffer {
+    return Buffer.from(Array.from({ length: this.below(maxLength + 1) }, () => this.below(256)));
   }
 
   /** The preface, and valid frames, one in each buffer. */
@@ -40,51 +40,51 @@ export class Sessions extends Prng {
     const sent = [PREFACE, settings([INITIAL_WINDOW_SIZE, this.pick([0, 100, 65_535])]), ACK];
     for (let stream = 1; this.chance(0.85); stream += 2) {
       sent.push(...this.#call(stream));
-      if (this.chance(0.3)) sent.push(this.#aside(stream));
+      if (this.chance(0.3)) sent.push(this.#controlFrame(stream));
     }
     if (this.chance(0.1)) sent.push(frame(GOAWAY, 0, 0, Buffer.alloc(8)));
     return sent;
   }
 
-  /** The same with one to four faults. */
-  damaged(): Buffer[] {
+  /** A valid session with one to four mutations. */
+  corrupted(): Buffer[] {
     const frames = this.valid();
-    // Earlier faults can have removed all frames.
-    for (let faults = 1 + this.below(4); faults > 0 && frames.length > 0; faults--) {
+    // Earlier mutations may have removed all frames.
+    for (let mutations = 1 + this.below(4); mutations > 0 && frames.length > 0; mutations--) {
       const at = this.below(frames.length);
-      const one = Buffer.from(frames[at] ?? []);
-      const change = this.pick<() => Buffer[]>([
+      const original = Buffer.from(frames[at] ?? []);
+      const mutate = this.pick<() => Buffer[]>([
         () => [],
-        () => [one, one],
-        () => [one, this.bytes(30)],
-        () => [one.subarray(0, this.below(one.length + 1))],
-        () => [frame(this.below(11), this.below(256), this.below(10), this.bytes(40)), one],
+        () => [original, original],
+        () => [original, this.bytes(30)],
+        () => [original.subarray(0, this.below(original.length + 1))],
+        () => [frame(this.below(11), this.below(256), this.below(10), this.bytes(40)), original],
         () => {
           const other = this.below(frames.length);
-          const moved = frames[other] ?? one;
-          frames[other] = one;
+          const moved = frames[other] ?? original;
+          frames[other] = original;
           return [moved];
         },
         () => {
-          if (one.length > 0) one[this.below(one.length)] = this.below(256);
-          return [one];
+          if (original.length > 0) original[this.below(original.length)] = this.below(256);
+          return [original];
         },
         () => {
-          if (one.length > 2) one.writeUIntBE(this.pick([0, 1, 2 ** 14, 2 ** 24 - 1, this.below(100)]), 0, 3);
-          return [one];
+          if (original.length > 2) original.writeUIntBE(this.pick([0, 1, 2 ** 14, 2 ** 24 - 1, this.below(100)]), 0, 3);
+          return [original];
         },
       ]);
-      frames.splice(at, 1, ...change());
+      frames.splice(at, 1, ...mutate());
     }
     return frames;
   }
 
-  /** In pieces of one byte, of random lengths, or in one. */
+  /** Splits bytes into single bytes, into chunks of random lengths, or hardly at all. */
   split(bytes: Buffer): Buffer[] {
-    const most = this.pick([1, 10, 100, 1_000, bytes.length, bytes.length]);
+    const maxLength = this.pick([1, 10, 100, 1_000, bytes.length, bytes.length]);
     const pieces: Buffer[] = [];
     for (let at = 0; at < bytes.length; ) {
-      const to = at + 1 + this.below(Math.max(1, most));
+      const to = at + 1 + this.below(Math.max(1, maxLength));
       pieces.push(bytes.subarray(at, to));
       at = to;
     }
@@ -116,7 +116,7 @@ export class Sessions extends Prng {
     return frames;
   }
 
-  #aside(stream: number): Buffer {
+  #controlFrame(stream: number): Buffer {
     return this.pick([
       settings([INITIAL_WINDOW_SIZE, this.below(2 ** 17)]),
       frame(PING, 0, 0, Buffer.alloc(8)),

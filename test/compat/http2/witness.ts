@@ -3,8 +3,8 @@ import { frame, WINDOW_UPDATE } from '../../unit/server/http2-wire.js';
 import { Connection } from './connection.js';
 import { request } from './request.js';
 
-/** A well-behaved client, which must get the right answer at any time, whatever others do on their connections. */
-export class Witness {
+/** A well-behaved client, which must get correct responses whatever other clients do on their connections. */
+export class Canary {
   readonly #connection: Connection;
   #calls = 0;
   #first: Buffer | undefined;
@@ -13,25 +13,25 @@ export class Witness {
     this.#connection = connection;
   }
 
-  static async open(port: number): Promise<Witness> {
+  static async open(port: number): Promise<Canary> {
     const connection = await Connection.open(port);
-    // Enough for all answers.
+    // Open the connection window wide enough for all responses.
     connection.send(frame(WINDOW_UPDATE, 0, 0, Buffer.from([0x7f, 0, 0, 0])));
-    const witness = new Witness(connection);
-    await witness.ask();
-    return witness;
+    const canary = new Canary(connection);
+    await canary.probe();
+    return canary;
   }
 
-  /** Fails unless the answer is the same as the first time. */
-  async ask(): Promise<void> {
+  /** Makes a call, and asserts that the response equals the first one. */
+  async probe(): Promise<void> {
     const stream = 1 + 2 * this.#calls++;
     this.#connection.send(request(stream));
     await this.#connection.until(() => this.#connection.ended(stream));
-    const answer = await this.#connection.answer(stream);
-    expect(answer?.trailers['grpc-status'], 'the status of another client’s call').toBe('0');
-    this.#first ??= answer?.body;
-    expect(answer?.body.toString('hex')).toBe(this.#first?.toString('hex'));
-    this.#connection.forget();
+    const response = await this.#connection.response(stream);
+    expect(response?.trailers['grpc-status'], 'the status of another client’s call').toBe('0');
+    this.#first ??= response?.body;
+    expect(response?.body.toString('hex')).toBe(this.#first?.toString('hex'));
+    this.#connection.clearReceived();
   }
 
   close(): void {

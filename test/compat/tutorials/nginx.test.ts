@@ -8,7 +8,7 @@ import { peer } from '../../support/peers.js';
 const fixture = (name: string): string => readFileSync(`test/support/fixtures/gotemplate/${name}`, 'utf8');
 const nginx = peer('nginx');
 
-/** Its commands in its order; the files are put where it shows them with cat. */
+/** The tutorial's commands, in order. Files that it shows with cat are copied into place. */
 const TUTORIAL = `
 nohup $SERVER --name etcd_test --data-dir /tmp/etcd_test >>/var/log/etcd_test.log 2>&1 &
 until ETCDCTL_API=3 etcdctl endpoint health >/dev/null 2>&1; do sleep 0.05; done
@@ -28,7 +28,10 @@ confetd -onetime -backend etcdv3 -node http://127.0.0.1:2379 >/dev/null 2>&1 && 
 stat -c '%u %a' /tmp/myapp.conf >/mnt/owner
 `;
 
-/** Without the semicolon that the tutorial's template lacks no nginx takes the file: a check_cmd would have said so. */
+/**
+ * The tutorial's template lacks a semicolon, so nginx rejects the file. These commands add a check_cmd, which detects
+ * that, and then fix the template.
+ */
 const CHECKED = `
 cat > /tmp/check.conf <<'END'
 pid /tmp/nginx.pid;
@@ -46,14 +49,14 @@ confetd -onetime -backend etcdv3 -node http://127.0.0.1:2379 >/dev/null 2>&1
 cp /tmp/checked.conf /mnt/checked
 `;
 
-interface Outcome {
+interface TutorialResult {
   readonly printed: Buffer;
-  /** Number and mode of the file. */
+  /** The file's numeric owner and its mode. */
   readonly owner: string;
   readonly directory: string;
 }
 
-async function follow(script: string, toml: string): Promise<Outcome> {
+async function runTutorial(script: string, toml: string): Promise<TutorialResult> {
   const directory = scratch();
   const files = {
     'nginx.toml': toml,
@@ -65,11 +68,11 @@ async function follow(script: string, toml: string): Promise<Outcome> {
     env: { PATH: `${dirname(peer('etcdctl') ?? '')}:${process.env.PATH}` },
   });
   expect(result, result.stderr).toMatchObject({ code: 0 });
-  const made = (name: string): Buffer => readFileSync(join(directory, name));
-  return { printed: made('printed'), owner: made('owner').toString().trim(), directory };
+  const readOutput = (name: string): Buffer => readFileSync(join(directory, name));
+  return { printed: readOutput('printed'), owner: readOutput('owner').toString().trim(), directory };
 }
 
-/** Someone who has no such user yet, and someone whose package brought one. */
+/** Commands that prepare a host without the user nginx, and a host with it. */
 const WITHOUT_NGINX = "sed -i '/^nginx:/d' /etc/passwd\n";
 const WITH_NGINX = `${WITHOUT_NGINX}echo 'nginx:x:4242:4242::/nonexistent:/usr/sbin/nologin' >> /etc/passwd\n`;
 const toml = fixture('tutorial-nginx.toml');
@@ -77,24 +80,24 @@ const toml = fixture('tutorial-nginx.toml');
 describe.skipIf(!canEnterMachine() || peer('etcdctl') === undefined)('the tutorial on a new machine', () => {
   const servers = peer('etcd') === undefined ? ['confetd'] : ['etcd', 'confetd'];
 
-  describe.each(servers)('with %s for its etcd', (server) => {
+  describe.each(servers)('with %s as the store', (server) => {
     const start = `SERVER=${server}\n`;
 
-    test('its command, default directory and ports included, prints the 881 bytes; its owner gets the file', async () => {
-      const { printed, owner } = await follow(start + WITH_NGINX + TUTORIAL, toml);
+    test('renders the expected 881 bytes with the default directory and ports, and sets the owner', async () => {
+      const { printed, owner } = await runTutorial(start + WITH_NGINX + TUTORIAL, toml);
       expect(printed).toHaveLength(881);
       expect(printed.toString()).toBe(fixture('tutorial-nginx.conf'));
       expect(owner).toBe('4242 644');
     });
 
-    test('on a host that has no user nginx too: the file is root’s', async () => {
-      const { printed, owner } = await follow(start + WITHOUT_NGINX + TUTORIAL, toml);
+    test('the file belongs to root on a host without the user nginx', async () => {
+      const { printed, owner } = await runTutorial(start + WITHOUT_NGINX + TUTORIAL, toml);
       expect(printed.toString()).toBe(fixture('tutorial-nginx.conf'));
       expect(owner).toBe('0 644');
     });
 
-    test('without the owner’s line', async () => {
-      const { printed, owner } = await follow(
+    test('the file belongs to root if the resource names no owner', async () => {
+      const { printed, owner } = await runTutorial(
         start + WITH_NGINX + TUTORIAL,
         toml.replace('owner = "nginx"\n', ''),
       );
@@ -103,13 +106,13 @@ describe.skipIf(!canEnterMachine() || peer('etcdctl') === undefined)('the tutori
     });
 
     test.skipIf(nginx === undefined)(
-      'nginx refuses the printed file for a missing semicolon: with a check_cmd nothing is written until it is there',
+      'a check_cmd blocks the file until the missing semicolon is added',
       async () => {
         const script = `${start}export NGINX_PROGRAM=${nginx}\n${WITHOUT_NGINX}${TUTORIAL}${CHECKED}`;
-        const { directory } = await follow(script, toml);
-        const refused = readFileSync(join(directory, 'refused'), 'utf8');
-        expect(refused).toMatch(/ERROR Config check failed: checked\.conf:\d+: unexpected "}"/);
-        expect(refused).toContain('unexpected "}"');
+        const { directory } = await runTutorial(script, toml);
+        const checkLog = readFileSync(join(directory, 'refused'), 'utf8');
+        expect(checkLog).toMatch(/ERROR Config check failed: checked\.conf:\d+: unexpected "}"/);
+        expect(checkLog).toContain('unexpected "}"');
         const semicolons = fixture('tutorial-nginx.conf').replace(/^( {4}server [\d.:]+)$/gm, '$1;');
         expect(readFileSync(join(directory, 'checked'), 'utf8')).toBe(semicolons);
       },

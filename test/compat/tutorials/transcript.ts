@@ -1,11 +1,11 @@
-/** docs/tutorials.md as data. */
+/** Parses docs/tutorials.md into sessions of commands with their expected output. */
 
 export interface Command {
   readonly text: string;
-  /** What the page shows as its output. */
+  /** The output that the page shows for the command. */
   readonly shown: string;
-  /** The commands of the next block are typed while this one is running. */
-  readonly goesOn: boolean;
+  /** Whether the commands of the next block run while this one is still running. */
+  readonly keepsRunning: boolean;
   /** Where the command begins in the page, from 1. */
   readonly line: number;
 }
@@ -16,10 +16,10 @@ export interface Item {
   readonly commands: readonly Command[];
 }
 
-/** Items that are typed on one machine, one after the other. */
+/** Items that run on the same machine, in order. */
 export interface Session {
   readonly title: string;
-  /** What is typed before the first item. */
+  /** Setup commands that precede the first item. */
   readonly before: readonly Command[];
   readonly items: readonly Item[];
 }
@@ -27,18 +27,18 @@ export interface Session {
 const IN_ANOTHER_TERMINAL = /^(In another terminal|And in a third one)\b/;
 
 /** A section whose heading is followed by commands is one session; in other sections, each item is one. */
-export function sessionsOf(markdown: string): readonly Session[] {
+export function parseSessions(markdown: string): readonly Session[] {
   const sessions: Session[] = [];
   for (const section of split(markdown.split('\n'), /^## (.*)/)) {
     const [before, ...items] = [...split(section.lines, /^### (.*)/, section)];
-    const start = before === undefined ? [] : commandsOf(before);
-    const read = items.map((item): Item => {
+    const start = before === undefined ? [] : parseCommands(before);
+    const parsedItems = items.map((item): Item => {
       const [, number, title = ''] = /^(\d+)\. (.*)$/.exec(item.title) ?? [];
       if (number === undefined) throw new Error(`line ${item.at}: expected ### NUMBER. TITLE`);
-      return { number: Number(number), title, commands: commandsOf(item) };
+      return { number: Number(number), title, commands: parseCommands(item) };
     });
-    if (start.length > 0) sessions.push({ title: section.title, before: start, items: read });
-    else sessions.push(...read.map((item) => ({ title: section.title, before: [], items: [item] })));
+    if (start.length > 0) sessions.push({ title: section.title, before: start, items: parsedItems });
+    else sessions.push(...parsedItems.map((item) => ({ title: section.title, before: [], items: [item] })));
   }
   return sessions;
 }
@@ -50,7 +50,7 @@ interface Part {
   readonly lines: readonly string[];
 }
 
-/** Divides lines at headings. With `outer`, what is above the first heading is a part as well. */
+/** Splits lines at headings. With `outer`, the lines above the first heading form a part too. */
 function* split(lines: readonly string[], heading: RegExp, outer?: Part): Generator<Part> {
   let part: { title: string; at: number; lines: string[] } | undefined =
     outer === undefined ? undefined : { title: outer.title, at: outer.at, lines: [] };
@@ -65,24 +65,24 @@ function* split(lines: readonly string[], heading: RegExp, outer?: Part): Genera
   if (part !== undefined) yield part;
 }
 
-function commandsOf({ lines, at }: Part): readonly Command[] {
-  const commands: { text: string; shown: string[]; goesOn: boolean; line: number }[] = [];
-  let isOpen = false;
+function parseCommands({ lines, at }: Part): readonly Command[] {
+  const commands: { text: string; shown: string[]; keepsRunning: boolean; line: number }[] = [];
+  let inConsoleBlock = false;
   for (const [index, line] of lines.entries()) {
-    if (line.startsWith('```')) isOpen = line === '```console';
-    else if (isOpen && line.startsWith('$ '))
-      commands.push({ text: line.slice(2), shown: [], goesOn: false, line: at + index + 1 });
-    else if (isOpen) commands.at(-1)?.shown.push(line);
+    if (line.startsWith('```')) inConsoleBlock = line === '```console';
+    else if (inConsoleBlock && line.startsWith('$ '))
+      commands.push({ text: line.slice(2), shown: [], keepsRunning: false, line: at + index + 1 });
+    else if (inConsoleBlock) commands.at(-1)?.shown.push(line);
     else if (IN_ANOTHER_TERMINAL.test(line)) {
       const last = commands.at(-1);
-      if (last !== undefined) last.goesOn = true;
+      if (last !== undefined) last.keepsRunning = true;
     }
   }
   return commands.map(({ shown, ...command }) => ({ ...command, shown: shown.join('\n') }));
 }
 
-/** Whether an output is what the page shows: `…` stands for any text, on a line of its own for any lines. */
-export function patternOf(shown: string): RegExp {
+/** Builds a pattern from the output on the page: `…` matches any text, or any lines if it is alone on its line. */
+export function outputPattern(shown: string): RegExp {
   const literal = (text: string): string => text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
   const lines = shown
     .replace(/\n?\^C$/, '')

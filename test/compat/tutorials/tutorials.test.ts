@@ -3,15 +3,15 @@ import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { canEnterMachine } from '../../support/new-machine.js';
 import { NIGHTLY } from '../../support/nightly.js';
-import { type Command, patternOf, sessionsOf } from './transcript.js';
-import { typeSession } from './typed.js';
+import { type Command, outputPattern, parseSessions } from './transcript.js';
+import { runSession } from './typed.js';
 
-const sessions = sessionsOf(readFileSync('docs/tutorials.md', 'utf8'));
+const sessions = parseSessions(readFileSync('docs/tutorials.md', 'utf8'));
 
-/** The original client; the tutorials need one that still knows API 2. */
-const ORIGINAL = '/usr/bin/etcdctl';
+/** The tutorials need an etcdctl that still supports API 2. */
+const STOCK_ETCDCTL = '/usr/bin/etcdctl';
 
-function knowsApi2(program: string): boolean {
+function supportsApi2(program: string): boolean {
   try {
     const env = { ...process.env, ETCDCTL_API: '2' };
     return execFileSync(program, ['--version'], { env, encoding: 'utf8' }).includes('API version: 2');
@@ -27,28 +27,28 @@ test('docs/tutorials.md has all 52 items', () => {
 
 const CLIENTS = [
   ['confetctl', undefined],
-  ['the original etcdctl', ORIGINAL],
+  ['stock etcdctl', STOCK_ETCDCTL],
 ] as const;
 
-describe.skipIf(!canEnterMachine()).each(CLIENTS)('the tutorials’ lines with %s', (_client, etcdctl) => {
+describe.skipIf(!canEnterMachine()).each(CLIENTS)('the tutorials’ commands with %s', (_client, etcdctl) => {
   // Sessions that don't call etcdctl would only be repeated.
   const all = sessions.filter(
     ({ before, items }) =>
       etcdctl === undefined ||
       [...before, ...items.flatMap(({ commands }) => commands)].some(({ text }) => text.includes('etcdctl')),
   );
-  const runs = etcdctl === undefined || (NIGHTLY && knowsApi2(etcdctl));
-  describe.runIf(runs).each(all)('$title', (session) => {
+  const isEnabled = etcdctl === undefined || (NIGHTLY && supportsApi2(etcdctl));
+  describe.runIf(isEnabled).each(all)('$title', (session) => {
     let printed: ReadonlyMap<Command, string>;
     beforeAll(async () => {
-      printed = await typeSession(session, etcdctl);
+      printed = await runSession(session, etcdctl);
     });
 
     test.each(session.items)('$number. $title', ({ commands }) => {
       expect(commands).not.toEqual([]);
       for (const command of [...session.before, ...commands]) {
         const output = printed.get(command) ?? '';
-        if (patternOf(command.shown).test(output)) continue;
+        if (outputPattern(command.shown).test(output)) continue;
         expect(output, `docs/tutorials.md:${command.line}: ${command.text}`).toBe(command.shown);
       }
     });

@@ -4,7 +4,7 @@ import { scratch } from '../../support/daemon.js';
 import { onNewMachine } from '../../support/new-machine.js';
 import type { Command, Session } from './transcript.js';
 
-/** Functions of the script that types the commands. */
+/** The preamble of the script that runs the commands. */
 const DRIVER = `set -m
 cd /tmp
 # On a terminal, curl shows no progress.
@@ -14,7 +14,7 @@ for address in 172.20.101.218 172.20.101.219 172.20.101.220 192.168.1.1; do ip a
 # Processor time used by a process group.
 used() { for pid in $(pgrep -g "$1"); do cut -d' ' -f14,15 "/proc/$pid/stat" 2>/dev/null; done | awk '{ sum += $1 + $2 } END { print sum }'; }
 
-# Waits until a process group does nothing but wait, or has ended.
+# Waits until a process group is idle or has exited.
 settled() {
   local before=none now still=0
   while kill -0 -- "-$1" 2>/dev/null && [ $still -lt 4 ]; do
@@ -25,7 +25,7 @@ settled() {
   done
 }
 
-# The status of a server's health, with or without TLS; 200 if it wants to see a certificate first.
+# The HTTP status of /health, with or without TLS; 200 if the server requires a client certificate.
 health() {
   local code
   code=$(curl -m 2 -o /dev/null -w '%{http_code}' "http://$1/health" 2>/dev/null)
@@ -36,7 +36,7 @@ health() {
   echo "$code"
 }
 
-# Waits until every server that was started answers, and knows the names of all members.
+# Waits until every server that was started responds, and knows the names of all members.
 serving() {
   local address ready busy
   for _ in {1..400}; do
@@ -54,7 +54,7 @@ serving() {
   done
 }
 
-# Gives a command that goes on time to print what is expected, then interrupts it.
+# Gives a long-running command time to print what is expected, then interrupts it.
 finish() {
   local pid=$1 output=$2 lines=$3
   for _ in {1..200}; do
@@ -66,17 +66,17 @@ finish() {
 }
 `;
 
-/** For the longest session, which waits for keys to expire, on a busy machine. */
+/** Long enough for the longest session, which waits for keys to expire, on a busy machine. */
 const TIMEOUT_MS = 110_000;
 
-/** The original client logs each error before it prints it. */
-const OWN_LOG = /^\{"level":"warn".*"caller":"clientv3.*\n/gm;
+/** Stock etcdctl logs each error before it prints it. */
+const ETCDCTL_LOG_LINE = /^\{"level":"warn".*"caller":"clientv3.*\n/gm;
 
 const CONFETD = '#!/bin/sh\nexec node /mnt/repo/bin/confetd.cjs "$@"\n';
 const CONFETCTL = '#!/bin/sh\nexec node /mnt/repo/bin/confetctl.cjs "$@"\n';
 
-/** Types a session's commands on a new machine. Returns the output of each. */
-export async function typeSession(
+/** Runs a session's commands on a new machine. Returns the output of each command. */
+export async function runSession(
   { before, items }: Session,
   etcdctl: string | undefined,
 ): Promise<ReadonlyMap<Command, string>> {
@@ -97,29 +97,29 @@ export async function typeSession(
       ]),
     ),
   };
-  const script = `${DRIVER}chmod +x /mnt/bin/*\n${parts.map((part) => scriptOf(part, numbers)).join('')}`;
+  const script = `${DRIVER}chmod +x /mnt/bin/*\n${parts.map((part) => buildScript(part, numbers)).join('')}`;
   const directory = scratch();
   const output = (at: number): string => join(directory, `typed/${at}.out`);
   try {
     await onNewMachine(directory, script, files, { timeoutMs: TIMEOUT_MS });
   } catch (error) {
     const last = commands.findLastIndex((_, at) => existsSync(output(at)));
-    const said = last < 0 ? '' : readFileSync(output(last), 'utf8');
-    throw new Error(`line ${commands[last]?.line}: ${commands[last]?.text}: doesn't end:\n${said}`, {
+    const lastOutput = last < 0 ? '' : readFileSync(output(last), 'utf8');
+    throw new Error(`line ${commands[last]?.line}: ${commands[last]?.text}: doesn't exit:\n${lastOutput}`, {
       cause: error,
     });
   }
   return new Map(
-    commands.map((command, at) => [command, readFileSync(output(at), 'utf8').replace(OWN_LOG, '').trimEnd()]),
+    commands.map((command, at) => [command, readFileSync(output(at), 'utf8').replace(ETCDCTL_LOG_LINE, '').trimEnd()]),
   );
 }
 
-function scriptOf(part: readonly Command[], numbers: ReadonlyMap<Command, number>): string {
+function buildScript(part: readonly Command[], numbers: ReadonlyMap<Command, number>): string {
   let script = '';
   let finish = '';
   let isStarting = false;
   for (const command of part) {
-    const { text, shown, goesOn } = command;
+    const { text, shown, keepsRunning } = command;
     const number = numbers.get(command);
     const output = `/mnt/typed/${number}.out`;
     const source = `source /mnt/typed/${number}.sh >${output} 2>&1`;
@@ -128,7 +128,7 @@ function scriptOf(part: readonly Command[], numbers: ReadonlyMap<Command, number
       script += 'serving\n';
       isStarting = false;
     }
-    if (goesOn || shown.endsWith('^C')) {
+    if (keepsRunning || shown.endsWith('^C')) {
       const lines = shown.replace(/\n?\^C$/, '').split('\n').length;
       script += `${source} &\npid${number}=$!\nsettled $pid${number}\n`;
       finish += `finish $pid${number} ${output} ${lines}\n`;

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import * as mvcc from '../../../src/proto/generated/etcd_kv.js';
-import { bytes, Rpc, type Watching } from '../../compat/etcd/rpc.js';
+import { bytes, Rpc, type WatchStream } from '../../compat/etcd/rpc.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
 import type { Value } from '../../support/linearizability/history.js';
 
@@ -14,21 +14,21 @@ export interface Change {
 export class MemberHistory {
   readonly #name: string;
   readonly #rpc: Rpc;
-  readonly #watching: Watching;
+  readonly #watchStream: WatchStream;
   readonly #watchId: bigint;
 
-  private constructor(name: string, rpc: Rpc, watching: Watching, watchId: bigint) {
+  private constructor(name: string, rpc: Rpc, watchStream: WatchStream, watchId: bigint) {
     this.#name = name;
     this.#rpc = rpc;
-    this.#watching = watching;
+    this.#watchStream = watchStream;
     this.#watchId = watchId;
   }
 
   static async open(member: ClusterMember): Promise<MemberHistory> {
     const rpc = new Rpc(member.endpoint);
-    const watching = rpc.watching();
-    const { watchId } = await watching.created({ key: bytes('\0'), rangeEnd: bytes('\0'), startRevision: 1 });
-    return new MemberHistory(member.name, rpc, watching, watchId);
+    const watchStream = rpc.watchStream();
+    const { watchId } = await watchStream.created({ key: bytes('\0'), rangeEnd: bytes('\0'), startRevision: 1 });
+    return new MemberHistory(member.name, rpc, watchStream, watchId);
   }
 
   /**
@@ -37,8 +37,8 @@ export class MemberHistory {
    */
   async upTo(newest: number): Promise<Change[]> {
     try {
-      const events = (): mvcc.Event[] => this.#watching.events(this.#watchId);
-      await this.#watching.that(
+      const events = (): mvcc.Event[] => this.#watchStream.events(this.#watchId);
+      await this.#watchStream.waitFor(
         () => ((events().at(-1)?.kv?.modRevision ?? 0) >= newest ? true : undefined),
         20_000,
       );

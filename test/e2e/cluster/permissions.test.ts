@@ -42,8 +42,8 @@ describe.skipIf(CLUSTER_KIND === 'etcd')(
         const lock = { name: bytes('/db'), lease: 0n };
         // As in etcd, with another code.
         expect(await rpc.outcome(LockService.lock, lock, web)).toMatchObject({ details: DENIED.details });
-        const watching = rpc.watching(web);
-        expect(await watching.created({ key: bytes('/web/a'), rangeEnd: bytes('\0') })).toMatchObject({
+        const watchStream = rpc.watchStream(web);
+        expect(await watchStream.created({ key: bytes('/web/a'), rangeEnd: bytes('\0') })).toMatchObject({
           canceled: true,
         });
         rpc.close();

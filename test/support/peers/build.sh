@@ -9,11 +9,11 @@ if [ ! -x "$directory/etcd" ]; then
   mkdir -p "$(dirname "$directory")"
   new=$(mktemp -d "$directory.XXXXXX")
   trap 'rm -rf "$new"' EXIT
-  # Debian's Go refuses newer toolchains unless it is told otherwise.
+  # Debian's Go doesn't download newer toolchains by default.
   GOTOOLCHAIN=auto go build -trimpath -buildvcs=false -ldflags='-s -w' -o "$new/" tool
   mv "$new/server" "$new/etcd"
   chmod 755 "$new"
-  # Another build may have been faster; both made the same.
+  # A concurrent build may have finished first, with the same result.
   mv -T "$new" "$directory" 2>/dev/null || [ -x "$directory/etcd" ]
 fi
 echo "etcd $version is in $directory"

@@ -1,4 +1,4 @@
-// What users of etcd's client for Go do, as a user who may write only below /web/.
+// Typical use of etcd's Go client, by a user who may write only below /web/.
 package main
 
 import (
@@ -43,14 +43,14 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func expect(holds bool, what string) {
-	if !holds {
-		log.Output(2, "expected "+what)
+func expect(condition bool, description string) {
+	if !condition {
+		log.Output(2, "expected "+description)
 		os.Exit(1)
 	}
 }
 
-func denied(err error) {
+func expectDenied(err error) {
 	if !errors.Is(err, rpctypes.ErrPermissionDenied) {
 		log.Output(2, fmt.Sprintf("expected that permission is denied, not: %v", err))
 		os.Exit(1)
@@ -61,7 +61,7 @@ func main() {
 	ctx, cancel := context.WithTimeout(context.Background(), 80*time.Second)
 	defer cancel()
 	_, err := connect("wrong")
-	expect(errors.Is(err, rpctypes.ErrAuthFailed), "a refused password")
+	expect(errors.Is(err, rpctypes.ErrAuthFailed), "a rejected password")
 	client := must(connect(os.Getenv("STORE_PASSWORD")))
 	defer client.Close()
 
@@ -69,15 +69,15 @@ func main() {
 	expect(string(must(client.Get(ctx, "/web/a")).Kvs[0].Value) == "1", "the value")
 	expect(string(must(client.Get(ctx, "/shared/name")).Kvs[0].Value) == "all", "the shared value")
 	_, err = client.Put(ctx, "/shared/name", "x")
-	denied(err)
+	expectDenied(err)
 	_, err = client.Get(ctx, "", clientv3.WithPrefix())
-	denied(err)
+	expectDenied(err)
 
 	watcher := client.Watch(ctx, "/web/watched/", clientv3.WithPrefix(), clientv3.WithCreatedNotify())
 	expect((<-watcher).Created, "a watch")
 	must(client.Put(ctx, "/web/watched/b", "2"))
 	expect(string((<-watcher).Events[0].Kv.Value) == "2", "an event")
-	expect((<-client.Watch(ctx, "/other")).Canceled, "a refused watch")
+	expect((<-client.Watch(ctx, "/other")).Canceled, "a rejected watch")
 
 	lease := must(client.Grant(ctx, 60)).ID
 	must(client.Put(ctx, "/web/session", "x", clientv3.WithLease(lease)))
@@ -98,7 +98,7 @@ func main() {
 	}
 	expect(must(swap("/web/a", "1", "2")).Succeeded && !must(swap("/web/a", "1", "3")).Succeeded, "one change")
 	_, err = swap("/other", "2", "x")
-	denied(err)
+	expectDenied(err)
 
 	fmt.Println("waiting for a restart")
 	must(bufio.NewReader(os.Stdin).ReadString('\n'))

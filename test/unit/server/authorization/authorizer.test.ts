@@ -130,26 +130,26 @@ test('the keys of a lease are checked against permissions that are as new as the
 describe('watches', () => {
   test('end when they are not permitted any more', async () => {
     harness.member.rules.set('web', ['/web/', '/shared/']);
-    const watching = rpc.watching(as('web'));
-    const kept = await watching.created({ key: bytes('/web/a') });
-    const lost = await watching.created({ key: bytes('/shared/a') });
+    const watchStream = rpc.watchStream(as('web'));
+    const kept = await watchStream.created({ key: bytes('/web/a') });
+    const lost = await watchStream.created({ key: bytes('/shared/a') });
     harness.member.rules.set('web', ['/web/']);
-    const canceled = await watching.that(() => watching.responses.find((response) => response.canceled));
+    const canceled = await watchStream.waitFor(() => watchStream.responses.find((response) => response.canceled));
     expect(canceled).toMatchObject({
       watchId: lost.watchId,
       cancelReason: 'rpc error: code = PermissionDenied desc = etcdserver: permission denied',
     });
     harness.member.putAll([['/shared/a', bytes('secret')]]);
     harness.member.putAll([['/web/a', bytes('1')]]);
-    await watching.that(() => watching.events(kept.watchId)[0]);
-    expect(watching.events(lost.watchId)).toEqual([]);
+    await watchStream.waitFor(() => watchStream.events(kept.watchId)[0]);
+    expect(watchStream.events(lost.watchId)).toEqual([]);
   });
 
   test('end when authentication is enabled and their client has no user', async () => {
-    const watching = rpc.watching();
-    await watching.created({ key: bytes('/web/a') });
+    const watchStream = rpc.watchStream();
+    await watchStream.created({ key: bytes('/web/a') });
     harness.member.rules.set('web', ['/web/']);
-    const canceled = await watching.that(() => watching.responses.find((response) => response.canceled));
+    const canceled = await watchStream.waitFor(() => watchStream.responses.find((response) => response.canceled));
     expect(canceled.cancelReason).toBe(
       'rpc error: code = InvalidArgument desc = etcdserver: user name is empty',
     );
@@ -157,23 +157,23 @@ describe('watches', () => {
 
   test('end with their stream when the user is deleted', async () => {
     harness.member.rules.set('web', ['/web/']);
-    const watching = rpc.watching(as('web'));
-    await watching.created({ key: bytes('/web/a') });
+    const watchStream = rpc.watchStream(as('web'));
+    await watchStream.created({ key: bytes('/web/a') });
     harness.member.rules.set('web', undefined);
-    await expect(watching.that(() => undefined)).rejects.toMatchObject(BAD_TOKEN);
+    await expect(watchStream.waitFor(() => undefined)).rejects.toMatchObject(BAD_TOKEN);
   });
 
   test('are created in order, even if authentication is asynchronous', async () => {
     harness.member.rules.set('web', ['/web/']);
     harness.member.rules.delay = Promise.resolve();
-    const watching = rpc.watching(as('web'));
+    const watchStream = rpc.watchStream(as('web'));
     const created = Promise.all([
-      watching.created({ key: bytes('/web/a'), watchId: 7n }),
-      watching.that(() => watching.responses.find(({ watchId, canceled }) => watchId === 7n && canceled)),
+      watchStream.created({ key: bytes('/web/a'), watchId: 7n }),
+      watchStream.waitFor(() => watchStream.responses.find(({ watchId, canceled }) => watchId === 7n && canceled)),
     ]);
-    watching.stop(7n);
+    watchStream.stop(7n);
     await created;
-    expect(watching.responses.map(({ watchId, canceled }) => [watchId, canceled])).toEqual([
+    expect(watchStream.responses.map(({ watchId, canceled }) => [watchId, canceled])).toEqual([
       [7n, false],
       [7n, true],
     ]);
