@@ -24,7 +24,10 @@ describe.skipIf(program === undefined)('a real Consul', { timeout: 60_000 }, () 
     const Rules = `key_prefix "${prefix}" { policy = "read" }`;
     const { ID } = await consul.call<{ ID: string }>('PUT', 'acl/policy', { Name, Rules });
     const { SecretID } = await consul.call<{ SecretID: string }>('PUT', 'acl/token', { Policies: [{ ID }] });
-    return { token: SecretID, revokePolicy: () => consul.call('PUT', `acl/policy/${ID}`, { Name, Rules: '' }) };
+    return {
+      token: SecretID,
+      revokePolicy: () => consul.call('PUT', `acl/policy/${ID}`, { Name, Rules: '' }),
+    };
   }
   const envWithToken = (token: string) => ({ CONSUL_HTTP_ADDR: consul.url, CONSUL_HTTP_TOKEN: token });
 

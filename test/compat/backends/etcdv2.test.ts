@@ -58,11 +58,13 @@ describe.skipIf(program === undefined)('-backend etcd', { timeout: 60_000 }, () 
 
   test('reads v2 keys, whether a flag, a variable, confd.toml or only -node selects it', async () => {
     const expected = { code: 0, text: 'a=1 \n' };
-    expect(await runOnce(['-backend', 'etcd', '-node', '127.0.0.1:1', ...node(etcd)])).toMatchObject(expected);
-    expect(await runOnce(node(etcd))).toMatchObject(expected);
-    expect(await runOnce([], { CONFD_BACKEND: 'etcd', ETCDCTL_PEERS: `http://${etcd.endpoint}` })).toMatchObject(
+    expect(await runOnce(['-backend', 'etcd', '-node', '127.0.0.1:1', ...node(etcd)])).toMatchObject(
       expected,
     );
+    expect(await runOnce(node(etcd))).toMatchObject(expected);
+    expect(
+      await runOnce([], { CONFD_BACKEND: 'etcd', ETCDCTL_PEERS: `http://${etcd.endpoint}` }),
+    ).toMatchObject(expected);
     const toml = `backend = "etcd"\nnodes = ["http://${etcd.endpoint}"]`;
     expect(await runOnce(['-config-file', 'confd.toml'], {}, { 'confd.toml': toml })).toMatchObject(expected);
   });
@@ -78,7 +80,9 @@ describe.skipIf(program === undefined)('-backend etcd', { timeout: 60_000 }, () 
     expect(await runOnce(['-prefix', '/only3', ...node(etcd)])).toEqual(
       failedWith(/in the v3 API.*--backend etcdv3/),
     );
-    expect(await runOnce(['-prefix', '/none', ...node(etcd)])).toEqual(failedWith(/Key not found \(\/none\/app\)/));
+    expect(await runOnce(['-prefix', '/none', ...node(etcd)])).toEqual(
+      failedWith(/Key not found \(\/none\/app\)/),
+    );
     await daemonIn(confdir(), ['-prefix', '/only3', ...node(etcd)]).printed('--backend etcdv3');
   });
 

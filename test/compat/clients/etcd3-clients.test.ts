@@ -60,7 +60,10 @@ describe('with a certificate and a password,', () => {
 
     const compareAndSwap = (from: string, to: string) =>
       client.if('/web/a', 'Value', '==', from).then(client.put('/web/a').value(to)).commit();
-    expect([(await compareAndSwap('1', '2')).succeeded, (await compareAndSwap('1', '3')).succeeded]).toEqual([true, false]);
+    expect([(await compareAndSwap('1', '2')).succeeded, (await compareAndSwap('1', '3')).succeeded]).toEqual([
+      true,
+      false,
+    ]);
     await expect(
       client.if('/web/a', 'Value', '==', '2').then(client.put('/other').value('x')).commit(),
     ).rejects.toThrow(EtcdPermissionDeniedError);

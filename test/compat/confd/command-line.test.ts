@@ -65,9 +65,9 @@ describe('the command line', () => {
     const rejected = confdir('check_cmd = "exit 3"\n', { 'app.out': 'before\n' });
     expect((await confetd(rejected, ['-onetime', '-backend', 'env'], { APP_A: '1' })).code).toBe(1);
     expect(rendered(rejected)).toBe('before\n');
-    expect((await confetd(rejected, ['-onetime', '-backend', 'env', '-sync-only'], { APP_A: '1' })).code).toBe(
-      0,
-    );
+    expect(
+      (await confetd(rejected, ['-onetime', '-backend', 'env', '-sync-only'], { APP_A: '1' })).code,
+    ).toBe(0);
     expect(rendered(rejected)).toBe('a=1 \n');
   });
 

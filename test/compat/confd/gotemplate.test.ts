@@ -7,7 +7,7 @@ import { renderPorts } from '../../../src/main/adapters/render-ports.js';
 import { GoTemplateEngine } from '../../../src/render/template/engines/gotemplate/engine.js';
 import { HandlebarsEngine } from '../../../src/render/template/engines/handlebars/engine.js';
 import type { RenderSetup } from '../../unit/render/template/support.js';
-import { recordedLookups, type RenderResult, renderTemplate } from './outcome.js';
+import { type RenderResult, recordedLookups, renderTemplate } from './render-template.js';
 
 const fixture = (name: string): string => readFileSync(`test/support/fixtures/gotemplate/${name}`, 'utf8');
 const parseJsonLines = <T>(text: string): T[] =>

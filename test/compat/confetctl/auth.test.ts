@@ -4,7 +4,7 @@ import { confetctl, program, type Run } from '../../support/confetctl.js';
 import { type RealEtcd, startEtcd } from '../../support/etcd.js';
 import { peer, peers } from '../../support/peers.js';
 import { hasTerminals, onTerminal } from '../../support/terminal.js';
-import { normalize } from './normalised.js';
+import { normalize } from './normalize.js';
 
 /** Commands with their standard input. They run in this order. */
 const STEPS: readonly (readonly [string, string?])[] = [

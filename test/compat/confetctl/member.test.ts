@@ -35,117 +35,125 @@ const FAILURES: readonly string[] = [
   'move-leader 1',
 ];
 
-describe.skipIf(!peers('etcd', 'etcdctl'))('member commands match etcdctl against a real etcd cluster of three', () => {
-  let cluster: EtcdCluster;
-  let endpoints: string;
-  let port = 10_000;
-  const env = () => ({ ETCDCTL_ENDPOINTS: endpoints });
-  const etcdctl = (...argv: readonly string[]) => program(peer('etcdctl') ?? '', argv, '', env());
-  const ours = (...argv: readonly string[]) => confetctl(argv, '', env());
-  const clients = [etcdctl, ours] as const;
+describe.skipIf(!peers('etcd', 'etcdctl'))(
+  'member commands match etcdctl against a real etcd cluster of three',
+  () => {
+    let cluster: EtcdCluster;
+    let endpoints: string;
+    let port = 10_000;
+    const env = () => ({ ETCDCTL_ENDPOINTS: endpoints });
+    const etcdctl = (...argv: readonly string[]) => program(peer('etcdctl') ?? '', argv, '', env());
+    const ours = (...argv: readonly string[]) => confetctl(argv, '', env());
+    const clients = [etcdctl, ours] as const;
 
-  beforeAll(async () => {
-    cluster = await EtcdCluster.start();
-    // With a single endpoint, the same member serves both clients. move-leader needs it to be the leader.
-    endpoints = await leader();
-    // etcd rejects a new member until its members have been connected for five seconds.
-    for (const until = Date.now() + 20_000; Date.now() < until; ) {
-      const run = await etcdctl('member', 'add', 'probe', '--peer-urls=http://127.0.0.1:9', '--learner');
-      if (run.exitCode === 0) break;
-      await new Promise((resolve) => setTimeout(resolve, 200));
-    }
-    await etcdctl('member', 'remove', await findMemberId('http://127.0.0.1:9'));
-  }, 60_000);
-  afterAll(() => cluster?.stop());
-
-  async function list(): Promise<string[][]> {
-    const { stdout } = await etcdctl('member', 'list');
-    return stdout
-      .trim()
-      .split('\n')
-      .map((line) => line.split(', '));
-  }
-
-  /** Returns the ID of the member with this peer URL or client URL. */
-  async function findMemberId(url: string): Promise<string> {
-    const row = (await list()).find((cells) => cells.slice(3, 5).some((cell) => cell.includes(url)));
-    if (row?.[0] === undefined) throw new Error(`no member has ${url}`);
-    return row[0];
-  }
-
-  async function leader(): Promise<string> {
-    for (const { endpoint } of cluster.members) {
-      const run = await confetctl(['--endpoints', endpoint, 'endpoint', 'status', '-w', 'json']);
-      const [{ Status: status }] = JSON.parse(run.stdout);
-      if (status.leader === status.header.member_id) return endpoint;
-    }
-    throw new Error('the cluster has no leader');
-  }
-
-  test.each(FAILURES)('%s', async (line) => {
-    const [member] = await list();
-    const args = line.replace('{MEMBER}', member?.[0] ?? '').split(' ');
-    const [expected, actual] = [await etcdctl(...args), await ours(...args)];
-    expect(actual.exitCode).toBe(expected.exitCode);
-    expect(actual.stdout).toBe(expected.stdout);
-    expect(errorLines(actual)).toBe(errorLines(expected));
-    expect(expected.exitCode).toBeGreaterThan(0);
-  });
-
-  test.each(FORMATS)('adding, updating and removing a member in format %s', async (format) => {
-    const runs: Run[][] = [];
-    for (const ctl of clients) {
-      // Use a new URL each time: within one second, the same URL would yield the ID of the removed member.
-      const url = `http://127.0.0.1:${port++}`;
-      const other = `http://127.0.0.1:${port++}`;
-      const added = await ctl('member', 'add', 'x"y', `--peer-urls=${url}`, '--learner', '-w', format);
-      const id = await findMemberId(url);
-      const updated = await ctl('member', 'update', id, `--peer-urls=${other},${url}`, '-w', format);
-      const promoted = await ctl('member', 'promote', id, '-w', format);
-      const removed = await ctl('member', 'remove', id, '-w', format);
-      runs.push([added, updated, promoted, removed].map((run) => maskMember(run, id, [url, other])));
-    }
-    expect(runs[1]).toEqual(runs[0]);
-  });
-
-  test.each(FORMATS)('member list and the endpoint commands in format %s', async (format) => {
-    for (const args of [
-      ['member', 'list'],
-      ['endpoint', 'status', '--cluster'],
-      ['endpoint', 'hashkv', '--cluster'],
-    ]) {
-      const argv = [...args, '-w', format];
-      const [expected, actual] = [await etcdctl(...argv), await ours(...argv)];
-      expect([actual.exitCode, actual.stdout], argv.join(' ')).toEqual([expected.exitCode, expected.stdout]);
-    }
-    const health = ['endpoint', 'health', '--cluster', '-w', format];
-    const [expected, actual] = [await etcdctl(...health), await ours(...health)];
-    expect(withoutTimes(actual)).toEqual(withoutTimes(expected));
-  });
-
-  test.each(['simple', 'json'])('move-leader in format %s', async (format) => {
-    const runs: unknown[] = [];
-    for (const ctl of clients) {
+    beforeAll(async () => {
+      cluster = await EtcdCluster.start();
+      // With a single endpoint, the same member serves both clients. move-leader needs it to be the leader.
       endpoints = await leader();
-      const from = await findMemberId(endpoints);
-      const to = await findMemberId(cluster.endpoints.find((endpoint) => endpoint !== endpoints) ?? '');
-      const { exitCode, stdout, stderr } = await ctl('move-leader', to, '-w', format);
-      expect(await leader()).not.toBe(endpoints);
-      runs.push({ exitCode, stdout: stdout.replace(from, 'FROM').replace(to, 'TO'), stderr });
-    }
-    expect(runs[1]).toEqual(runs[0]);
-  });
+      // etcd rejects a new member until its members have been connected for five seconds.
+      for (const until = Date.now() + 20_000; Date.now() < until; ) {
+        const run = await etcdctl('member', 'add', 'probe', '--peer-urls=http://127.0.0.1:9', '--learner');
+        if (run.exitCode === 0) break;
+        await new Promise((resolve) => setTimeout(resolve, 200));
+      }
+      await etcdctl('member', 'remove', await findMemberId('http://127.0.0.1:9'));
+    }, 60_000);
+    afterAll(() => cluster?.stop());
 
-  test('move-leader finds the leader if it is not among the endpoints', async () => {
-    const leaderEndpoint = await leader();
-    const [follower = '', another = ''] = cluster.endpoints.filter((endpoint) => endpoint !== leaderEndpoint);
-    const from = await findMemberId(leaderEndpoint);
-    const to = await findMemberId(another);
-    const { stdout } = await confetctl(['--endpoints', follower, 'move-leader', to]);
-    expect(stdout).toBe(`Leadership transferred from ${from} to ${to}\n`);
-    expect(await leader()).toBe(another);
-  });
-});
+    async function list(): Promise<string[][]> {
+      const { stdout } = await etcdctl('member', 'list');
+      return stdout
+        .trim()
+        .split('\n')
+        .map((line) => line.split(', '));
+    }
+
+    /** Returns the ID of the member with this peer URL or client URL. */
+    async function findMemberId(url: string): Promise<string> {
+      const row = (await list()).find((cells) => cells.slice(3, 5).some((cell) => cell.includes(url)));
+      if (row?.[0] === undefined) throw new Error(`no member has ${url}`);
+      return row[0];
+    }
+
+    async function leader(): Promise<string> {
+      for (const { endpoint } of cluster.members) {
+        const run = await confetctl(['--endpoints', endpoint, 'endpoint', 'status', '-w', 'json']);
+        const [{ Status: status }] = JSON.parse(run.stdout);
+        if (status.leader === status.header.member_id) return endpoint;
+      }
+      throw new Error('the cluster has no leader');
+    }
+
+    test.each(FAILURES)('%s', async (line) => {
+      const [member] = await list();
+      const args = line.replace('{MEMBER}', member?.[0] ?? '').split(' ');
+      const [expected, actual] = [await etcdctl(...args), await ours(...args)];
+      expect(actual.exitCode).toBe(expected.exitCode);
+      expect(actual.stdout).toBe(expected.stdout);
+      expect(errorLines(actual)).toBe(errorLines(expected));
+      expect(expected.exitCode).toBeGreaterThan(0);
+    });
+
+    test.each(FORMATS)('adding, updating and removing a member in format %s', async (format) => {
+      const runs: Run[][] = [];
+      for (const ctl of clients) {
+        // Use a new URL each time: within one second, the same URL would yield the ID of the removed member.
+        const url = `http://127.0.0.1:${port++}`;
+        const other = `http://127.0.0.1:${port++}`;
+        const added = await ctl('member', 'add', 'x"y', `--peer-urls=${url}`, '--learner', '-w', format);
+        const id = await findMemberId(url);
+        const updated = await ctl('member', 'update', id, `--peer-urls=${other},${url}`, '-w', format);
+        const promoted = await ctl('member', 'promote', id, '-w', format);
+        const removed = await ctl('member', 'remove', id, '-w', format);
+        runs.push([added, updated, promoted, removed].map((run) => maskMember(run, id, [url, other])));
+      }
+      expect(runs[1]).toEqual(runs[0]);
+    });
+
+    test.each(FORMATS)('member list and the endpoint commands in format %s', async (format) => {
+      for (const args of [
+        ['member', 'list'],
+        ['endpoint', 'status', '--cluster'],
+        ['endpoint', 'hashkv', '--cluster'],
+      ]) {
+        const argv = [...args, '-w', format];
+        const [expected, actual] = [await etcdctl(...argv), await ours(...argv)];
+        expect([actual.exitCode, actual.stdout], argv.join(' ')).toEqual([
+          expected.exitCode,
+          expected.stdout,
+        ]);
+      }
+      const health = ['endpoint', 'health', '--cluster', '-w', format];
+      const [expected, actual] = [await etcdctl(...health), await ours(...health)];
+      expect(withoutTimes(actual)).toEqual(withoutTimes(expected));
+    });
+
+    test.each(['simple', 'json'])('move-leader in format %s', async (format) => {
+      const runs: unknown[] = [];
+      for (const ctl of clients) {
+        endpoints = await leader();
+        const from = await findMemberId(endpoints);
+        const to = await findMemberId(cluster.endpoints.find((endpoint) => endpoint !== endpoints) ?? '');
+        const { exitCode, stdout, stderr } = await ctl('move-leader', to, '-w', format);
+        expect(await leader()).not.toBe(endpoints);
+        runs.push({ exitCode, stdout: stdout.replace(from, 'FROM').replace(to, 'TO'), stderr });
+      }
+      expect(runs[1]).toEqual(runs[0]);
+    });
+
+    test('move-leader finds the leader if it is not among the endpoints', async () => {
+      const leaderEndpoint = await leader();
+      const [follower = '', another = ''] = cluster.endpoints.filter(
+        (endpoint) => endpoint !== leaderEndpoint,
+      );
+      const from = await findMemberId(leaderEndpoint);
+      const to = await findMemberId(another);
+      const { stdout } = await confetctl(['--endpoints', follower, 'move-leader', to]);
+      expect(stdout).toBe(`Leadership transferred from ${from} to ${to}\n`);
+      expect(await leader()).toBe(another);
+    });
+  },
+);
 
 /** Returns only the `Error:` lines, without etcdctl's log and usage text. */
 function errorLines({ stderr }: Run): string {

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { confetctl, printedBefore, program, type Run, RunningCommand } from '../../support/confetctl.js';
 import { type RealEtcd, startEtcd } from '../../support/etcd.js';
 import { peer, peers } from '../../support/peers.js';
-import { normalize } from './normalised.js';
+import { normalize } from './normalize.js';
 
 const FORMATS = ['simple', 'fields', 'json', 'table'];
 

@@ -2,8 +2,8 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { Prng } from '../../../src/lib/prng.js';
 import { NIGHTLY } from '../../support/nightly.js';
 import { etcdVersion, peer } from '../../support/peers.js';
-import { History, format } from './history.js';
-import { type Revisions, RequestGenerator, type Step } from './requests.js';
+import { format, History } from './history.js';
+import { RequestGenerator, type Revisions, type Step } from './request-generator.js';
 import { bytes, Rpc } from './rpc.js';
 import { type Server, startServer } from './servers.js';
 
@@ -45,11 +45,12 @@ describe.skipIf(!comparable)('random histories get the same responses as from a 
     for (let number = 1; number <= STEPS; number++) {
       const step = avoidCompactedRevision(requests.next(revisions), revisions);
       const context = `seed ${seed}, step ${number}, revision ${revisions.revision}: ${format(step)}`;
-      const [expected, actual] = await Promise.all([theirs.execute(step, revisions), ours.execute(step, revisions)]).catch(
-        (error) => {
-          throw new Error(context, { cause: error });
-        },
-      );
+      const [expected, actual] = await Promise.all([
+        theirs.execute(step, revisions),
+        ours.execute(step, revisions),
+      ]).catch((error) => {
+        throw new Error(context, { cause: error });
+      });
       expect(actual, context).toEqual(expected);
       count(tally, step, expected);
       advance(revisions, step, expected);

@@ -5,7 +5,7 @@ import {
   type WatchCreateRequest,
   type WatchCreateRequest_FilterType,
 } from '../../../src/proto/generated/etcd_rpc.js';
-import type { Revisions, Step } from './requests.js';
+import type { Revisions, Step } from './request-generator.js';
 import { bytes, type Rpc, type WatchStream } from './rpc.js';
 
 interface Watch {
@@ -83,7 +83,9 @@ export class History {
         this.#open.shift();
         const before = this.#testStream.responses.length;
         this.#testStream.stop(watch.id);
-        return this.#testStream.waitFor(() => this.#testStream.responses.slice(before).find(({ canceled }) => canceled));
+        return this.#testStream.waitFor(() =>
+          this.#testStream.responses.slice(before).find(({ canceled }) => canceled),
+        );
       }
     }
   }
@@ -129,7 +131,10 @@ export class History {
     for (const watch of this.#watches) {
       const actual = this.#testStream.events(watch.id).map(({ type, kv }) => ({ type, kv }));
       // A cancelled watch lacks the events after its cancellation.
-      const expected = this.#expectedEvents(watch).slice(0, this.#open.includes(watch) ? undefined : actual.length);
+      const expected = this.#expectedEvents(watch).slice(
+        0,
+        this.#open.includes(watch) ? undefined : actual.length,
+      );
       if (
         JSON.stringify(actual, jsonReplacer) !==
         JSON.stringify(
@@ -186,11 +191,16 @@ export class History {
    * A watch that starts in the past but matches no past event gives no sign of having caught up, so a later compaction
    * might cancel it. Such a watch is changed to start at the current revision.
    */
-  async #withObservableStart(original: WatchCreateRequest, revisions: Revisions): Promise<WatchCreateRequest> {
+  async #withObservableStart(
+    original: WatchCreateRequest,
+    revisions: Revisions,
+  ): Promise<WatchCreateRequest> {
     const { startRevision: from } = original;
     if (from < Math.max(1, revisions.compacted) || from > revisions.revision) return original;
     await this.waitForWatches(revisions);
-    return this.#expectedEvents({ request: original, from }).length > 0 ? original : { ...original, startRevision: 0 };
+    return this.#expectedEvents({ request: original, from }).length > 0
+      ? original
+      : { ...original, startRevision: 0 };
   }
 
   #expectedEvents({ request, from }: Pick<Watch, 'request' | 'from'>): readonly Event[] {

@@ -50,7 +50,11 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
       return row[0];
     }
 
-    const rejectedWith = (message: string) => ({ code: 1, stdout: '', error: `Error: etcdserver: ${message}` });
+    const rejectedWith = (message: string) => ({
+      code: 1,
+      stdout: '',
+      error: `Error: etcdserver: ${message}`,
+    });
 
     test('lists three started members with their URLs', async () => {
       const listed = (await rows()).map(([, ...cells]) => cells);

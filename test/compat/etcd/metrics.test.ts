@@ -93,7 +93,9 @@ describe.skipIf(peer('etcd') === undefined || peer('etcdctl') === undefined)('/m
     const matches = (sample: Sample, labels: Readonly<Record<string, RegExp>>) =>
       Object.entries(labels).every(([label, pattern]) => pattern.test(sample.labels[label] ?? ''));
     const missing = (metrics: Metrics) =>
-      QUERIED.filter(([name, labels = {}]) => !samplesOf(metrics, name).some((sample) => matches(sample, labels)));
+      QUERIED.filter(
+        ([name, labels = {}]) => !samplesOf(metrics, name).some((sample) => matches(sample, labels)),
+      );
     expect(missing(theirs)).toEqual([]);
     expect(missing(ours)).toEqual([]);
   });

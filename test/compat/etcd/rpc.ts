@@ -85,7 +85,10 @@ export class Rpc {
   }
 
   del(key: string, overrides: Fields<DeleteRangeRequest> = {}) {
-    return this.call(KVService.deleteRange, DeleteRangeRequest.fromPartial({ key: bytes(key), ...overrides }));
+    return this.call(
+      KVService.deleteRange,
+      DeleteRangeRequest.fromPartial({ key: bytes(key), ...overrides }),
+    );
   }
 
   txn(request: Fields<TxnRequest>) {
@@ -210,7 +213,9 @@ export class WatchStream {
       };
       const timer = setTimeout(
         () =>
-          done(() => reject(new Error(`timed out after ${timeoutMs} ms and ${this.responses.length} responses`))),
+          done(() =>
+            reject(new Error(`timed out after ${timeoutMs} ms and ${this.responses.length} responses`)),
+          ),
         timeoutMs,
       );
       this.#waiters.add(poll);

@@ -7,9 +7,9 @@ import {
   type RequestOp,
   type TxnRequest,
 } from '../../../src/proto/generated/etcd_rpc.js';
-import { delOp, putOp, rangeOp, txn, txnOp } from './operations.js';
 import { bytes, put, Rpc, range } from './rpc.js';
 import { KINDS, type Server, startServer } from './servers.js';
+import { delOp, putOp, rangeOp, txn, txnOp } from './txn-ops.js';
 
 const EMPTY = bytes('');
 const DUPLICATE = '3 etcdserver: duplicate key given in txn request';

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { compareBytes, putOp } from './operations.js';
 import { bytes, Rpc } from './rpc.js';
 import { KINDS, type Server, startServer } from './servers.js';
+import { compareBytes, putOp } from './txn-ops.js';
 
 const EMPTY = bytes('');
 
@@ -34,7 +34,9 @@ describe.each(KINDS)('watches on %s', (kind) => {
       prevKv: { value: bytes('x'), modRevision: revision - 1, version: 1 },
     });
     watchStream.stop(created.watchId);
-    const canceled = await watchStream.waitFor(() => watchStream.responses.find((response) => response.canceled));
+    const canceled = await watchStream.waitFor(() =>
+      watchStream.responses.find((response) => response.canceled),
+    );
     expect(canceled).toMatchObject({ watchId: created.watchId, compactRevision: 0 });
   });
 

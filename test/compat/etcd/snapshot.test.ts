@@ -163,7 +163,11 @@ describe.skipIf(!peers('etcd', 'etcdctl', tool))('snapshots and stock etcd', () 
       ]);
       return { code, stderr, created: await readdir(dataDir).catch(() => []) };
     };
-    const rejectedWith = (reason: string) => ({ code: 1, stderr: expect.stringContaining(reason), created: [] });
+    const rejectedWith = (reason: string) => ({
+      code: 1,
+      stderr: expect.stringContaining(reason),
+      created: [],
+    });
     await writeFile(
       damaged,
       Buffer.concat([bytes.subarray(0, 30_000), Buffer.from('?'), bytes.subarray(30_001)]),

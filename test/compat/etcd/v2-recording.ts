@@ -66,7 +66,12 @@ export async function replay(endpoint: string, { steps }: Group): Promise<readon
       open.set(step.bg, { step, response });
       continue;
     }
-    const got = normalizeResponse(response, await readBody(response), base, sent.p?.includes('sorted=true') === true);
+    const got = normalizeResponse(
+      response,
+      await readBody(response),
+      base,
+      sent.p?.includes('sorted=true') === true,
+    );
     if (step.want !== undefined) compared.push({ request: `${sent.m} ${sent.p}`, want: step.want, got });
   }
   return compared;

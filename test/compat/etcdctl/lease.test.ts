@@ -3,7 +3,7 @@ import { LockService } from '../../../src/proto/generated/etcd_lock.js';
 import { eventually } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 import { bytes, Rpc } from '../etcd/rpc.js';
-import { etcdctl, spawnEtcdctl, KINDS, output, type Server, startServer } from '../etcd/servers.js';
+import { etcdctl, KINDS, output, type Server, spawnEtcdctl, startServer } from '../etcd/servers.js';
 
 describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
   'etcdctl on %s: leases, locks, elections',

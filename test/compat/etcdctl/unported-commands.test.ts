@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { RangeResponse } from '../../../src/proto/generated/etcd_rpc.js';
 import { eventually } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
-import { etcdctl, spawnEtcdctl, output, type Server, startServer } from '../etcd/servers.js';
+import { etcdctl, output, type Server, spawnEtcdctl, startServer } from '../etcd/servers.js';
 
 describe.skipIf(peer('etcdctl') === undefined)(
   'commands that only stock etcdctl has',

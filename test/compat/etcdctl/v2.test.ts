@@ -94,7 +94,9 @@ describe.each([
         child: new Child('sh', ['-c', line], { cwd: directory, env, input: '' }),
       };
       const expected =
-        client === 'confetctl' ? { ...want, out: CORRECTED_OUTPUT[command.line] ?? OWN_HELP[command.line] ?? want.out } : want;
+        client === 'confetctl'
+          ? { ...want, out: CORRECTED_OUTPUT[command.line] ?? OWN_HELP[command.line] ?? want.out }
+          : want;
       expect({ line: command.line, ...(await waitForResult(command, daemon, expected)) }).toEqual({
         line: command.line,
         ...expected,

@@ -14,10 +14,10 @@ import {
   settings,
   WINDOW_UPDATE,
 } from '../../unit/server/http2-wire.js';
+import { Canary } from './canary.js';
 import { Connection, END_HEADERS, END_STREAM, INITIAL_WINDOW_SIZE } from './connection.js';
 import { usedBytes } from './memory.js';
 import { block, fields, headers, message, RANGE, request } from './request.js';
-import { Canary } from './witness.js';
 
 const MiB = 2 ** 20;
 const FLOOD_BYTES = (NIGHTLY ? 20 : 4) * MiB;

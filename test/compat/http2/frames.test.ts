@@ -12,7 +12,7 @@ import {
   settings,
   WINDOW_UPDATE,
 } from '../../unit/server/http2-wire.js';
-import { describeCases, OK } from './cases.js';
+import { describeCases, OK } from './conformance.js';
 import {
   type Connection,
   ENABLE_PUSH,

@@ -5,11 +5,11 @@ import { ConnectionError } from '../../../src/server/http2/errors.js';
 import { FrameReader, MAX_FRAME_BYTES } from '../../../src/server/http2/frames.js';
 import { NIGHTLY, SEED } from '../../support/nightly.js';
 import { Harness } from '../../unit/server/harness.js';
+import { Canary } from './canary.js';
 import { Connection } from './connection.js';
 import { usedBytes } from './memory.js';
 import { fields, message, request } from './request.js';
-import { SessionGenerator } from './sessions.js';
-import { Canary } from './witness.js';
+import { SessionGenerator } from './session-generator.js';
 
 /** A session has 24 frames on average, so the nightly run sends more than two million. */
 const SESSIONS = NIGHTLY ? 90_000 : 300;

@@ -5,7 +5,7 @@ import { KVService, PutRequest, RangeRequest } from '../../../src/proto/generate
 import { Harness } from '../../unit/server/harness.js';
 import { DATA, frame, RST_STREAM } from '../../unit/server/http2-wire.js';
 import { KINDS } from '../etcd/servers.js';
-import { type ConformanceCase, describeCases, OK } from './cases.js';
+import { type ConformanceCase, describeCases, OK } from './conformance.js';
 import { Connection, END_HEADERS, END_STREAM } from './connection.js';
 import { fields, headers, message, RANGE, RANGE_K, request } from './request.js';
 
@@ -15,7 +15,10 @@ const KEEP_ALIVE = fields({ ':path': '/etcdserverpb.Lease/LeaseKeepAlive' });
 const MALFORMED = 'HTTP 400 | grpc-status 13';
 
 /** A case that sends the standard request with changed header fields. */
-const withFields = (expected: string, changes: Readonly<Record<string, string | undefined>>): ConformanceCase => ({
+const withFields = (
+  expected: string,
+  changes: Readonly<Record<string, string | undefined>>,
+): ConformanceCase => ({
   title: Object.entries(changes)
     .map(([name, value]) => (value === undefined ? `no ${name}` : `${name}: ${value}`))
     .join(', '),
@@ -117,10 +120,7 @@ test('large messages in both directions', async () => {
 test('a status with white space, a percent sign and characters of up to four bytes', async () => {
   const text = '\t\ntest with whitespace\r\nand Unicode BMP ☺ and non-BMP 😈, 100 %41\t\n';
   harness.member.failures.set('range', new ConfetdError('not_found', text));
-  const error = await harness.callError(
-    KVService.range,
-    RangeRequest.fromPartial({ key: Buffer.from('k') }),
-  );
+  const error = await harness.callError(KVService.range, RangeRequest.fromPartial({ key: Buffer.from('k') }));
   expect(error).toEqual({ code: 5, details: text });
 });
 

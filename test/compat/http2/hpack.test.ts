@@ -1,5 +1,5 @@
 import { CONTINUATION, DATA, frame, HEADERS, settings } from '../../unit/server/http2-wire.js';
-import { describeCases, OK } from './cases.js';
+import { describeCases, OK } from './conformance.js';
 import { END_HEADERS, END_STREAM, HEADER_TABLE_SIZE } from './connection.js';
 import { block, fields, integer, RANGE, RANGE_K, text } from './request.js';
 
@@ -93,7 +93,10 @@ describeCases('the dynamic table (RFC 7541, section 4)', [
   },
   {
     title: 'an entry of a malformed request',
-    sent: [call(1, insertPath, block([['X', '']]), OTHER_FIELDS), call(3, index(FIRST_DYNAMIC), OTHER_FIELDS)],
+    sent: [
+      call(1, insertPath, block([['X', '']]), OTHER_FIELDS),
+      call(3, index(FIRST_DYNAMIC), OTHER_FIELDS),
+    ],
     stream: 3,
     expected: OK,
   },
@@ -128,7 +131,10 @@ describeCases('the dynamic table (RFC 7541, section 4)', [
   },
   {
     title: 'an entry larger than the table, which empties it',
-    sent: [call(1, insertPath, insertEntry(TABLE_SIZE + 1), OTHER_FIELDS), call(3, index(FIRST_DYNAMIC), OTHER_FIELDS)],
+    sent: [
+      call(1, insertPath, insertEntry(TABLE_SIZE + 1), OTHER_FIELDS),
+      call(3, index(FIRST_DYNAMIC), OTHER_FIELDS),
+    ],
     stream: 3,
     expected: COMPRESSION,
   },
@@ -136,7 +142,12 @@ describeCases('the dynamic table (RFC 7541, section 4)', [
     title: 'an entry whose name is the one it evicts',
     sent: [
       call(1, insertPath, OTHER_FIELDS),
-      call(3, resize(PATH_BYTES), literal(integer(FIRST_DYNAMIC, 6, INCREMENTAL), text(RANGE_PATH)), OTHER_FIELDS),
+      call(
+        3,
+        resize(PATH_BYTES),
+        literal(integer(FIRST_DYNAMIC, 6, INCREMENTAL), text(RANGE_PATH)),
+        OTHER_FIELDS,
+      ),
       call(5, index(FIRST_DYNAMIC), OTHER_FIELDS),
     ],
     stream: 5,
@@ -145,7 +156,10 @@ describeCases('the dynamic table (RFC 7541, section 4)', [
   { title: 'two size updates', sent: call(1, resize(0), resize(TABLE_SIZE), block(RANGE)), expected: OK },
   {
     title: 'a size update of 0, which empties the table',
-    sent: [call(1, insertPath, OTHER_FIELDS), call(3, resize(0), resize(TABLE_SIZE), index(FIRST_DYNAMIC), OTHER_FIELDS)],
+    sent: [
+      call(1, insertPath, OTHER_FIELDS),
+      call(3, resize(0), resize(TABLE_SIZE), index(FIRST_DYNAMIC), OTHER_FIELDS),
+    ],
     stream: 3,
     expected: COMPRESSION,
   },

@@ -1,5 +1,5 @@
 import { DATA, frame } from '../../unit/server/http2-wire.js';
-import { describeCases, OK } from './cases.js';
+import { describeCases, OK } from './conformance.js';
 import { END_HEADERS, END_STREAM } from './connection.js';
 import { type Field, fields, headers, RANGE, RANGE_K, request } from './request.js';
 

@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { canEnterMachine } from '../../support/new-machine.js';
 import { NIGHTLY } from '../../support/nightly.js';
+import { runSession } from './run-session.js';
 import { type Command, outputPattern, parseSessions } from './transcript.js';
-import { runSession } from './typed.js';
 
 const sessions = parseSessions(readFileSync('docs/tutorials.md', 'utf8'));
 

@@ -27,7 +27,11 @@ export class MemberHistory {
   static async open(member: ClusterMember): Promise<MemberHistory> {
     const rpc = new Rpc(member.endpoint);
     const watchStream = rpc.watchStream();
-    const { watchId } = await watchStream.created({ key: bytes('\0'), rangeEnd: bytes('\0'), startRevision: 1 });
+    const { watchId } = await watchStream.created({
+      key: bytes('\0'),
+      rangeEnd: bytes('\0'),
+      startRevision: 1,
+    });
     return new MemberHistory(member.name, rpc, watchStream, watchId);
   }
 

@@ -76,8 +76,15 @@ describe('kill -9 under load', () => {
     // The whole history, as a watch from the beginning tells it: each revision once, in order.
     const rpc = new Rpc(daemon.endpoint);
     const watchStream = rpc.watchStream();
-    const { watchId } = await watchStream.created({ key: bytes('\0'), rangeEnd: bytes('\0'), startRevision: 1 });
-    await watchStream.waitFor(() => (watchStream.events(watchId).length >= newest - 1 ? true : undefined), 20_000);
+    const { watchId } = await watchStream.created({
+      key: bytes('\0'),
+      rangeEnd: bytes('\0'),
+      startRevision: 1,
+    });
+    await watchStream.waitFor(
+      () => (watchStream.events(watchId).length >= newest - 1 ? true : undefined),
+      20_000,
+    );
     const events = watchStream.events(watchId);
     expect(events.map(({ kv }) => kv?.modRevision)).toEqual(events.map((_, at) => at + 2));
     const byRevision = new Map(events.map(({ kv }) => [kv?.modRevision, kv]));

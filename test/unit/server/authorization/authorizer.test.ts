@@ -134,7 +134,9 @@ describe('watches', () => {
     const kept = await watchStream.created({ key: bytes('/web/a') });
     const lost = await watchStream.created({ key: bytes('/shared/a') });
     harness.member.rules.set('web', ['/web/']);
-    const canceled = await watchStream.waitFor(() => watchStream.responses.find((response) => response.canceled));
+    const canceled = await watchStream.waitFor(() =>
+      watchStream.responses.find((response) => response.canceled),
+    );
     expect(canceled).toMatchObject({
       watchId: lost.watchId,
       cancelReason: 'rpc error: code = PermissionDenied desc = etcdserver: permission denied',
@@ -149,7 +151,9 @@ describe('watches', () => {
     const watchStream = rpc.watchStream();
     await watchStream.created({ key: bytes('/web/a') });
     harness.member.rules.set('web', ['/web/']);
-    const canceled = await watchStream.waitFor(() => watchStream.responses.find((response) => response.canceled));
+    const canceled = await watchStream.waitFor(() =>
+      watchStream.responses.find((response) => response.canceled),
+    );
     expect(canceled.cancelReason).toBe(
       'rpc error: code = InvalidArgument desc = etcdserver: user name is empty',
     );
@@ -169,7 +173,9 @@ describe('watches', () => {
     const watchStream = rpc.watchStream(as('web'));
     const created = Promise.all([
       watchStream.created({ key: bytes('/web/a'), watchId: 7n }),
-      watchStream.waitFor(() => watchStream.responses.find(({ watchId, canceled }) => watchId === 7n && canceled)),
+      watchStream.waitFor(() =>
+        watchStream.responses.find(({ watchId, canceled }) => watchId === 7n && canceled),
+      ),
     ]);
     watchStream.stop(7n);
     await created;

@@ -95,16 +95,17 @@ describe('etcd’s command lines and environment files', () => {
           adapted.replaceAll(new RegExp(`(?<![A-Z_])${name}(?![A-Z_])`, 'g'), replacement),
         text,
       );
-    const variables = [...substitute(env).matchAll(/^(\w+)="?(.*?)"?$/gm)].map(([, name, value]) => [name, value]);
+    const variables = [...substitute(env).matchAll(/^(\w+)="?(.*?)"?$/gm)].map(([, name, value]) => [
+      name,
+      value,
+    ]);
     const argv = substitute(args)
       .split(/\s+/)
       .filter((arg) => arg !== '');
     const daemon = spawnConfetd([...argv, '--no-render'], { cwd, env: Object.fromEntries(variables) });
     const isSecure = args.includes('--cert-file');
     const flags = isSecure
-      ? ['--cacert', 'CA.crt', '--cert', 'SERVER.crt', '--key', 'SERVER.key'].map(
-          (arg) => paths[arg] ?? arg,
-        )
+      ? ['--cacert', 'CA.crt', '--cert', 'SERVER.crt', '--key', 'SERVER.key'].map((arg) => paths[arg] ?? arg)
       : [];
     const endpoint = `${isSecure ? 'https' : 'http'}://127.0.0.1:${client}`;
     try {

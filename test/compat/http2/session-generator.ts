@@ -70,7 +70,8 @@ export class SessionGenerator extends Prng {
           return [original];
         },
         () => {
-          if (original.length > 2) original.writeUIntBE(this.pick([0, 1, 2 ** 14, 2 ** 24 - 1, this.below(100)]), 0, 3);
+          if (original.length > 2)
+            original.writeUIntBE(this.pick([0, 1, 2 ** 14, 2 ** 24 - 1, this.below(100)]), 0, 3);
           return [original];
         },
       ]);

@@ -5,8 +5,8 @@ import { SEED } from '../../support/nightly.js';
 import { confd } from '../../support/peers.js';
 import { Rpc } from '../etcd/rpc.js';
 import { type Server, startServer } from '../etcd/servers.js';
-import { BACKENDS, type Backend, type ResourceCase, PAIRS, randomCases } from './directories.js';
-import { runWithConfd, runWithConfetd, type ResourceResult } from './run-cases.js';
+import { BACKENDS, type Backend, PAIRS, type ResourceCase, randomCases } from './random-resources.js';
+import { type ResourceResult, runWithConfd, runWithConfetd } from './run-resources.js';
 
 const RECORDED = 'test/support/fixtures/confd-directories.json';
 const COUNT = 60;

@@ -110,7 +110,10 @@ export async function runSession(
     });
   }
   return new Map(
-    commands.map((command, at) => [command, readFileSync(output(at), 'utf8').replace(ETCDCTL_LOG_LINE, '').trimEnd()]),
+    commands.map((command, at) => [
+      command,
+      readFileSync(output(at), 'utf8').replace(ETCDCTL_LOG_LINE, '').trimEnd(),
+    ]),
   );
 }
 

@@ -3,9 +3,9 @@ import { startEtcd } from '../../support/etcd.js';
 import { Harness } from '../../unit/server/harness.js';
 import { frame, WINDOW_UPDATE } from '../../unit/server/http2-wire.js';
 import type { Kind } from '../etcd/servers.js';
+import { Canary } from './canary.js';
 import { Connection } from './connection.js';
 import { request } from './request.js';
-import { Canary } from './witness.js';
 
 type Setting = readonly [name: number, value: number];
 
@@ -42,7 +42,11 @@ const START: Readonly<Record<Kind, () => Promise<{ port: number; stop(): Promise
 };
 
 /** Defines a test for each case. After each one, a client on another connection must still be served. */
-export function describeCases(title: string, cases: readonly ConformanceCase[], kind: Kind = 'confetd'): void {
+export function describeCases(
+  title: string,
+  cases: readonly ConformanceCase[],
+  kind: Kind = 'confetd',
+): void {
   describe(title, () => {
     let server: Awaited<ReturnType<(typeof START)[Kind]>>;
     let canary: Canary;
@@ -64,7 +68,10 @@ export function describeCases(title: string, cases: readonly ConformanceCase[], 
   });
 }
 
-async function runCase(port: number, { sent, expected, stream = 1, settings = [] }: ConformanceCase): Promise<string> {
+async function runCase(
+  port: number,
+  { sent, expected, stream = 1, settings = [] }: ConformanceCase,
+): Promise<string> {
   const connection = await Connection.open(port, ...settings);
   const bytes = typeof sent === 'function' ? sent(connection) : sent;
   // The case may have closed the window of new streams.

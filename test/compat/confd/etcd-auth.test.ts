@@ -25,9 +25,15 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('a real etcd with authentication enab
     const args = ['-backend', 'etcdv3', '-node', etcd.endpoint];
     const login = ['-basic-auth', '-username', 'root', '-password', 'sesame'];
     const unauthenticated = await confetd(directory, [...args, '-onetime']);
-    expect([unauthenticated.code, unauthenticated.stderr]).toEqual([1, expect.stringContaining('user name is empty')]);
+    expect([unauthenticated.code, unauthenticated.stderr]).toEqual([
+      1,
+      expect.stringContaining('user name is empty'),
+    ]);
     const wrongPassword = await confetd(directory, [...args, ...login.slice(0, -1), 'x', '-onetime']);
-    expect([wrongPassword.code, wrongPassword.stderr]).toEqual([1, expect.stringContaining('invalid user ID or password')]);
+    expect([wrongPassword.code, wrongPassword.stderr]).toEqual([
+      1,
+      expect.stringContaining('invalid user ID or password'),
+    ]);
     expect((await confetd(directory, [...args, ...login, '-onetime'])).code).toBe(0);
     expect(rendered(directory)).toBe('a=1 \n');
     const daemon = spawnConfetd([...args, ...login, '-watch', '-confdir', directory], { cwd: directory });

@@ -2,7 +2,7 @@ import { chmodSync, existsSync, readFileSync, statSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { run } from '../../support/child.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
-import { type Backend, type ResourceCase, VARIABLES, YAML } from './directories.js';
+import { type Backend, type ResourceCase, VARIABLES, YAML } from './random-resources.js';
 
 /** The file that a run has produced for a resource. `text` and `mode` are null if there is no file. */
 export interface ResourceResult {
@@ -53,7 +53,12 @@ const withFixedEnv = (program: string, args: readonly string[]): readonly [strin
 ];
 
 /** Runs confd once per resource, because a single invalid resource makes it skip all others. */
-export async function runWithConfd(program: string, cases: readonly ResourceCase[], backend: Backend, endpoint = '') {
+export async function runWithConfd(
+  program: string,
+  cases: readonly ResourceCase[],
+  backend: Backend,
+  endpoint = '',
+) {
   const results: ResourceResult[] = [];
   for (const [at, resource] of cases.entries()) {
     const root = writeConfdir([[at, resource]]);

@@ -7,8 +7,8 @@ import { bytesOf } from '../../../src/lib/text/byte-text.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
 import { SEED } from '../../support/nightly.js';
 import { confd } from '../../support/peers.js';
-import { randomTemplates } from './odd-arguments.js';
-import { type RenderResult, renderTemplate } from './outcome.js';
+import { randomTemplates } from './random-templates.js';
+import { type RenderResult, renderTemplate } from './render-template.js';
 
 const COUNT = Number(process.env.TEST_CONFD ?? 2_000);
 const { keys, env } = JSON.parse(

@@ -119,7 +119,9 @@ export class RequestGenerator {
       const nested = ops.findIndex(({ request }) => request?.$case === 'requestTxn');
       return ops.filter(({ request }, at) => request?.$case !== 'requestTxn' || at === nested);
     };
-    const compare = Array.from({ length: this.#random.below(depth === 0 ? 3 : 2) }, () => this.#compare(revisions));
+    const compare = Array.from({ length: this.#random.below(depth === 0 ? 3 : 2) }, () =>
+      this.#compare(revisions),
+    );
     return { compare, success: branch(3), failure: branch(2) };
   }
 

@@ -3,7 +3,7 @@ import { run } from '../../support/child.js';
 import { Daemon } from '../../support/daemon.js';
 import { startEtcd } from '../../support/etcd.js';
 import { peer } from '../../support/peers.js';
-import { etcdctl, spawnEtcdctl, KINDS, output, type Server } from '../etcd/servers.js';
+import { etcdctl, KINDS, output, type Server, spawnEtcdctl } from '../etcd/servers.js';
 
 /** Starts a server that advertises the URL it listens on, which `--cluster` needs. */
 async function start(kind: Server['kind']): Promise<Server & { stop(): Promise<void> }> {
