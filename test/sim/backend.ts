@@ -13,27 +13,26 @@ import {
 } from '../../src/store/mvcc/backend/backend.js';
 import { MemoryBackend } from '../support/memory-backend.js';
 
-/** A database's file is one sector: the ID of its state, and the number of batches written to it. */
+/** A database's file is one sector: the database's ID, and the number of batches written to it. */
 const ID_DIGITS = 16;
 const RECORD_BYTES = 2 * ID_DIGITS;
 
-/** A state on a machine, and the batch that may or may not have reached the disk when its process ended. */
-interface State {
+/** A database, and the batch that may or may not have reached the disk when its process died. */
+interface Database {
   readonly memory: MemoryBackend;
   batches: number;
   pending: readonly Write[];
 }
 
 /**
- * The states of one machine. Each is kept in memory behind a small file on the machine's disk, `<path>/data`, so that
- * everything that happens to files and names (renames, removals, power loss, faults, a full disk) happens to states
- * too. A batch counts once its file's sector is written: completely or not at all, whenever the process or the power
- * ends.
+ * The databases of one machine. Each is kept in memory behind a small file on the simulated disk, `<path>/data`, so
+ * that renames, removals, power losses, I/O errors and a full disk affect it as they would affect LMDB. A batch is
+ * committed when the file's single sector is written, which is atomic.
  */
 export class SimBackends {
-  readonly #states = new Map<string, State>();
+  readonly #databases = new Map<string, Database>();
 
-  /** Like LMDB, creates a missing state and refuses a file that isn't one. */
+  /** Like LMDB, creates a missing database and rejects a file that isn't one. */
   async open(disk: Disk, path: string): Promise<SimBackend> {
     const name = `${path}/data`;
     if (!(await disk.exists(name))) {
@@ -42,16 +41,16 @@ export class SimBackends {
     }
     const file = await disk.open(name, 'write');
     const record = (await file.read(0, RECORD_BYTES)).toString('latin1');
-    const state = this.#states.get(record.slice(0, ID_DIGITS));
+    const database = this.#databases.get(record.slice(0, ID_DIGITS));
     const batches = Number.parseInt(record.slice(ID_DIGITS), 16);
-    if (state === undefined || (batches !== state.batches && batches !== state.batches + 1)) {
+    if (database === undefined || (batches !== database.batches && batches !== database.batches + 1)) {
       await file.close();
       throw new ConfetdError('data_dir', `${name} isn't a state of this machine`);
     }
-    if (batches > state.batches) await state.memory.write(state.pending);
-    state.batches = batches;
-    state.pending = [];
-    return new SimBackend(file, state, record.slice(0, ID_DIGITS));
+    if (batches > database.batches) await database.memory.write(database.pending);
+    database.batches = batches;
+    database.pending = [];
+    return new SimBackend(file, database, record.slice(0, ID_DIGITS));
   }
 
   /** Writes a copy into a new directory, like `LmdbBackend.import`. */
@@ -61,37 +60,37 @@ export class SimBackends {
   }
 
   async #create(disk: Disk, path: string, memory: MemoryBackend): Promise<SimBackend> {
-    const id = (this.#states.size + 1).toString(16).padStart(ID_DIGITS, '0');
-    const state: State = { memory, batches: 0, pending: [] };
-    this.#states.set(id, state);
+    const id = (this.#databases.size + 1).toString(16).padStart(ID_DIGITS, '0');
+    const database: Database = { memory, batches: 0, pending: [] };
+    this.#databases.set(id, database);
     const file = await disk.open(`${path}/data`, 'create');
-    await file.write(0, recordOf(id, 0));
+    await file.write(0, encodeRecord(id, 0));
     await file.sync();
     await disk.syncDirectory(path);
-    return new SimBackend(file, state, id);
+    return new SimBackend(file, database, id);
   }
 }
 
-function recordOf(id: string, batches: number): Buffer {
+function encodeRecord(id: string, batches: number): Buffer {
   return Buffer.from(id + batches.toString(16).padStart(ID_DIGITS, '0'), 'latin1');
 }
 
-/** One process's handle to a state. */
+/** One process's handle to a database. */
 export class SimBackend implements Backend {
   readonly #file: DiskFile;
-  readonly #state: State;
+  readonly #database: Database;
   readonly #id: string;
   #closed = false;
 
-  constructor(file: DiskFile, state: State, id: string) {
+  constructor(file: DiskFile, database: Database, id: string) {
     this.#file = file;
-    this.#state = state;
+    this.#database = database;
     this.#id = id;
   }
 
-  /** The contents; tests damage them. */
+  /** The contents, for tests that corrupt them. */
   get memory(): MemoryBackend {
-    return this.#state.memory;
+    return this.#database.memory;
   }
 
   get closed(): boolean {
@@ -99,38 +98,38 @@ export class SimBackend implements Backend {
   }
 
   get(table: TableName, key: string): Buffer | undefined {
-    this.#check();
-    return this.#state.memory.get(table, key);
+    this.#assertOpen();
+    return this.#database.memory.get(table, key);
   }
 
   range(table: TableName, range: RowRange): Row[] {
-    this.#check();
-    return this.#state.memory.range(table, range);
+    this.#assertOpen();
+    return this.#database.memory.range(table, range);
   }
 
   async write(writes: Iterable<Write>): Promise<void> {
-    this.#check();
-    const state = this.#state;
-    state.pending = [...writes];
+    this.#assertOpen();
+    const database = this.#database;
+    database.pending = [...writes];
     try {
       await this.#grow();
-      await this.#file.write(0, recordOf(this.#id, state.batches + 1));
+      await this.#file.write(0, encodeRecord(this.#id, database.batches + 1));
     } catch (error) {
       throw systemCode(error) === 'ENOSPC' ? new BackendFullError('no space left', { cause: error }) : error;
     }
     await this.#file.sync();
-    await state.memory.write(state.pending);
-    state.batches++;
-    state.pending = [];
+    await database.memory.write(database.pending);
+    database.batches++;
+    database.pending = [];
   }
 
   size(): StateSize {
-    return this.#state.memory.size();
+    return this.#database.memory.size();
   }
 
   copy(): Promise<BackendCopy> {
-    this.#check();
-    return this.#state.memory.copy();
+    this.#assertOpen();
+    return this.#database.memory.copy();
   }
 
   async close(): Promise<void> {
@@ -138,16 +137,16 @@ export class SimBackend implements Backend {
     await this.#file.close();
   }
 
-  /** The file uses as much of the disk as the state does, so that the disk can be full. */
+  /** The file uses as much of the disk as the database would, so that the disk can be full. */
   async #grow(): Promise<void> {
-    const { memory, pending } = this.#state;
+    const { memory, pending } = this.#database;
     let bytes = RECORD_BYTES + memory.size().total;
     for (const { key, value } of pending) if (value !== undefined) bytes += key.length + value.length;
     const size = await this.#file.size();
     if (bytes > size) await this.#file.write(size, Buffer.alloc(bytes - size));
   }
 
-  #check(): void {
+  #assertOpen(): void {
     if (this.#closed) throw stateClosedError();
   }
 }

@@ -64,7 +64,7 @@ export class VirtualClock implements Clock {
   async advance(ms: number): Promise<void> {
     const untilMs = this.#nowMs + ms;
     for (;;) {
-      await settle();
+      await drainMicrotasks();
       const next = this.#heap[0];
       if (next === undefined || next.atMs > untilMs) break;
       this.#pop();
@@ -80,13 +80,13 @@ export class VirtualClock implements Clock {
     const asPromise = async (): Promise<T> => await result;
     const promise = asPromise();
     let settled = false;
-    const mark = (): void => {
+    const onSettled = (): void => {
       settled = true;
     };
-    promise.then(mark, mark);
+    promise.then(onSettled, onSettled);
     const endMs = this.#nowMs + limitMs;
     for (;;) {
-      await settle();
+      await drainMicrotasks();
       if (settled) return promise;
       const next = this.#heap[0];
       if (next === undefined || next.atMs > endMs)
@@ -100,7 +100,7 @@ export class VirtualClock implements Clock {
     let at = heap.push(task) - 1;
     while (at > 0) {
       const parent = (at - 1) >> 1;
-      if (!before(task, heap[parent] as Task)) break;
+      if (!runsBefore(task, heap[parent] as Task)) break;
       heap[at] = heap[parent] as Task;
       at = parent;
     }
@@ -115,8 +115,8 @@ export class VirtualClock implements Clock {
     for (;;) {
       let child = 2 * at + 1;
       if (child >= heap.length) break;
-      if (child + 1 < heap.length && before(heap[child + 1] as Task, heap[child] as Task)) child++;
-      if (!before(heap[child] as Task, last)) break;
+      if (child + 1 < heap.length && runsBefore(heap[child + 1] as Task, heap[child] as Task)) child++;
+      if (!runsBefore(heap[child] as Task, last)) break;
       heap[at] = heap[child] as Task;
       at = child;
     }
@@ -124,12 +124,12 @@ export class VirtualClock implements Clock {
   }
 }
 
-function before(a: Task, b: Task): boolean {
+function runsBefore(a: Task, b: Task): boolean {
   return a.atMs < b.atMs || (a.atMs === b.atMs && a.sequence < b.sequence);
 }
 
 /** Resolves when all promise chains have progressed as far as they can without the clock. */
-function settle(): Promise<void> {
+function drainMicrotasks(): Promise<void> {
   return new Promise((resolve) => {
     setImmediate(resolve);
   });

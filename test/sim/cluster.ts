@@ -7,7 +7,7 @@ const TOKEN = 'sim';
 /** The role of one of the initial members of a cluster. */
 export function bootstrapRole(name: string, names: readonly string[]): Role {
   return {
-    cluster: clusterOf(name, new Map(names.map((each) => [each, [urlOf(each)]]))),
+    cluster: initialClusterFor(name, new Map(names.map((member) => [member, [urlOf(member)]]))),
     clusterState: 'new',
   };
 }
@@ -17,13 +17,15 @@ export function joinCluster(machine: Machine, members: readonly MemberRow[], id:
   const urls = new Map<string, readonly string[]>();
   for (const row of members)
     urls.set(row.ID === id ? machine.name : `of-${row.ID.toString(16)}`, row.peerURLs);
-  const cluster = clusterOf(machine.name, urls);
+  const cluster = initialClusterFor(machine.name, urls);
   machine.role = { cluster, clusterState: 'existing' };
   machine.memberId = id;
 }
 
-function clusterOf(name: string, urls: ReadonlyMap<string, readonly string[]>): Role['cluster'] {
-  const initialCluster = [...urls].flatMap(([each, own]) => own.map((url) => `${each}=${url}`)).join();
+function initialClusterFor(name: string, urls: ReadonlyMap<string, readonly string[]>): Role['cluster'] {
+  const initialCluster = [...urls]
+    .flatMap(([member, peerUrls]) => peerUrls.map((url) => `${member}=${url}`))
+    .join();
   const advertisePeerUrls = urls.get(name) ?? [];
   return parseInitialCluster({ initialCluster, token: TOKEN, name, advertisePeerUrls });
 }

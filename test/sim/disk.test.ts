@@ -27,10 +27,10 @@ async function prepared(seed: number): Promise<SimDisk> {
 /** Whether the promise has settled after all promise chains have progressed. */
 async function settles(promise: Promise<unknown>): Promise<boolean> {
   let settled = false;
-  const mark = () => {
+  const onSettled = () => {
     settled = true;
   };
-  promise.then(mark, mark);
+  promise.then(onSettled, onSettled);
   await new Promise((resolve) => setImmediate(resolve));
   return settled;
 }
@@ -145,28 +145,28 @@ describe('SimDisk', () => {
   });
 
   it('a file replaced by rename has the old or the new content at whatever point the power is lost', async () => {
-    const [old, young] = [Buffer.alloc(2000, 1), Buffer.alloc(1500, 2)];
+    const [old, updated] = [Buffer.alloc(2000, 1), Buffer.alloc(1500, 2)];
     for (let step = 1; step < 12; step++) {
       for (let seed = 0; seed < 30; seed++) {
         let disk = await prepared(seed);
         await replaceFile(disk, '/d/f', old);
         const crash = disk.crashAtStep(disk.steps + step).then(() => 'crash');
-        const end = await Promise.race([replaceFile(disk, '/d/f', young).then(() => 'done'), crash]);
+        const end = await Promise.race([replaceFile(disk, '/d/f', updated).then(() => 'done'), crash]);
         disk = disk.losePower();
         const found = await readFile(disk, '/d/f');
-        if (end === 'done') expect(found).toEqual(young);
-        else expect(found.equals(old) || found.equals(young)).toBe(true);
+        if (end === 'done') expect(found).toEqual(updated);
+        else expect(found.equals(old) || found.equals(updated)).toBe(true);
       }
     }
   });
 
   it.each(['write', 'durable'] as const)(
     'detects bytes that change while they are written (%s)',
-    async (how) => {
+    async (mode) => {
       const clock = new VirtualClock();
       const disk = new SimDisk(new Prng(1), { clock });
       await clock.until(disk.open('/f', 'create'));
-      const file = await clock.until(disk.open('/f', how));
+      const file = await clock.until(disk.open('/f', mode));
       const data = Buffer.from('abc');
       const writing = clock.until(file.write(0, data));
       data.fill(0);
@@ -233,7 +233,7 @@ describe('SimDisk', () => {
     );
   });
 
-  it('refuses what a real disk refuses', async () => {
+  it('fails with the error codes of a real file system', async () => {
     const disk = await prepared(1);
     await expect(disk.open('/d/f', 'create')).rejects.toMatchObject({ code: 'EEXIST' });
     await expect(disk.open('/d/none', 'read')).rejects.toMatchObject({ code: 'ENOENT' });

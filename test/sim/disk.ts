@@ -1,21 +1,20 @@
 import { assert } from '../../src/lib/assert.js';
-import type { Clock } from '../../src/lib/io/clock.js';
+import { type Clock, sleep } from '../../src/lib/io/clock.js';
 import type { Disk, DiskFile, OpenMode } from '../../src/lib/io/disk.js';
 import type { Prng } from '../../src/lib/prng.js';
-import { type Change, DirectoryNode, FileNode } from './inode.js';
-import { type DiskOperation, type Fault, partsOf, Storage, systemError } from './storage.js';
+import { type Change, DirectoryNode, FileNode, type Node } from './inode.js';
 
 const STREAM_BYTES = 4096;
 
 /** The process that uses the disk. */
-export interface Gate {
+export interface DiskProcess {
   /** Delivers a result, but not while the process is paused. */
   enter(task: () => void): void;
-  /** The process waits for the disk and does nothing else. */
+  /** Blocks the process's event loop for `ms`. */
   block(ms: number): void;
 }
 
-const OPEN: Gate = { enter: (task) => task(), block() {} };
+const NEVER_PAUSED: DiskProcess = { enter: (task) => task(), block() {} };
 
 /**
  * A disk in memory that guarantees exactly what POSIX does; the rest is decided by a seed. One object is one process's
@@ -25,17 +24,17 @@ const OPEN: Gate = { enter: (task) => task(), block() {} };
  */
 export class SimDisk implements Disk {
   readonly #storage: Storage;
-  readonly #process: Gate;
+  readonly #process: DiskProcess;
   #dead = false;
 
   /** With a clock, every operation takes up to `maxLatencyMs` (default 1) of its time; without one, a microtask. */
   constructor(
     source: Prng | Storage,
-    options: { clock?: Clock; maxLatencyMs?: number; process?: Gate | undefined } = {},
+    options: { clock?: Clock; maxLatencyMs?: number; process?: DiskProcess | undefined } = {},
   ) {
     this.#storage =
       source instanceof Storage ? source : new Storage(source, options.clock, options.maxLatencyMs ?? 1);
-    this.#process = options.process ?? OPEN;
+    this.#process = options.process ?? NEVER_PAUSED;
   }
 
   /** Number of counted operations so far, over all processes. */
@@ -44,7 +43,7 @@ export class SimDisk implements Disk {
   }
 
   /** Decides for each step from now on whether it fails. Also applies to later processes. */
-  failWhen(fault: Fault | undefined): void {
+  failWhen(fault: FaultInjector | undefined): void {
     this.#storage.fault = fault;
   }
 
@@ -64,28 +63,28 @@ export class SimDisk implements Disk {
   }
 
   /**
-   * Ends this process at the step with that number, which may or may not have taken effect. Resolves when this has
+   * Crashes this process at the step with that number, which may or may not have taken effect. Resolves when this has
    * happened; {@link crashProcess} or {@link losePower} then define how the process ended.
    */
   crashAtStep(step: number): Promise<void> {
     return new Promise((resolve) => {
-      this.#storage.crash = { step, happened: resolve };
+      this.#storage.crash = { step, onCrash: resolve };
     });
   }
 
   /**
-   * Ends the process (kill -9): everything that it wrote is kept, synced or not. Results for the next process are
+   * Simulates kill -9: everything that it wrote is kept, synced or not. Results for the next process are
    * delivered through `process`.
    */
-  crashProcess(process?: Gate): SimDisk {
+  crashProcess(process?: DiskProcess): SimDisk {
     this.#dead = true;
     this.#storage.crash = undefined;
     this.#storage.root.reread();
     return new SimDisk(this.#storage, { process });
   }
 
-  /** Ends the machine: each unsynced change is independently kept, lost or torn. */
-  losePower(process?: Gate): SimDisk {
+  /** Simulates a power loss: each unsynced change is independently kept, lost or torn. */
+  losePower(process?: DiskProcess): SimDisk {
     this.#storage.root.losePower(this.#storage.prng);
     return this.crashProcess(process);
   }
@@ -101,7 +100,7 @@ export class SimDisk implements Disk {
   makeDirectory(path: string): Promise<void> {
     return this.#run('makeDirectory', path, () => {
       let directory = this.#storage.root;
-      for (const name of partsOf(path)) {
+      for (const name of splitPath(path)) {
         let next = directory.names.get(name);
         if (next === undefined) {
           next = new DirectoryNode();
@@ -113,28 +112,28 @@ export class SimDisk implements Disk {
     });
   }
 
-  open(path: string, how: OpenMode): Promise<DiskFile> {
-    return this.#run(how === 'create' ? 'create' : undefined, path, () => {
-      const { directory, name } = this.#storage.place(path);
+  open(path: string, mode: OpenMode): Promise<DiskFile> {
+    return this.#run(mode === 'create' ? 'create' : undefined, path, () => {
+      const { directory, name } = this.#storage.locate(path);
       const found = directory.names.get(name);
-      if (how === 'create') {
+      if (mode === 'create') {
         if (found !== undefined) throw systemError('EEXIST', path);
         const node = new FileNode();
         directory.add(name, node);
-        return this.#file(path, node, how);
+        return this.#file(path, node, mode);
       }
       if (found === undefined) throw systemError('ENOENT', path);
       if (found.kind === 'directory') throw systemError('EISDIR', path);
-      return this.#file(path, found, how);
+      return this.#file(path, found, mode);
     });
   }
 
   async *stream(path: string): AsyncGenerator<Buffer, void, undefined> {
     const file = await this.open(path, 'read');
-    const room = Buffer.alloc(STREAM_BYTES);
+    const buffer = Buffer.alloc(STREAM_BYTES);
     try {
-      for (let at = 0, read = room; read.length === room.length; at += read.length) {
-        read = room.subarray(0, (await file.read(at, room.length)).copy(room));
+      for (let at = 0, read = buffer; read.length === buffer.length; at += read.length) {
+        read = buffer.subarray(0, (await file.read(at, buffer.length)).copy(buffer));
         yield read;
       }
     } finally {
@@ -144,8 +143,8 @@ export class SimDisk implements Disk {
 
   rename(from: string, to: string): Promise<void> {
     return this.#run('rename', from, () => {
-      const source = this.#storage.place(from);
-      const target = this.#storage.place(to);
+      const source = this.#storage.locate(from);
+      const target = this.#storage.locate(to);
       assert(
         source.directory === target.directory,
         `not simulated: a rename from one directory to another (${from}, ${to})`,
@@ -162,7 +161,7 @@ export class SimDisk implements Disk {
     return this.#run('remove', path, () => {
       const found = this.#storage.find(path);
       if (found === undefined) return;
-      const { directory, name } = this.#storage.place(path);
+      const { directory, name } = this.#storage.locate(path);
       directory.remove(name, found);
     });
   }
@@ -178,9 +177,9 @@ export class SimDisk implements Disk {
     ).then(() => undefined);
   }
 
-  #file(path: string, node: FileNode, how: OpenMode): DiskFile {
+  #file(path: string, node: FileNode, mode: OpenMode): DiskFile {
     let open = true;
-    const writable = how !== 'read';
+    const writable = mode !== 'read';
     const handle = <T>(act: () => T, writes = false) => {
       return () => {
         if (!open || (writes && !writable)) throw systemError('EBADF', path);
@@ -198,12 +197,12 @@ export class SimDisk implements Disk {
         'sync',
         path,
         handle(() => undefined),
-        () => node.settle(change),
-        () => node.forget(change),
+        () => node.makeDurable(change),
+        () => node.discard(change),
       );
     };
     return {
-      ...(how === 'durable' ? { writeBlocking } : {}),
+      ...(mode === 'durable' ? { writeBlocking } : {}),
       size: () =>
         this.#run(
           undefined,
@@ -224,15 +223,15 @@ export class SimDisk implements Disk {
           path,
           handle(() => this.#write(path, node, position, copy), true),
         );
-        if (how !== 'durable') return written.then(check);
+        if (mode !== 'durable') return written.then(check);
         return written
           .then((change) =>
             this.#run(
               'sync',
               path,
               handle(() => undefined),
-              () => node.settle(change),
-              () => node.forget(change),
+              () => node.makeDurable(change),
+              () => node.discard(change),
             ),
           )
           .then(check);
@@ -250,7 +249,7 @@ export class SimDisk implements Disk {
           path,
           handle(() => undefined),
           () => node.syncTo(mark),
-          () => node.forgetTo(mark),
+          () => node.discardTo(mark),
         );
       },
       close: () =>
@@ -267,11 +266,12 @@ export class SimDisk implements Disk {
   #write(path: string, node: FileNode, position: number, data: Buffer): Change {
     const grows = Math.max(position + data.length - node.size, 0);
     const { capacity } = this.#storage;
-    const room = capacity === Number.POSITIVE_INFINITY ? grows : Math.max(capacity - this.#storage.used, 0);
-    if (grows <= room) {
+    const available =
+      capacity === Number.POSITIVE_INFINITY ? grows : Math.max(capacity - this.#storage.used, 0);
+    if (grows <= available) {
       return node.write(position, data);
     }
-    const fits = data.length - (grows - room);
+    const fits = data.length - (grows - available);
     if (fits > 0) node.write(position, data.subarray(0, fits));
     throw systemError('ENOSPC', path);
   }
@@ -311,7 +311,7 @@ export class SimDisk implements Disk {
     });
   }
 
-  /** Like {@link #run}, while the process waits. Throws if the process has ended, because it must not go on. */
+  /** Like {@link #run}, but blocking. Throws if the process has crashed, so that its code doesn't continue. */
   #runNow<T>(
     operation: DiskOperation,
     path: string,
@@ -321,7 +321,7 @@ export class SimDisk implements Disk {
   ): T {
     if (this.#dead || this.#count(operation, path, act, finish, fail)) throw systemError('EIO', path);
     const result = act();
-    this.#process.block(this.#storage.drawLatencyMs());
+    this.#process.block(this.#storage.randomLatencyMs());
     finish(result);
     return result;
   }
@@ -338,11 +338,11 @@ export class SimDisk implements Disk {
     const step = { number: ++storage.steps, operation, path };
     if (storage.crash?.step === step.number) {
       this.#dead = true;
-      const { happened } = storage.crash;
+      const { onCrash } = storage.crash;
       try {
         if (storage.prng.chance(0.5)) finish(act());
       } finally {
-        happened();
+        onCrash();
       }
       return true;
     }
@@ -353,4 +353,99 @@ export class SimDisk implements Disk {
     }
     return false;
   }
+}
+
+/** The operations that count for faults and crashes: those that change the disk or make data durable. */
+export type DiskOperation =
+  | 'create'
+  | 'write'
+  | 'truncate'
+  | 'sync'
+  | 'rename'
+  | 'remove'
+  | 'makeDirectory'
+  | 'syncDirectory';
+
+/** An operation that is about to be executed. */
+export interface DiskStep {
+  /** Counts from 1, over all processes of the machine. */
+  readonly number: number;
+  readonly operation: DiskOperation;
+  readonly path: string;
+}
+
+/** Returns a system error with which the step fails, or undefined to let it succeed. */
+export type FaultInjector = (step: DiskStep) => string | undefined;
+
+/** The part of a disk that outlives processes: the files and the configured faults. */
+class Storage {
+  readonly root = new DirectoryNode();
+  readonly prng: Prng;
+  readonly clock: Clock | undefined;
+  maxLatencyMs: number;
+  fault: FaultInjector | undefined;
+  capacity = Number.POSITIVE_INFINITY;
+  steps = 0;
+  crash: { readonly step: number; readonly onCrash: () => void } | undefined;
+
+  constructor(prng: Prng, clock: Clock | undefined, maxLatencyMs: number) {
+    this.prng = prng;
+    this.clock = clock;
+    this.maxLatencyMs = maxLatencyMs;
+  }
+
+  /** Waits for the duration of an operation; without a clock, for a microtask. */
+  delay(): Promise<void> {
+    return this.clock === undefined ? Promise.resolve() : sleep(this.clock, this.randomLatencyMs());
+  }
+
+  /** The duration of an operation. */
+  randomLatencyMs(): number {
+    return this.clock === undefined ? 0 : this.prng.float() * this.maxLatencyMs;
+  }
+
+  /** Total size of all files in bytes. */
+  get used(): number {
+    const bytes = (node: Node): number =>
+      node.kind === 'file'
+        ? node.size
+        : [...node.names.values()].reduce((sum, child) => sum + bytes(child), 0);
+    return bytes(this.root);
+  }
+
+  find(path: string): Node | undefined {
+    let node: Node = this.root;
+    for (const name of splitPath(path)) {
+      const next: Node | undefined = node.kind === 'directory' ? node.names.get(name) : undefined;
+      if (next === undefined) return undefined;
+      node = next;
+    }
+    return node;
+  }
+
+  directory(path: string): DirectoryNode {
+    const node = this.find(path);
+    if (node === undefined) throw systemError('ENOENT', path);
+    if (node.kind === 'file') throw systemError('ENOTDIR', path);
+    return node;
+  }
+
+  locate(path: string): { directory: DirectoryNode; name: string } {
+    const parts = splitPath(path);
+    const name = parts.pop();
+    assert(name !== undefined, 'the root has no name');
+    return { directory: this.directory(`/${parts.join('/')}`), name };
+  }
+}
+
+function splitPath(path: string): string[] {
+  assert(path.startsWith('/'), `a path of this disk is absolute: ${path}`);
+  return path.split('/').filter((part) => part !== '');
+}
+
+function systemError(code: string, path: string): NodeJS.ErrnoException {
+  const error: NodeJS.ErrnoException = new Error(`${code}: '${path}'`);
+  error.code = code;
+  error.path = path;
+  return error;
 }

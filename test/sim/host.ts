@@ -12,7 +12,7 @@ import type { VirtualClock } from './clock.js';
 import { SimDisk } from './disk.js';
 import './long-entries.js';
 import { Endpoint } from './network/endpoint.js';
-import { Wires } from './network/wires.js';
+import { SimNetwork } from './network/network.js';
 import { ProcessClock } from './process-clock.js';
 import { Trace } from './trace.js';
 
@@ -23,7 +23,7 @@ export class SimHost {
   readonly clock: VirtualClock;
   readonly #prng: Prng;
   readonly #backends = new SimBackends();
-  readonly #wires: Wires;
+  readonly #network: SimNetwork;
   #process: ProcessClock;
   #backend: SimBackend | undefined;
   disk: SimDisk;
@@ -32,7 +32,7 @@ export class SimHost {
   constructor(clock: VirtualClock, seed: number) {
     this.clock = clock;
     this.#prng = new Prng(seed);
-    this.#wires = new Wires({ clock, prng: this.#prng, trace: new Trace(clock) });
+    this.#network = new SimNetwork({ clock, prng: this.#prng, trace: new Trace(clock) });
     this.#process = new ProcessClock(clock);
     this.disk = new SimDisk(this.#prng, { clock });
   }
@@ -42,7 +42,7 @@ export class SimHost {
     return this.#process;
   }
 
-  /** The contents of the state on this machine; tests damage them. */
+  /** The contents of the member's database, for tests that corrupt them. */
   get state(): MemoryBackend {
     if (this.#backend === undefined) throw new Error('the machine has not been started yet');
     return this.#backend.memory;
@@ -93,7 +93,7 @@ export class SimHost {
         },
         importBackend: (path, chunks) => this.#backends.import(disk, path, chunks),
         removeBackend: (path) => disk.remove(path),
-        network: new Endpoint(this.#wires, process, 'host', [PEER_URL]),
+        network: new Endpoint(this.#network, process, 'host', [PEER_URL]),
         halted: (reason) => {
           this.halted = reason;
         },
@@ -103,17 +103,17 @@ export class SimHost {
 
   /** Simulates kill -9: all writes survive. */
   crashProcess(): void {
-    this.#end();
+    this.#terminate();
     this.disk = this.disk.crashProcess();
   }
 
   /** Each unsynced change of data or names is independently kept, lost or torn. */
   losePower(): void {
-    this.#end();
+    this.#terminate();
     this.disk = this.disk.losePower();
   }
 
-  #end(): void {
+  #terminate(): void {
     this.#process.die();
     this.#process = new ProcessClock(this.clock);
   }

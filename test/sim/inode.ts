@@ -8,7 +8,7 @@ export type Change =
   | { readonly kind: 'write'; readonly position: number; readonly data: Buffer }
   | { readonly kind: 'truncate'; readonly length: number };
 
-const NOTHING: Change = { kind: 'write', position: 0, data: Buffer.alloc(0) };
+const NO_OP: Change = { kind: 'write', position: 0, data: Buffer.alloc(0) };
 
 /** Growable data, with zeros where nothing was written. */
 class Content {
@@ -22,13 +22,13 @@ class Content {
 
   write(position: number, data: Buffer): void {
     const end = position + data.length;
-    this.#room(end);
+    this.#reserve(end);
     data.copy(this.#bytes, position);
     this.size = Math.max(this.size, end);
   }
 
   truncate(length: number): void {
-    this.#room(length);
+    this.#reserve(length);
     this.#bytes.fill(0, Math.min(length, this.size), Math.max(length, this.size));
     this.size = length;
   }
@@ -38,7 +38,7 @@ class Content {
     this.size = other.size;
   }
 
-  #room(bytes: number): void {
+  #reserve(bytes: number): void {
     if (bytes <= this.#bytes.length) return;
     const grown = Buffer.alloc(Math.max(bytes, this.#bytes.length * 2));
     this.#bytes.copy(grown, 0, 0, this.size);
@@ -47,7 +47,7 @@ class Content {
 }
 
 /**
- * A file's content in two versions, as the system shows it and as the disk has it, with the changes in between. Names
+ * A file's content in two versions, in the page cache and on the disk, with the changes in between. Names
  * belong to the directories.
  */
 export class FileNode {
@@ -56,8 +56,8 @@ export class FileNode {
   readonly #durable = new Content();
   #pending: Change[] = [];
   /** Number of changes that were made durable or lost so far. */
-  #settled = 0;
-  #forgot = false;
+  #flushed = 0;
+  #hasDiscarded = false;
 
   get size(): number {
     return this.#current.size;
@@ -65,14 +65,14 @@ export class FileNode {
 
   /** Marks the changes that a sync beginning now makes durable; see {@link syncTo}. */
   get mark(): number {
-    return this.#settled + this.#pending.length;
+    return this.#flushed + this.#pending.length;
   }
 
   read(position: number, length: number): Buffer {
     return this.#current.read(position, position + length);
   }
 
-  /** Keeps `data` without copying it. Returns the change for {@link settle}. */
+  /** Keeps `data` without copying it. Returns the change for {@link makeDurable}. */
   write(position: number, data: Buffer): Change {
     this.#current.write(position, data);
     const change: Change = { kind: 'write', position, data };
@@ -81,34 +81,34 @@ export class FileNode {
   }
 
   /** Makes one change durable, but no earlier one, which is all that O_DSYNC guarantees. */
-  settle(change: Change): void {
+  makeDurable(change: Change): void {
     const at = this.#pending.lastIndexOf(change);
     if (at < 0) return;
     apply(this.#durable, change);
     // The change keeps its position, because marks count positions.
-    this.#pending[at] = NOTHING;
+    this.#pending[at] = NO_OP;
   }
 
   /**
    * Called when a sync of this change has failed. The change never reaches the disk, whatever is synced later, because
    * Linux marks the pages of a failed sync as clean. This process still sees it.
    */
-  forget(change: Change): void {
+  discard(change: Change): void {
     const at = this.#pending.lastIndexOf(change);
-    if (at >= 0) this.#pending[at] = NOTHING;
-    this.#forgot = true;
+    if (at >= 0) this.#pending[at] = NO_OP;
+    this.#hasDiscarded = true;
   }
 
-  /** Like {@link forget}, for all changes before `mark`. */
-  forgetTo(mark: number): void {
-    this.#pending.fill(NOTHING, 0, Math.max(mark - this.#settled, 0));
-    this.#forgot = true;
+  /** Like {@link discard}, for all changes before `mark`. */
+  discardTo(mark: number): void {
+    this.#pending.fill(NO_OP, 0, Math.max(mark - this.#flushed, 0));
+    this.#hasDiscarded = true;
   }
 
-  /** The next process sees what is on the disk or will be. */
+  /** Drops discarded changes from the page cache, so that the next process sees only what is or will be on the disk. */
   reread(): void {
-    if (!this.#forgot) return;
-    this.#forgot = false;
+    if (!this.#hasDiscarded) return;
+    this.#hasDiscarded = false;
     this.#current.copyFrom(this.#durable);
     for (const change of this.#pending) apply(this.#current, change);
   }
@@ -120,9 +120,9 @@ export class FileNode {
 
   /** Makes the changes before `mark` durable. */
   syncTo(mark: number): void {
-    const changes = this.#pending.splice(0, Math.max(mark - this.#settled, 0));
+    const changes = this.#pending.splice(0, Math.max(mark - this.#flushed, 0));
     for (const change of changes) apply(this.#durable, change);
-    this.#settled += changes.length;
+    this.#flushed += changes.length;
   }
 
   /**
@@ -134,8 +134,8 @@ export class FileNode {
     const lastKept = new Map<number, number>();
     let size = this.#durable.size;
     for (const [at, change] of this.#pending.entries()) {
-      const fate = prng.below(3);
-      const survives = () => fate === 0 || (fate === 1 && prng.chance(0.5));
+      const outcome = prng.below(3);
+      const survives = () => outcome === 0 || (outcome === 1 && prng.chance(0.5));
       const [from, to] =
         change.kind === 'write'
           ? [change.position, change.position + change.data.length]
@@ -164,7 +164,7 @@ export class FileNode {
     kept.truncate(size);
     this.#durable.copyFrom(kept);
     this.#current.copyFrom(kept);
-    this.#settled += this.#pending.length;
+    this.#flushed += this.#pending.length;
     this.#pending = [];
   }
 }
@@ -177,22 +177,22 @@ function apply(content: Content, change: Change): void {
 export type Node = FileNode | DirectoryNode;
 
 /** A change of a directory's names that may not be on the disk yet. */
-type Renaming =
+type NameChange =
   | { readonly kind: 'add'; readonly name: string; readonly node: Node }
   | { readonly kind: 'remove'; readonly name: string; readonly node: Node }
   | { readonly kind: 'move'; readonly to: string; readonly node: Node };
 
-/** A directory's names in two versions: as the system shows them, and as the disk has them. */
+/** A directory's names in two versions: in the kernel's cache and on the disk. */
 export class DirectoryNode {
   readonly kind = 'directory';
   readonly names = new Map<string, Node>();
   readonly #durable = new Map<string, Node>();
-  #pending: Renaming[] = [];
-  #settled = 0;
+  #pending: NameChange[] = [];
+  #flushed = 0;
 
   /** Like {@link FileNode.mark}. */
   get mark(): number {
-    return this.#settled + this.#pending.length;
+    return this.#flushed + this.#pending.length;
   }
 
   add(name: string, node: Node): void {
@@ -209,9 +209,9 @@ export class DirectoryNode {
   }
 
   syncTo(mark: number): void {
-    const changes = this.#pending.splice(0, Math.max(mark - this.#settled, 0));
+    const changes = this.#pending.splice(0, Math.max(mark - this.#flushed, 0));
     for (const change of changes) rename(this.#durable, change);
-    this.#settled += changes.length;
+    this.#flushed += changes.length;
   }
 
   /** Simulates a power loss: each unsynced change of a name is independently kept or lost, as a whole. */
@@ -219,7 +219,7 @@ export class DirectoryNode {
     for (const change of this.#pending) {
       if (prng.chance(0.5)) rename(this.#durable, change);
     }
-    this.#settled += this.#pending.length;
+    this.#flushed += this.#pending.length;
     this.#pending = [];
     this.names.clear();
     for (const [name, node] of this.#durable) {
@@ -233,13 +233,13 @@ export class DirectoryNode {
     for (const node of this.names.values()) node.reread();
   }
 
-  #change(change: Renaming): void {
+  #change(change: NameChange): void {
     rename(this.names, change);
     this.#pending.push(change);
   }
 }
 
-function rename(names: Map<string, Node>, change: Renaming): void {
+function rename(names: Map<string, Node>, change: NameChange): void {
   if (change.kind === 'add') {
     names.set(change.name, change.node);
   } else if (change.kind === 'remove') {

@@ -2,12 +2,12 @@ import { Tables } from '../../src/store/mvcc/tables.js';
 import { ProcessClock } from './process-clock.js';
 import { wrap } from './wrap.js';
 
-/** Duration of a process's turn while it applies a long entry. */
-const TURN_MS = 0.5;
+/** Duration of an iteration of the event loop while a long entry is applied. */
+const YIELD_MS = 0.5;
 
-/** If turns took no time, no crash, message or snapshot could happen between the slices of an entry. */
-function takes(turnMs: number): void {
-  if (ProcessClock.current !== undefined) ProcessClock.current.turnMs = turnMs;
+/** If yielding took no time, no crash, message or snapshot could happen between the slices of an entry. */
+function setYieldMs(yieldMs: number): void {
+  if (ProcessClock.current !== undefined) ProcessClock.current.yieldMs = yieldMs;
 }
 
 wrap(
@@ -16,7 +16,7 @@ wrap(
   (begin) =>
     function (this: Tables) {
       begin.call(this);
-      takes(TURN_MS);
+      setYieldMs(YIELD_MS);
     },
 );
 wrap(
@@ -25,7 +25,7 @@ wrap(
   (end) =>
     function (this: Tables, layer, applied) {
       end.call(this, layer, applied);
-      takes(0);
+      setYieldMs(0);
     },
 );
 // Resets the duration if a long entry was abandoned together with its state.
@@ -35,6 +35,6 @@ wrap(
   (begin) =>
     function (this: Tables) {
       begin.call(this);
-      takes(0);
+      setYieldMs(0);
     },
 );

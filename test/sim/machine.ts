@@ -19,7 +19,7 @@ const MAX_REQUEST_BYTES = 1_572_864;
 const QUOTA_BYTES = 2 ** 31;
 const AUTO_COMPACTION_MS = 10_000;
 const MAX_DISK_MS = 1;
-/** Maximum number of rows of a long entry that are applied in one turn. */
+/** Maximum number of rows of a long entry that are applied in one iteration of the event loop. */
 const MAX_SLICE_ROWS = 4;
 /** Approximate number of disk steps that a first start takes. */
 const START_STEPS = 60;
@@ -40,14 +40,14 @@ export interface Role {
 
 export type Crash = 'process' | 'power';
 
-/** Why a process ended. `reason` is set if the member halted on its own. */
-export interface End {
+/** The exit of a process. `reason` is set if the member halted on its own. */
+export interface ProcessExit {
   readonly machine: Machine;
   readonly reason: ConfetdError | undefined;
 }
 
 /** Modifies a member's ports, for the planted bugs. */
-export type Sabotage = (ports: MemberPorts, machine: Machine) => MemberPorts;
+export type PortsWrapper = (ports: MemberPorts, machine: Machine) => MemberPorts;
 
 /**
  * A host with its disk, and the process on it, if one runs. The disk outlives processes; a new process has a new clock,
@@ -61,13 +61,13 @@ export class Machine {
   readonly #time: ProcessTime;
   #full = false;
   #backends = new SimBackends();
-  /** The states opened by the current process: the live one, ones being received, and replaced ones. */
+  /** The databases opened by the current process: the live one, ones being received, and replaced ones. */
   #opened: SimBackend[] = [];
   #disk: SimDisk;
   #process: ProcessClock | undefined;
   #member: Member | undefined;
   role: Role;
-  lives = 0;
+  incarnation = 0;
   reportedVersion = '3.6.17';
   /** The disk has failed during this process, so the member may halt. */
   diskFailed = false;
@@ -76,7 +76,7 @@ export class Machine {
   /** The member's ID in the cluster, if it isn't the one derived from its URL. */
   memberId: bigint | undefined;
   /** The members that this one has admitted, with the IDs of their data directories. */
-  readonly met = new Map<bigint, bigint>();
+  readonly admittedPeers = new Map<bigint, bigint>();
   /** The machine has lost its disk, so it must not be admitted under its old ID. */
   wiped = false;
 
@@ -111,7 +111,7 @@ export class Machine {
     return this.#member;
   }
 
-  /** The live state on the disk. */
+  /** The live database on the disk. */
   get backend(): SimBackend | undefined {
     const indexOf = (backend: SimBackend) => readApplied(backend).index;
     const open = this.#opened.filter(({ closed }) => !closed);
@@ -132,24 +132,24 @@ export class Machine {
     const process = new ProcessClock(this.#world.clock, this.#time);
     this.#process = process;
     this.#disk = this.#disk.crashProcess(process);
-    this.#world.lives.set(process, this);
-    this.lives++;
+    this.#world.machinesByProcess.set(process, this);
+    this.incarnation++;
     this.diskFailed = this.#full;
-    this.#say(`starts (${this.role.clusterState}), life ${this.lives}`);
+    this.#trace(`starts (${this.role.clusterState}), incarnation ${this.incarnation}`);
     process.enter(() => this.#boot(process));
     const { faulty, profile } = this.#world;
-    if (faulty && this.#prng.chance(profile.startDeath))
+    if (faulty && this.#prng.chance(profile.crashDuringStart))
       this.crashSoon(this.#prng.chance(0.7) ? 'process' : 'power', START_STEPS);
   }
 
   #boot(process: ProcessClock): void {
     const failed = (error: unknown) => {
-      this.#ended(process, toReason(error));
+      this.#onHalt(process, toHaltReason(error));
     };
-    startMember(this.#options(), this.#world.sabotage(this.#ports(process, failed), this)).then((member) => {
+    startMember(this.#options(), this.#world.wrapPorts(this.#ports(process, failed), this)).then((member) => {
       if (this.#process !== process) return;
       this.#member = member;
-      this.#say('serves');
+      this.#trace('serves');
     }, failed);
   }
 
@@ -176,7 +176,7 @@ export class Machine {
       walSegmentBytes: this.#world.tuning.walSegmentBytes,
       // Small, so that each run has many partially applied entries, and different on each member, because it must not
       // matter.
-      applySliceRows: 1 + ((this.lives + Number(this.name.slice(1))) % MAX_SLICE_ROWS),
+      applySliceRows: 1 + ((this.incarnation + Number(this.name.slice(1))) % MAX_SLICE_ROWS),
     };
   }
 
@@ -202,20 +202,21 @@ export class Machine {
         return backend;
       },
       removeBackend: (path) => disk.remove(path),
-      network: new Endpoint(this.#world.wires, process, this.name, [this.url, this.otherUrl]),
+      network: new Endpoint(this.#world.network, process, this.name, [this.url, this.otherUrl]),
       halted,
     };
   }
 
   #log(): Log {
-    const write = (level: string) => (_fields: object, message: string) => this.#say(`${level}: ${message}`);
+    const write = (level: string) => (_fields: object, message: string) =>
+      this.#trace(`${level}: ${message}`);
     return { debug() {}, info: write('info'), warn: write('warn'), error: write('error') };
   }
 
-  #ended(process: ProcessClock, reason: ConfetdError): void {
+  #onHalt(process: ProcessClock, reason: ConfetdError): void {
     if (this.#process !== process) return;
-    this.#say(`halts: ${reason.code}: ${reason.message}`);
-    this.#end();
+    this.#trace(`halts: ${reason.code}: ${reason.message}`);
+    this.#terminate();
     this.#disk = this.#disk.crashProcess();
     this.#world.ended({ machine: this, reason });
   }
@@ -223,8 +224,8 @@ export class Machine {
   /** Simulates kill -9 or a power failure. */
   crash(kind: Crash): void {
     if (!this.alive) return;
-    this.#say(kind === 'power' ? 'loses power' : 'is killed');
-    this.#end();
+    this.#trace(kind === 'power' ? 'loses power' : 'is killed');
+    this.#terminate();
     this.#disk = kind === 'power' ? this.#disk.losePower() : this.#disk.crashProcess();
     this.#world.ended({ machine: this, reason: undefined });
   }
@@ -234,19 +235,19 @@ export class Machine {
     const process = this.#process;
     const member = this.#member;
     if (process === undefined || member === undefined) return;
-    this.#say('is told to stop');
+    this.#trace('receives SIGTERM');
     process.enter(() => {
       const stopped = member.stepDown().then(() => member.stop());
       stopped.then(
         () => {
           if (this.#process === process) this.crash('process');
         },
-        (error) => this.#ended(process, toReason(error)),
+        (error) => this.#onHalt(process, toHaltReason(error)),
       );
     });
   }
 
-  /** Ends the process at one of the next steps of its disk, which may or may not take effect. */
+  /** Crashes the process at one of the next steps of its disk, which may or may not take effect. */
   crashSoon(kind: Crash, withinSteps: number): void {
     const process = this.#process;
     const step = this.#disk.steps + 1 + this.#prng.below(withinSteps);
@@ -255,18 +256,18 @@ export class Machine {
     });
   }
 
-  /** Limits the disk to `roomBytes` more than it has now, or removes the limit. */
-  setFull(full: boolean, roomBytes: number): void {
+  /** Limits the disk to `freeBytes` more than it has now, or removes the limit. */
+  setFull(full: boolean, freeBytes: number): void {
     this.#full = full;
     if (full) this.diskFailed = true;
-    this.#disk.setCapacity(full ? this.#disk.used + roomBytes : Number.POSITIVE_INFINITY);
+    this.#disk.setCapacity(full ? this.#disk.used + freeBytes : Number.POSITIVE_INFINITY);
   }
 
   /** Removes the disk and everything on it. The process starts again with an empty one. */
   wipe(): void {
     this.wiped = true;
     this.crash('power');
-    this.#say('loses its disk');
+    this.#trace('loses its disk');
     this.reset();
   }
 
@@ -275,22 +276,22 @@ export class Machine {
     this.crash('process');
     this.#disk = this.#newDisk();
     this.#backends = new SimBackends();
-    this.met.clear();
+    this.admittedPeers.clear();
   }
 
-  #end(): void {
+  #terminate(): void {
     this.#process?.die();
     this.#process = undefined;
     this.#member = undefined;
     this.#opened = [];
   }
 
-  #say(what: string): void {
-    this.#world.trace.add(this.name, what);
+  #trace(event: string): void {
+    this.#world.trace.add(this.name, event);
   }
 }
 
-function toReason(error: unknown): ConfetdError {
+function toHaltReason(error: unknown): ConfetdError {
   if (error instanceof ConfetdError) return error;
   // A failed start reports the disk's errors unchanged.
   return new ConfetdError(systemCode(error) === undefined ? 'internal' : 'disk', messageOf(error));

@@ -50,7 +50,7 @@ export function describeConf({ voters, learners }: ConfState): string {
 const digests = new WeakMap<object, number>();
 let conf: string | undefined;
 
-function mix(rows: object, text: string): void {
+function updateDigest(rows: object, text: string): void {
   let hash = digests.get(rows);
   if (hash === undefined || observer === undefined) return;
   for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
@@ -94,7 +94,7 @@ function install(): void {
           put.call(this, table, key, value);
           // A layer belongs to a single entry.
           if (this instanceof TxnBuffer && !digests.has(this)) begin(this);
-          mix(this, describePut(table, key, value));
+          updateDigest(this, describePut(table, key, value));
         },
     );
     wrap(
@@ -104,7 +104,7 @@ function install(): void {
         function (this: Tables | TxnBuffer, table, key) {
           remove.call(this, table, key);
           if (this instanceof TxnBuffer && !digests.has(this)) begin(this);
-          mix(this, `-${table}\0${key}`);
+          updateDigest(this, `-${table}\0${key}`);
         },
     );
   }
@@ -142,11 +142,11 @@ function install(): void {
     'ready',
     (ready) =>
       function (this: RawNode) {
-        const handedOut = ready.call(this);
+        const result = ready.call(this);
         const process = ProcessClock.current;
-        if (process !== undefined && handedOut.committed.length > 0)
-          observer?.committed(process, handedOut.committed);
-        return handedOut;
+        if (process !== undefined && result.committed.length > 0)
+          observer?.committed(process, result.committed);
+        return result;
       },
   );
   wrap(

@@ -4,11 +4,11 @@ import type { Result } from './run.js';
 /** The task of a thread. */
 export type Job =
   | { readonly kind: 'run'; readonly seeds: readonly number[]; readonly profile: string | undefined }
-  | { readonly kind: 'hunt'; readonly planted: readonly string[] };
+  | { readonly kind: 'plant'; readonly planted: readonly string[] };
 
-export type Report =
+export type WorkerMessage =
   | { readonly kind: 'ran'; readonly result: Result }
-  | { readonly kind: 'hunted'; readonly name: string; readonly result: Result | undefined };
+  | { readonly kind: 'planted'; readonly name: string; readonly result: Result | undefined };
 
 /** Runs seeds on several threads. Results arrive in any order. */
 export async function runMany(
@@ -16,42 +16,44 @@ export async function runMany(
   done: (result: Result) => void,
 ): Promise<void> {
   const { seeds, profile, workers } = job;
-  await eachShare(seeds, workers, (share) =>
-    work({ kind: 'run', seeds: share, profile }, (report) => {
-      if (report.kind === 'ran') done(report.result);
+  await runSharded(seeds, workers, (shard) =>
+    runWorker({ kind: 'run', seeds: shard, profile }, (message) => {
+      if (message.kind === 'ran') done(message.result);
     }),
   );
 }
 
 /** Plants each bug in turn and searches for it. */
-export async function huntAll(
+export async function findPlantedBugs(
   names: readonly string[],
   workers: number,
   done: (name: string, result: Result | undefined) => void,
 ): Promise<void> {
-  await eachShare(names, workers, (planted) =>
-    work({ kind: 'hunt', planted }, (report) => {
-      if (report.kind === 'hunted') done(report.name, report.result);
+  await runSharded(names, workers, (planted) =>
+    runWorker({ kind: 'plant', planted }, (message) => {
+      if (message.kind === 'planted') done(message.name, message.result);
     }),
   );
 }
 
-async function eachShare<T>(
-  all: readonly T[],
+async function runSharded<T>(
+  items: readonly T[],
   workers: number,
-  run: (share: readonly T[]) => Promise<void>,
+  run: (shard: readonly T[]) => Promise<void>,
 ): Promise<void> {
-  const shares = Array.from({ length: workers }, (_, worker) =>
-    all.filter((_, at) => at % workers === worker),
+  const shards = Array.from({ length: workers }, (_, worker) =>
+    items.filter((_, at) => at % workers === worker),
   );
-  await Promise.all(shares.map(run));
+  await Promise.all(shards.map(run));
 }
 
-function work(workerData: Job, report: (report: Report) => void): Promise<void> {
+function runWorker(workerData: Job, onMessage: (message: WorkerMessage) => void): Promise<void> {
   return new Promise((resolve, reject) => {
     const worker = new Worker(new URL('./worker.js', import.meta.url), { workerData });
-    worker.on('message', report);
+    worker.on('message', onMessage);
     worker.on('error', reject);
-    worker.on('exit', (code) => (code === 0 ? resolve() : reject(new Error(`a worker ended with ${code}`))));
+    worker.on('exit', (code) =>
+      code === 0 ? resolve() : reject(new Error(`a worker exited with code ${code}`)),
+    );
   });
 }

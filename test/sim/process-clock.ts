@@ -12,8 +12,8 @@ export interface ProcessTime {
 }
 
 /**
- * The clock of one process, through which everything enters that happens to the process: timers, results of the disk,
- * messages. A paused process receives them when it is resumed, a dead one never.
+ * The clock and event loop of one process. All its events pass through here: timers, disk completions, messages. A
+ * paused process receives them when it is resumed, a dead one never.
  */
 export class ProcessClock implements Clock {
   /**
@@ -21,21 +21,21 @@ export class ProcessClock implements Clock {
    */
   static current: ProcessClock | undefined;
 
-  readonly #world: VirtualClock;
+  readonly #clock: VirtualClock;
   readonly #rate: number;
   #wallOffsetMs: number;
   /** Events that arrived while the process was paused; undefined while it runs. */
-  #held: (() => void)[] | undefined;
+  #queued: (() => void)[] | undefined;
   /** Whether {@link pause} was called, rather than {@link block}. */
   #stopped = false;
   /** When the last blocking call ends, in true time. */
   #busyUntilMs = 0;
   #dead = false;
-  /** Duration of each turn. */
-  turnMs = 0;
+  /** Virtual time that {@link yield} takes. */
+  yieldMs = 0;
 
-  constructor(world: VirtualClock, time: ProcessTime = { rate: 1, wallOffsetMs: 0 }) {
-    this.#world = world;
+  constructor(clock: VirtualClock, time: ProcessTime = { rate: 1, wallOffsetMs: 0 }) {
+    this.#clock = clock;
     this.#rate = time.rate;
     this.#wallOffsetMs = time.wallOffsetMs;
   }
@@ -45,20 +45,20 @@ export class ProcessClock implements Clock {
   }
 
   get paused(): boolean {
-    return this.#held !== undefined;
+    return this.#queued !== undefined;
   }
 
   monotonicMs(): number {
-    return Math.max(this.#world.monotonicMs(), this.#busyUntilMs) * this.#rate;
+    return Math.max(this.#clock.monotonicMs(), this.#busyUntilMs) * this.#rate;
   }
 
   wallMs(): number {
-    return this.#world.wallMs() + this.#wallOffsetMs;
+    return this.#clock.wallMs() + this.#wallOffsetMs;
   }
 
   schedule(delayMs: number, task: () => void): Timer {
     let cancelled = false;
-    const timer = this.#world.schedule(delayMs / this.#rate, () =>
+    const timer = this.#clock.schedule(delayMs / this.#rate, () =>
       this.enter(() => {
         if (!cancelled) task();
       }),
@@ -73,15 +73,15 @@ export class ProcessClock implements Clock {
 
   yield(): Promise<void> {
     return new Promise((resolve) => {
-      this.schedule(this.turnMs, resolve);
+      this.schedule(this.yieldMs, resolve);
     });
   }
 
   /** Runs a task in the process: now, or once it is no longer paused. */
   enter(task: () => void): void {
     if (this.#dead) return;
-    if (this.#held !== undefined) {
-      this.#held.push(task);
+    if (this.#queued !== undefined) {
+      this.#queued.push(task);
       return;
     }
     ProcessClock.current = this;
@@ -92,13 +92,13 @@ export class ProcessClock implements Clock {
     this.#wallOffsetMs += byMs;
   }
 
-  /** Simulates a blocking call: the current turn goes on after `ms`, and what arrives meanwhile has to wait. */
+  /** Simulates a blocking call: the current task continues after `ms`, and events that arrive meanwhile are queued. */
   block(ms: number): void {
-    const nowMs = this.#world.monotonicMs();
+    const nowMs = this.#clock.monotonicMs();
     const endMs = Math.max(nowMs, this.#busyUntilMs) + ms;
     this.#busyUntilMs = endMs;
-    this.#held ??= [];
-    this.#world.schedule(endMs - nowMs, () => {
+    this.#queued ??= [];
+    this.#clock.schedule(endMs - nowMs, () => {
       if (!this.#stopped && this.#busyUntilMs === endMs) this.resume();
     });
   }
@@ -106,21 +106,21 @@ export class ProcessClock implements Clock {
   /** Simulates SIGSTOP: time continues, but the process doesn't. */
   pause(): void {
     this.#stopped = true;
-    this.#held ??= [];
+    this.#queued ??= [];
   }
 
-  /** Simulates SIGCONT: everything that is due runs in order, each task in its own turn. */
+  /** Simulates SIGCONT: everything that is due runs in order, each as a task of its own. */
   resume(): void {
     this.#stopped = false;
-    const held = this.#held;
-    if (held === undefined) return;
-    this.#held = undefined;
-    for (const task of held) this.#world.schedule(0, () => this.enter(task));
+    const queued = this.#queued;
+    if (queued === undefined) return;
+    this.#queued = undefined;
+    for (const task of queued) this.#clock.schedule(0, () => this.enter(task));
   }
 
   /** Ends the process. Its scheduled tasks never run. */
   die(): void {
     this.#dead = true;
-    this.#held = undefined;
+    this.#queued = undefined;
   }
 }

@@ -1,7 +1,7 @@
 import type { Prng } from '../../src/lib/prng.js';
-import type { FaultKind } from './faults/kinds.js';
+import type { FaultKind } from './faults/nemesis.js';
 import type { Tuning } from './machine.js';
-import { FAIR, type Weather } from './network/weather.js';
+import { type NetworkConditions, RELIABLE } from './network/conditions.js';
 
 /** A combination of faults and load. The seed selects one, so that rare combinations occur often in some runs. */
 export interface Profile {
@@ -9,13 +9,13 @@ export interface Profile {
   readonly members: number;
   readonly clients: number;
   /** Maximum pause between two requests of a client. */
-  readonly thinkMs: number;
+  readonly thinkTimeMs: number;
   /** Probability that a client switches to another member although the previous one has responded. */
-  readonly switching: number;
+  readonly switchMember: number;
   readonly watchers: number;
-  readonly leaseholders: number;
+  readonly leaseClients: number;
   /** Clients of the v2 API. */
-  readonly paths: number;
+  readonly v2Clients: number;
   /** Hosts that change a service one after another. */
   readonly hosts: number;
   /** Duration of the faults; afterwards everything is repaired. */
@@ -23,15 +23,15 @@ export interface Profile {
   /** Average interval between two faults. */
   readonly faultEveryMs: number;
   readonly faults: Readonly<Partial<Record<FaultKind, number>>>;
-  readonly weather: Weather;
+  readonly conditions: NetworkConditions;
   /** Maximum deviation of the members' clock rates. */
   readonly drift: number;
-  /** Maximum time between the end of a process and the start of the next one. */
+  /** Maximum time between the exit of a process and the start of the next one. */
   readonly restartMs: number;
-  /** Probability that a member dies immediately after sending a vote. */
-  readonly voterDeath: number;
+  /** Probability that a member crashes immediately after sending a vote. */
+  readonly crashAfterVote: number;
   /** Probability that a start is interrupted at a step of its disk. */
-  readonly startDeath: number;
+  readonly crashDuringStart: number;
   /** Maximum duration of an operation on a slow disk. */
   readonly slowDiskMs: number;
   readonly tuning: Tuning;
@@ -39,64 +39,79 @@ export interface Profile {
 
 /** Small segments and few retained entries, so that snapshots are installed and segments released all the time. */
 const SMALL: Tuning = { catchUpEntries: 5, walSegmentBytes: 1_024, logMemoryBytes: 1_000 };
-const ROOMY: Tuning = { catchUpEntries: 200, walSegmentBytes: 16_384, logMemoryBytes: 30_000 };
+const LARGE: Tuning = { catchUpEntries: 200, walSegmentBytes: 16_384, logMemoryBytes: 30_000 };
 
-const ROUGH: Weather = {
+const LOSSY: NetworkConditions = {
   loss: 0.02,
   duplication: 0.02,
   minDelayMs: 0.2,
   maxDelayMs: 8,
-  straggling: 0.02,
-  straggleFactor: 10,
+  delaySpike: 0.02,
+  delaySpikeFactor: 10,
   reordering: true,
-  cutTransfer: 0.02,
-  corruptTransfer: 0.01,
+  snapshotInterruption: 0.02,
+  snapshotCorruption: 0.01,
 };
 
 const BASE: Profile = {
   name: 'base',
   members: 3,
   clients: 4,
-  thinkMs: 120,
-  switching: 0.05,
+  thinkTimeMs: 120,
+  switchMember: 0.05,
   watchers: 2,
-  leaseholders: 1,
-  paths: 0,
+  leaseClients: 1,
+  v2Clients: 0,
   hosts: 0,
   faultMs: 20_000,
   faultEveryMs: 1_500,
   faults: {},
-  weather: FAIR,
+  conditions: RELIABLE,
   drift: 0.002,
   restartMs: 3_000,
-  voterDeath: 0,
-  startDeath: 0.05,
+  crashAfterVote: 0,
+  crashDuringStart: 0.05,
   slowDiskMs: 150,
   tuning: SMALL,
 };
 
-export const PROFILES: readonly Profile[] = [
+const PROFILES: readonly Profile[] = [
   {
     ...BASE,
     name: 'crashes',
-    startDeath: 0.5,
+    crashDuringStart: 0.5,
     faultEveryMs: 900,
-    faults: { kill: 3, killAtStep: 3, power: 3, powerAtStep: 4, powerAll: 1, killAll: 1, stop: 2 },
+    faults: {
+      kill: 3,
+      killAtStep: 3,
+      powerLoss: 3,
+      powerLossAtStep: 4,
+      powerLossAll: 1,
+      killAll: 1,
+      stop: 2,
+    },
   },
   {
     ...BASE,
     name: 'network',
     members: 5,
-    weather: ROUGH,
-    faults: { partition: 4, oneWay: 3, isolateLeader: 3, mend: 4, transfer: 1, powerAtStep: 1 },
+    conditions: LOSSY,
+    faults: {
+      partition: 4,
+      asymmetricPartition: 3,
+      isolateLeader: 3,
+      heal: 4,
+      transfer: 1,
+      powerLossAtStep: 1,
+    },
   },
   {
     ...BASE,
     name: 'snapshots',
-    weather: { ...ROUGH, reordering: false, cutTransfer: 0.1, corruptTransfer: 0.05 },
-    faults: { isolate: 3, mend: 3, powerAtStep: 3, killAtStep: 2, compact: 3, pause: 1 },
+    conditions: { ...LOSSY, reordering: false, snapshotInterruption: 0.1, snapshotCorruption: 0.05 },
+    faults: { isolate: 3, heal: 3, powerLossAtStep: 3, killAtStep: 2, compact: 3, pause: 1 },
     tuning: { catchUpEntries: 1, walSegmentBytes: 512, logMemoryBytes: 1_000 },
-    thinkMs: 60,
+    thinkTimeMs: 60,
   },
   {
     ...BASE,
@@ -109,7 +124,7 @@ export const PROFILES: readonly Profile[] = [
       update: 1,
       wipe: 1,
       kill: 1,
-      power: 1,
+      powerLoss: 1,
       transfer: 1,
     },
     faultMs: 25_000,
@@ -119,13 +134,13 @@ export const PROFILES: readonly Profile[] = [
     ...BASE,
     name: 'clocks',
     drift: 0.02,
-    leaseholders: 4,
+    leaseClients: 4,
     faults: {
       pause: 4,
       pauseLeader: 3,
       jumpWall: 2,
       isolateLeader: 1,
-      mend: 2,
+      heal: 2,
       transfer: 2,
       kill: 1,
       stop: 1,
@@ -134,29 +149,29 @@ export const PROFILES: readonly Profile[] = [
   {
     ...BASE,
     name: 'disks',
-    faults: { slowDisk: 3, failDisk: 3, fullDisk: 2, powerAtStep: 2, power: 1, compact: 1 },
-    weather: { ...FAIR, loss: 0.01 },
+    faults: { slowDisk: 3, failDisk: 3, fullDisk: 2, powerLossAtStep: 2, powerLoss: 1, compact: 1 },
+    conditions: { ...RELIABLE, loss: 0.01 },
   },
   {
     ...BASE,
     name: 'everything',
     members: 5,
-    weather: ROUGH,
+    conditions: LOSSY,
     drift: 0.01,
-    leaseholders: 2,
-    paths: 2,
+    leaseClients: 2,
+    v2Clients: 2,
     faultEveryMs: 700,
     faults: {
       kill: 2,
       killAtStep: 2,
-      power: 2,
-      powerAtStep: 3,
+      powerLoss: 2,
+      powerLossAtStep: 3,
       pause: 2,
       jumpWall: 1,
       partition: 2,
-      oneWay: 2,
+      asymmetricPartition: 2,
       isolateLeader: 2,
-      mend: 5,
+      heal: 5,
       slowDisk: 1,
       failDisk: 1,
       fullDisk: 1,
@@ -174,53 +189,61 @@ export const PROFILES: readonly Profile[] = [
     name: 'elections',
     faultEveryMs: 700,
     restartMs: 40,
-    voterDeath: 0.6,
-    weather: { ...FAIR, maxDelayMs: 100, straggling: 0.3, reordering: true },
-    faults: { kill: 2, killAtStep: 2, transfer: 4, isolateLeader: 3, mend: 4, killAll: 2 },
+    crashAfterVote: 0.6,
+    conditions: { ...RELIABLE, maxDelayMs: 100, delaySpike: 0.3, reordering: true },
+    faults: { kill: 2, killAtStep: 2, transfer: 4, isolateLeader: 3, heal: 4, killAll: 2 },
   },
   {
     ...BASE,
     name: 'slow',
-    thinkMs: 25,
+    thinkTimeMs: 25,
     faultMs: 12_000,
     faultEveryMs: 500,
     tuning: { catchUpEntries: 5, walSegmentBytes: 768, logMemoryBytes: 1_000 },
-    faults: { slowDisk: 8, kill: 2, power: 3, powerAtStep: 2, isolateLeader: 2, pauseLeader: 1, mend: 3 },
+    faults: {
+      slowDisk: 8,
+      kill: 2,
+      powerLoss: 3,
+      powerLossAtStep: 2,
+      isolateLeader: 2,
+      pauseLeader: 1,
+      heal: 3,
+    },
   },
   {
     ...BASE,
     name: 'overwrites',
     members: 5,
-    thinkMs: 40,
+    thinkTimeMs: 40,
     faultEveryMs: 1_500,
     slowDiskMs: 2_500,
     restartMs: 500,
-    tuning: ROOMY,
-    faults: { slowDisk: 1, strandPair: 6, isolateLeader: 1, mend: 1, kill: 2, power: 1 },
+    tuning: LARGE,
+    faults: { slowDisk: 1, isolateLeaderAndFollower: 6, isolateLeader: 1, heal: 1, kill: 2, powerLoss: 1 },
   },
   {
     ...BASE,
     name: 'learners',
     faultMs: 25_000,
     faultEveryMs: 800,
-    faults: { addLearner: 6, partition: 5, isolateLeader: 1, mend: 5 },
+    faults: { addLearner: 6, partition: 5, isolateLeader: 1, heal: 5 },
   },
   {
     ...BASE,
     name: 'stale',
     clients: 10,
-    thinkMs: 40,
-    switching: 0.3,
+    thinkTimeMs: 40,
+    switchMember: 0.3,
     faultEveryMs: 2_000,
-    weather: {
-      ...FAIR,
+    conditions: {
+      ...RELIABLE,
       maxDelayMs: 10,
-      straggling: 0.01,
-      straggleFactor: 500,
+      delaySpike: 0.01,
+      delaySpikeFactor: 500,
       duplication: 0.6,
       reordering: true,
     },
-    faults: { pauseLeader: 1, isolateLeader: 1, strandLeader: 5, mend: 3, transfer: 1 },
+    faults: { pauseLeader: 1, isolateLeader: 1, isolateAndPauseLeader: 5, heal: 3, transfer: 1 },
   },
   {
     ...BASE,
@@ -230,8 +253,8 @@ export const PROFILES: readonly Profile[] = [
     faults: {
       kill: 1,
       killAtStep: 2,
-      power: 1,
-      powerAtStep: 3,
+      powerLoss: 1,
+      powerLossAtStep: 3,
       failDisk: 1,
       fullDisk: 1,
       compact: 2,
@@ -242,36 +265,36 @@ export const PROFILES: readonly Profile[] = [
     ...BASE,
     name: 'busy',
     clients: 8,
-    thinkMs: 15,
+    thinkTimeMs: 15,
     faultMs: 8_000,
-    tuning: ROOMY,
-    faults: { kill: 1, power: 1, stop: 1, transfer: 2, compact: 1 },
+    tuning: LARGE,
+    faults: { kill: 1, powerLoss: 1, stop: 1, transfer: 2, compact: 1 },
   },
 ];
 
-/** Only on demand, because its runs take long, and because the other profiles of a seed remain as they are. */
+/** Only on demand, because its runs take long, and adding it to the list would change which profile each seed selects. */
 const ROLLOUTS: Profile = {
   ...BASE,
   name: 'rollouts',
   clients: 1,
-  thinkMs: 2_000,
+  thinkTimeMs: 2_000,
   watchers: 0,
-  leaseholders: 0,
+  leaseClients: 0,
   hosts: 5,
   faultMs: 80_000,
   faultEveryMs: 6_000,
   faults: {
     kill: 2,
     killAll: 1,
-    power: 1,
+    powerLoss: 1,
     pauseLeader: 1,
     isolate: 1,
     isolateLeader: 2,
-    mend: 4,
+    heal: 4,
     transfer: 1,
     compact: 2,
   },
-  tuning: ROOMY,
+  tuning: LARGE,
 };
 
 /** Only on demand, too: with other faults, a member could be restarted or resumed while all are meant to be paused. */
@@ -280,21 +303,23 @@ const STALLS: readonly Profile[] = [1, 3].map((members) => ({
   name: `stalls${members}`,
   members,
   clients: 2,
-  leaseholders: 4,
-  paths: 1,
+  leaseClients: 4,
+  v2Clients: 1,
   faultMs: 30_000,
   faultEveryMs: 3_000,
   faults: { pauseAll: 1 },
 }));
 
-export function drawProfile(prng: Prng): Profile {
+export function randomProfile(prng: Prng): Profile {
   return PROFILES[prng.below(PROFILES.length)] as Profile;
 }
 
 export function profileNamed(name: string): Profile {
   const all = [...PROFILES, ROLLOUTS, ...STALLS];
-  const profile = all.find((each) => each.name === name);
+  const profile = all.find((candidate) => candidate.name === name);
   if (profile === undefined)
-    throw new Error(`unknown profile ${name}: expected one of ${all.map((each) => each.name).join(', ')}`);
+    throw new Error(
+      `unknown profile ${name}: expected one of ${all.map((candidate) => candidate.name).join(', ')}`,
+    );
   return profile;
 }

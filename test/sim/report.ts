@@ -2,12 +2,12 @@ import type { Result } from './run.js';
 
 const TAIL_LINES = 60;
 
-/** Describes what was found, how to repeat the run, and what happened just before. */
-export function describeFinding({ seed, profile, finding, tail }: Result): string {
+/** Describes the violation, how to repeat the run, and what happened just before. */
+export function describeViolation({ seed, profile, violation, tail }: Result): string {
   const lines = [
     '',
     ...tail.slice(-TAIL_LINES),
-    `seed ${seed} (${profile}): ${finding?.rule}: ${finding?.what}`,
+    `seed ${seed} (${profile}): ${violation?.invariant}: ${violation?.detail}`,
     `replay: npm run sim -- --seed ${seed} --trace`,
     '',
   ];
@@ -15,10 +15,10 @@ export function describeFinding({ seed, profile, finding, tail }: Result): strin
 }
 
 /** Describes which seed found a planted bug, and how. */
-export function describeHunt(name: string, result: Result | undefined): string {
+export function describeDetection(name: string, result: Result | undefined): string {
   if (result === undefined) return `${name}: NOT FOUND`;
-  const { seed, profile, finding } = result;
-  return `${name}: found by seed ${seed} (${profile}): ${finding?.rule}: ${finding?.what.split('\n')[0]}`;
+  const { seed, profile, violation } = result;
+  return `${name}: found by seed ${seed} (${profile}): ${violation?.invariant}: ${violation?.detail.split('\n')[0]}`;
 }
 
 /** Collects results for the summary line. */
@@ -29,8 +29,8 @@ export class Summary {
   readonly #outcomes = new Map<string, number>();
   readonly #faults = new Map<string, number>();
 
-  add({ seed, finding, virtualMs, lines, elections, revisions, counters }: Result): void {
-    if (finding !== undefined) this.failed.push(seed);
+  add({ seed, violation, virtualMs, lines, elections, revisions, counters }: Result): void {
+    if (violation !== undefined) this.failed.push(seed);
     const { crashes, halts, installs, watched, outcomes, faults } = counters;
     addAll(this.#sums, {
       seeds: 1,
@@ -48,7 +48,7 @@ export class Summary {
   }
 
   line(): string {
-    const of = (name: string) => this.#sums.get(name) ?? 0;
+    const sum = (name: string) => this.#sums.get(name) ?? 0;
     const list = (counts: ReadonlyMap<string, number>) =>
       [...counts]
         .sort(([a], [b]) => (a < b ? -1 : 1))
@@ -56,15 +56,15 @@ export class Summary {
         .join(', ');
     const seconds = (performance.now() - this.#beganMs) / 1_000;
     return [
-      `${of('seeds')} seeds (${this.failed.length} failed${this.failed.length > 0 ? `: ${this.failed.join(' ')}` : ''})`,
-      `${(of('virtualMs') / 3_600_000).toFixed(2)} virtual hours in ${seconds.toFixed(1)} s`,
-      `${of('lines')} events`,
-      `${of('elections')} elections`,
-      `${of('crashes')} crashes`,
-      `${of('halts')} members halted`,
-      `${of('installs')} snapshots installed`,
-      `${of('revisions')} revisions`,
-      `${of('watched')} revisions delivered to watchers`,
+      `${sum('seeds')} seeds (${this.failed.length} failed${this.failed.length > 0 ? `: ${this.failed.join(' ')}` : ''})`,
+      `${(sum('virtualMs') / 3_600_000).toFixed(2)} virtual hours in ${seconds.toFixed(1)} s`,
+      `${sum('lines')} events`,
+      `${sum('elections')} elections`,
+      `${sum('crashes')} crashes`,
+      `${sum('halts')} members halted`,
+      `${sum('installs')} snapshots installed`,
+      `${sum('revisions')} revisions`,
+      `${sum('watched')} revisions delivered to watchers`,
       `operations: ${list(this.#outcomes)}`,
       `faults: ${list(this.#faults)}`,
     ].join('; ');

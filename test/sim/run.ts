@@ -1,16 +1,16 @@
-import { checkAnswers } from './check/answer-check.js';
+import { LivenessCheck } from './check/liveness-check.js';
 import { OrderCheck } from './check/order-check.js';
 import { checkRegisters } from './check/register-check.js';
-import { Leasing } from './clients/leasing.js';
-import { Paths } from './clients/paths.js';
-import { Session } from './clients/session.js';
-import { Watching } from './clients/watching.js';
-import { drawBulk } from './clients/workload.js';
-import type { Counters } from './counters.js';
+import { checkResponses } from './check/response-check.js';
+import type { Violation } from './check/violations.js';
+import { KvClient } from './clients/kv-client.js';
+import { LeaseClient } from './clients/lease-client.js';
+import { V2Client } from './clients/v2-client.js';
+import { WatchClient } from './clients/watch-client.js';
+import { randomBulkRequest } from './clients/workload.js';
 import { Nemesis } from './faults/nemesis.js';
-import type { Finding } from './findings.js';
-import { Healing } from './heal.js';
 import { limitLogMemory } from './log-memory.js';
+import type { Counters } from './world.js';
 import './long-entries.js';
 import { Fleet } from './fleet/fleet.js';
 import { observe } from './observe.js';
@@ -26,7 +26,7 @@ const BULK_CLIENTS = 1;
 export interface Result {
   readonly seed: number;
   readonly profile: string;
-  readonly finding: Finding | undefined;
+  readonly violation: Violation | undefined;
   /** Hash of the trace; equal runs have equal hashes. */
   readonly hash: string;
   readonly lines: number;
@@ -34,90 +34,90 @@ export interface Result {
   readonly elections: number;
   readonly revisions: number;
   readonly counters: Counters;
-  /** The end of the trace, if something was found. */
+  /** The end of the trace, if there was a violation. */
   readonly tail: readonly string[];
 }
 
 /** Runs one seed from the first start to the last check. */
 export async function runSeed(seed: number, options: WorldOptions = {}): Promise<Result> {
   const world = new World(seed, options);
-  const broken = (error: unknown) =>
-    world.findings.add(
+  const onError = (error: unknown) =>
+    world.violations.add(
       'nothing throws',
       error instanceof Error ? (error.stack ?? error.message) : String(error),
     );
   observe(world.observer());
   limitLogMemory(world.tuning.logMemoryBytes);
-  process.on('unhandledRejection', broken);
+  process.on('unhandledRejection', onError);
   try {
-    await play(world, broken);
-    if (world.findings.first === undefined) judge(world);
+    await simulate(world, onError);
+    if (world.violations.first === undefined) checkHistory(world);
   } catch (error) {
-    broken(error);
+    onError(error);
   } finally {
-    process.off('unhandledRejection', broken);
+    process.off('unhandledRejection', onError);
     observe(undefined);
   }
-  const { trace, findings, counters, profile, clock, log, history } = world;
+  const { trace, violations, counters, profile, clock, log, history } = world;
   return {
     seed,
     profile: profile.name,
-    finding: findings.first,
+    violation: violations.first,
     hash: trace.hash,
     lines: trace.lines,
     virtualMs: clock.monotonicMs(),
     elections: log.elections,
     revisions: history.model.head,
     counters,
-    tail: findings.first === undefined ? [] : trace.tail(),
+    tail: violations.first === undefined ? [] : trace.tail(),
   };
 }
 
-/** Runs members, clients and faults until everything is repaired or something was found. */
-async function play(world: World, broken: (error: unknown) => void): Promise<void> {
-  const { profile, clock, findings } = world;
+/** Runs members, clients and faults until the cluster has recovered or an invariant is violated. */
+async function simulate(world: World, onError: (error: unknown) => void): Promise<void> {
+  const { profile, clock, violations } = world;
   const nemesis = new Nemesis(world);
-  const healing = new Healing(world, nemesis);
-  const many = <T>(count: number, make: (number: number) => T) =>
-    Array.from({ length: count }, (_, at) => make(at + 1));
-  const sessions = many(profile.clients, (number) => new Session(world, `c${number}`));
-  const bulk = many(BULK_CLIENTS, (number) => new Session(world, `b${number}`, drawBulk));
-  const watchers = many(profile.watchers, (number) => new Watching(world, `w${number}`));
-  const leaseholders = many(profile.leaseholders, (number) => new Leasing(world, `h${number}`));
-  const paths = many(profile.paths, (number) => new Paths(world, `p${number}`));
-  // Created last: the generators of everything else stay the same.
+  const liveness = new LivenessCheck(world, nemesis);
+  const create = <T>(count: number, factory: (number: number) => T) =>
+    Array.from({ length: count }, (_, at) => factory(at + 1));
+  const kvClients = create(profile.clients, (number) => new KvClient(world, `c${number}`));
+  const bulk = create(BULK_CLIENTS, (number) => new KvClient(world, `b${number}`, randomBulkRequest));
+  const watchers = create(profile.watchers, (number) => new WatchClient(world, `w${number}`));
+  const leaseClients = create(profile.leaseClients, (number) => new LeaseClient(world, `h${number}`));
+  const v2Clients = create(profile.v2Clients, (number) => new V2Client(world, `p${number}`));
+  // Created last, so that it doesn't change the seeds of the other generators.
   const fleet = profile.hosts === 0 ? undefined : new Fleet(world);
   for (const machine of world.machines) machine.start();
-  let over = false;
-  for (const client of [...sessions, ...bulk, ...watchers, ...leaseholders, ...paths])
-    client.run().catch(broken);
-  fleet?.run().catch(broken);
+  let isDone = false;
+  for (const client of [...kvClients, ...bulk, ...watchers, ...leaseClients, ...v2Clients])
+    client.run().catch(onError);
+  fleet?.run().catch(onError);
   nemesis
     .run()
     .then(async () => {
       if (fleet === undefined) return;
-      nemesis.calm();
-      await fleet.settle();
+      nemesis.healAll();
+      await fleet.checkConvergence();
     })
-    .then(() => healing.run(watchers))
-    .catch(broken)
+    .then(() => liveness.run(watchers))
+    .catch(onError)
     .finally(() => {
-      over = true;
+      isDone = true;
     });
-  while (!over && findings.first === undefined) {
+  while (!isDone && violations.first === undefined) {
     await clock.advance(SLICE_MS);
-    if (clock.monotonicMs() > MAX_RUN_MS) findings.add('the cluster heals', 'the run does not end');
+    if (clock.monotonicMs() > MAX_RUN_MS) violations.add('the cluster recovers', 'the run does not end');
   }
-  world.clientsRun = false;
-  world.watchersRun = false;
+  world.clientsRunning = false;
+  world.watchersRunning = false;
 }
 
 /** Runs the checks that need the complete history. */
-function judge(world: World): void {
-  const { findings, history, operations } = world;
-  const order = new OrderCheck(findings, history.model);
-  order.index();
+function checkHistory(world: World): void {
+  const { violations, history, operations } = world;
+  const order = new OrderCheck(violations, history.model);
+  order.indexEffects();
   order.check(operations);
-  checkAnswers(findings, history.model, operations);
-  checkRegisters(findings, operations);
+  checkResponses(violations, history.model, operations);
+  checkRegisters(violations, operations);
 }

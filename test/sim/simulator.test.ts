@@ -1,25 +1,55 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { NIGHTLY } from '../support/nightly.js';
-import { compile, simulate } from './compiled.js';
 import { FAILED_SEEDS } from './failed-seeds.js';
-import { PLANTED } from './planted/all.js';
+import { PLANTED_BUGS } from './planted/all.js';
 
 const SEEDS = NIGHTLY ? 200 : 40;
-/** New ones each night: add a seed that finds something to failed-seeds.ts. */
+/** New ones each night: add a seed that fails to failed-seeds.ts. */
 const FROM = NIGHTLY ? Math.floor(Date.now() / 1_000) * SEEDS : 0;
 const REPEATED = 20;
-/** One for each kind of check, all found by one of their first seeds; at night, every fault is planted. */
+/** One for each kind of check, all found by one of their first seeds; at night, every bug is planted. */
 const PLANTED_ALWAYS = [
   'acknowledge before sync',
-  'show half an entry',
+  'expose a partially applied entry',
   'expire a lease on a follower',
   'count a stall against leases',
   'read without the heartbeat round',
 ];
-const HUNTED = NIGHTLY ? PLANTED.map(({ name }) => name) : PLANTED_ALWAYS;
+const BUGS = NIGHTLY ? PLANTED_BUGS.map(({ name }) => name) : PLANTED_ALWAYS;
 const ROLLOUTS = NIGHTLY ? 60 : 4;
 const STALLS = NIGHTLY ? 60 : 4;
 const TIMEOUT_MS = NIGHTLY ? 3_600_000 : 900_000;
+
+const run = promisify(execFile);
+const ROOT = new URL('../../', import.meta.url).pathname;
+const MAX_OUTPUT_BYTES = 64 * 1024 * 1024;
+
+async function compile(): Promise<void> {
+  await run(process.execPath, ['test/sim/build.mjs'], { cwd: ROOT });
+}
+
+/**
+ * Runs the simulator like `npm run sim`. The output contains the lines of failing seeds. One thread at the lowest
+ * priority leaves the CPU to the tests of real clusters, which run at the same time.
+ */
+async function simulate(...args: readonly string[]): Promise<{ output: string; failed: boolean }> {
+  try {
+    const { stdout } = await run(
+      'nice',
+      ['-n', '19', process.execPath, 'dist/.sim/main.js', '--workers', '1', ...args],
+      {
+        cwd: ROOT,
+        maxBuffer: MAX_OUTPUT_BYTES,
+      },
+    );
+    return { output: stdout, failed: false };
+  } catch (error) {
+    const { stdout = '', stderr = '' } = error as { stdout?: string; stderr?: string };
+    return { output: stdout + stderr, failed: true };
+  }
+}
 
 beforeAll(compile, TIMEOUT_MS);
 
@@ -33,7 +63,7 @@ function runAllSeeds(): Promise<Simulated> {
 }
 
 /** Seed → profile and hash of its trace. */
-function hashesOf({ output }: Simulated): ReadonlyMap<number, string> {
+function parseHashes({ output }: Simulated): ReadonlyMap<number, string> {
   return new Map(
     [...output.matchAll(/^(\d+) (\w+ [0-9a-f]{8})$/gm)].map(([, seed, hash = '']) => [Number(seed), hash]),
   );
@@ -41,7 +71,7 @@ function hashesOf({ output }: Simulated): ReadonlyMap<number, string> {
 
 describe('a whole cluster under virtual time', () => {
   test(
-    `${SEEDS} seeds find nothing`,
+    `${SEEDS} seeds violate no invariant`,
     async () => {
       const { output, failed } = await runAllSeeds();
       console.log(`seeds ${FROM} to ${FROM + SEEDS - 1}: ${output.trim().split('\n').at(-1)}`);
@@ -51,7 +81,7 @@ describe('a whole cluster under virtual time', () => {
   );
 
   test(
-    `${ROLLOUTS} seeds of hosts that change one after another find nothing`,
+    `${ROLLOUTS} seeds of rollouts violate no invariant`,
     async () => {
       const seeds = ['--seeds', String(ROLLOUTS), '--from', String(FROM)];
       const { output, failed } = await simulate('--profile', 'rollouts', ...seeds);
@@ -61,7 +91,7 @@ describe('a whole cluster under virtual time', () => {
   );
 
   test.each(['stalls1', 'stalls3'])(
-    `${STALLS} seeds of %s, in which all members are paused at once, find nothing`,
+    `${STALLS} seeds of %s, in which all members are paused at once, violate no invariant`,
     async (profile) => {
       const seeds = ['--seeds', String(STALLS), '--from', String(FROM)];
       const { output, failed } = await simulate('--profile', profile, ...seeds);
@@ -71,14 +101,14 @@ describe('a whole cluster under virtual time', () => {
   );
 
   test.runIf(NIGHTLY)(
-    'seeds that have found something find nothing any more',
+    'regression seeds pass',
     async () => {
-      for (const profile of new Set(FAILED_SEEDS.map((each) => each.profile))) {
-        const seeds = FAILED_SEEDS.filter((each) => each.profile === profile);
+      for (const profile of new Set(FAILED_SEEDS.map((failure) => failure.profile))) {
+        const seeds = FAILED_SEEDS.filter((failure) => failure.profile === profile);
         const { output, failed } = await simulate(
           ...['--profile', profile, ...seeds.flatMap(({ seed }) => ['--seed', String(seed)])],
         );
-        expect(failed, `${seeds.map(({ seed, found }) => `${seed}: ${found}`).join('\n')}\n${output}`).toBe(
+        expect(failed, `${seeds.map(({ seed, bug }) => `${seed}: ${bug}`).join('\n')}\n${output}`).toBe(
           false,
         );
       }
@@ -91,8 +121,10 @@ describe('a whole cluster under virtual time', () => {
     async () => {
       // The last seeds of the long run are the first ones of this.
       const from = FROM + SEEDS - REPEATED;
-      const first = hashesOf(await runAllSeeds());
-      const again = hashesOf(await simulate('--seeds', String(REPEATED), '--from', String(from), '--hashes'));
+      const first = parseHashes(await runAllSeeds());
+      const again = parseHashes(
+        await simulate('--seeds', String(REPEATED), '--from', String(from), '--hashes'),
+      );
       expect(again.size).toBe(REPEATED);
       for (const [seed, hash] of again) expect(first.get(seed), `seed ${seed}`).toBe(hash);
     },
@@ -100,12 +132,12 @@ describe('a whole cluster under virtual time', () => {
   );
 
   test(
-    `each of ${HUNTED.length} planted faults is found`,
+    `each of ${BUGS.length} planted bugs is found`,
     async () => {
-      const { output, failed } = await simulate(...HUNTED.flatMap((name) => ['--plant', name]));
+      const { output, failed } = await simulate(...BUGS.flatMap((name) => ['--plant', name]));
       console.log(output);
       expect(failed, output).toBe(false);
-      for (const name of HUNTED) expect(output).toContain(`${name}: found by seed`);
+      for (const name of BUGS) expect(output).toContain(`${name}: found by seed`);
     },
     TIMEOUT_MS,
   );

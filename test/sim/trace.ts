@@ -1,7 +1,7 @@
 import type { Clock } from '../../src/lib/io/clock.js';
 
 /** Number of recent lines that are kept to analyze a failure. */
-const KEPT_LINES = 400;
+const TAIL_LINES = 400;
 
 export interface TraceOptions {
   /** Called with every line. */
@@ -15,7 +15,7 @@ export interface TraceOptions {
 export class Trace {
   readonly #clock: Clock;
   readonly #print: ((line: string) => void) | undefined;
-  readonly #kept: string[] = [];
+  readonly #recent: string[] = [];
   #hash = 0x811c9dc5;
   #lines = 0;
 
@@ -24,13 +24,13 @@ export class Trace {
     this.#print = options.print;
   }
 
-  add(who: string, what: string): void {
-    const line = `${(this.#clock.monotonicMs() / 1_000).toFixed(6).padStart(11)} ${who.padEnd(6)} ${what}`;
+  add(subject: string, event: string): void {
+    const line = `${(this.#clock.monotonicMs() / 1_000).toFixed(6).padStart(11)} ${subject.padEnd(6)} ${event}`;
     // FNV-1a over UTF-16 code units.
     let hash = this.#hash;
     for (let at = 0; at < line.length; at++) hash = Math.imul(hash ^ line.charCodeAt(at), 0x01000193);
     this.#hash = hash >>> 0;
-    this.#kept[this.#lines++ % KEPT_LINES] = line;
+    this.#recent[this.#lines++ % TAIL_LINES] = line;
     this.#print?.(line);
   }
 
@@ -44,10 +44,10 @@ export class Trace {
 
   /** The most recent lines, oldest first. */
   tail(): string[] {
-    const from = Math.max(this.#lines - KEPT_LINES, 0);
+    const from = Math.max(this.#lines - TAIL_LINES, 0);
     return Array.from(
       { length: this.#lines - from },
-      (_, at) => this.#kept[(from + at) % KEPT_LINES] as string,
+      (_, at) => this.#recent[(from + at) % TAIL_LINES] as string,
     );
   }
 }

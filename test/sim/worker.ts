@@ -1,15 +1,15 @@
 import { parentPort, workerData } from 'node:worker_threads';
-import { PLANTED } from './planted/all.js';
-import { hunt } from './planted/hunt.js';
-import type { Job, Report } from './pool.js';
+import { PLANTED_BUGS } from './planted/all.js';
+import { findPlantedBug } from './planted/planted-bug.js';
+import type { Job, WorkerMessage } from './pool.js';
 import { runSeed } from './run.js';
 
 const job = workerData as Job;
-const tell = (report: Report) => parentPort?.postMessage(report);
+const post = (message: WorkerMessage) => parentPort?.postMessage(message);
 
 if (job.kind === 'run') {
-  for (const seed of job.seeds) tell({ kind: 'ran', result: await runSeed(seed, { profile: job.profile }) });
+  for (const seed of job.seeds) post({ kind: 'ran', result: await runSeed(seed, { profile: job.profile }) });
 } else {
-  for (const planted of PLANTED.filter(({ name }) => job.planted.includes(name)))
-    tell({ kind: 'hunted', name: planted.name, result: await hunt(planted) });
+  for (const planted of PLANTED_BUGS.filter(({ name }) => job.planted.includes(name)))
+    post({ kind: 'planted', name: planted.name, result: await findPlantedBug(planted) });
 }

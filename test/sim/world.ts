@@ -6,23 +6,34 @@ import { HistoryCheck } from './check/history-check.js';
 import { LeaseCheck, MAX_RATE } from './check/lease-check.js';
 import { LogCheck } from './check/log-check.js';
 import type { Operation } from './check/operation.js';
+import { Violations } from './check/violations.js';
 import { VirtualClock } from './clock.js';
 import { bootstrapRole } from './cluster.js';
-import { Counters } from './counters.js';
-import { Findings } from './findings.js';
-import { type End, Machine, type Sabotage, type Tuning } from './machine.js';
+import { Machine, type PortsWrapper, type ProcessExit, type Tuning } from './machine.js';
 import type { Endpoint } from './network/endpoint.js';
-import { Wires } from './network/wires.js';
+import { SimNetwork } from './network/network.js';
 import type { Observer } from './observe.js';
 import type { ProcessClock } from './process-clock.js';
-import { drawProfile, type Profile, profileNamed } from './profiles.js';
+import { type Profile, profileNamed, randomProfile } from './profiles.js';
 import { Trace } from './trace.js';
 
 export interface WorldOptions {
   /** The name of the profile, overriding the one that the seed selects. */
   readonly profile?: string | undefined;
   readonly print?: ((line: string) => void) | undefined;
-  readonly sabotage?: Sabotage | undefined;
+  readonly wrapPorts?: PortsWrapper | undefined;
+}
+
+/** Counts what happened in a run, for the summary. */
+export class Counters {
+  crashes = 0;
+  /** Members that halted on their own. */
+  halts = 0;
+  installs = 0;
+  /** Revisions delivered to watchers. */
+  watched = 0;
+  readonly outcomes = { ok: 0, rejected: 0, unreachable: 0, unknown: 0 };
+  readonly faults: Record<string, number> = {};
 }
 
 /** All objects of one run, determined by the seed. */
@@ -30,46 +41,46 @@ export class World {
   readonly clock = new VirtualClock();
   readonly #prng: Prng;
   readonly trace: Trace;
-  readonly findings: Findings;
+  readonly violations: Violations;
   readonly counters = new Counters();
   readonly profile: Profile;
-  readonly wires: Wires;
+  readonly network: SimNetwork;
   readonly history: HistoryCheck;
   readonly leases: LeaseCheck;
   readonly log: LogCheck;
   readonly operations: Operation[] = [];
-  readonly #sabotage: Sabotage | undefined;
+  readonly #wrapPorts: PortsWrapper | undefined;
   /** The machines whose members belong, or should belong, to the cluster. */
   #machines: Machine[] = [];
-  readonly lives = new Map<ProcessClock, Machine>();
-  #named = 0;
-  #ticket = 0;
+  readonly machinesByProcess = new Map<ProcessClock, Machine>();
+  #machineCount = 0;
+  #logicalTime = 0;
   #leader: Machine | undefined;
   /** Whether faults still happen. */
   faulty = true;
   /** Whether clients continue to send requests. */
-  clientsRun = true;
-  watchersRun = true;
+  clientsRunning = true;
+  watchersRunning = true;
 
   constructor(seed: number, options: WorldOptions = {}) {
     this.#prng = new Prng(seed);
     this.trace = new Trace(this.clock, { print: options.print });
-    this.findings = new Findings(this.trace);
-    const drawn = drawProfile(this.#prng);
-    this.profile = options.profile === undefined ? drawn : profileNamed(options.profile);
-    this.#sabotage = options.sabotage;
-    this.history = new HistoryCheck(this.findings);
-    this.leases = new LeaseCheck(this.clock, this.findings, this.history.model);
+    this.violations = new Violations(this.trace);
+    const selected = randomProfile(this.#prng);
+    this.profile = options.profile === undefined ? selected : profileNamed(options.profile);
+    this.#wrapPorts = options.wrapPorts;
+    this.history = new HistoryCheck(this.violations);
+    this.leases = new LeaseCheck(this.clock, this.violations, this.history.model);
     this.log = new LogCheck({
-      findings: this.findings,
+      violations: this.violations,
       revoked: (lease, index) => this.leases.revoked(lease, index),
     });
-    this.wires = new Wires({
+    this.network = new SimNetwork({
       clock: this.clock,
       prng: this.fork(),
       trace: this.trace,
-      sent: (by, message) => this.#sent(by, message),
-      admitted: (by, hello) => this.#admitted(by, hello),
+      sent: (by, message) => this.#onSent(by, message),
+      admitted: (by, hello) => this.#onAdmitted(by, hello),
     });
     const names = Array.from({ length: this.profile.members }, (_, at) => `m${at + 1}`);
     this.#machines = names.map(() => this.newMachine());
@@ -95,9 +106,9 @@ export class World {
     return new Prng(this.#prng.uint32());
   }
 
-  /** Numbers the events of clients, which gives their order in real time. */
-  ticket(): number {
-    return ++this.#ticket;
+  /** Returns the next logical timestamp, which orders the calls and returns of all clients. */
+  nextTimestamp(): number {
+    return ++this.#logicalTime;
   }
 
   record({
@@ -107,12 +118,12 @@ export class World {
     const operation: Operation = {
       ...call,
       machine: machine.name,
-      life: machine.lives,
-      called: this.ticket(),
+      incarnation: machine.incarnation,
+      called: this.nextTimestamp(),
       calledMs: this.clock.monotonicMs(),
       returned: Number.POSITIVE_INFINITY,
       response: undefined,
-      refused: undefined,
+      rejected: undefined,
     };
     this.operations.push(operation);
     return operation;
@@ -124,7 +135,7 @@ export class World {
 
   /** An empty machine that doesn't belong to a cluster yet. */
   newMachine(): Machine {
-    const name = `m${++this.#named}`;
+    const name = `m${++this.#machineCount}`;
     const { drift } = this.profile;
     const rate = Math.min(1 + (this.#prng.float() * 2 - 1) * drift, MAX_RATE);
     const wallOffsetMs = (this.#prng.float() - 0.5) * 2_000;
@@ -137,20 +148,20 @@ export class World {
 
   /** Switches off the machine of a removed member. */
   retire(machine: Machine): void {
-    this.#machines = this.#machines.filter((each) => each !== machine);
+    this.#machines = this.#machines.filter((other) => other !== machine);
     machine.crash('process');
   }
 
-  sabotage(ports: MemberPorts, machine: Machine): MemberPorts {
-    return this.#sabotage?.(ports, machine) ?? ports;
+  wrapPorts(ports: MemberPorts, machine: Machine): MemberPorts {
+    return this.#wrapPorts?.(ports, machine) ?? ports;
   }
 
-  /** Restarts a process that ended, like systemd, unless it was stopped on purpose. */
-  ended({ machine, reason }: End): void {
+  /** Restarts a process that has exited, like systemd, unless it was stopped on purpose. */
+  ended({ machine, reason }: ProcessExit): void {
     if (reason === undefined) this.counters.crashes++;
     else this.counters.halts++;
-    if (reason !== undefined && !mayGiveUp(machine, reason.code)) {
-      this.findings.add('members keep running', `${machine.name}: ${reason.code}: ${reason.message}`);
+    if (reason !== undefined && !mayHalt(machine, reason.code)) {
+      this.violations.add('members keep running', `${machine.name}: ${reason.code}: ${reason.message}`);
     }
     if (machine.removed && !machine.wiped && reason !== undefined) return;
     this.clock.schedule(this.#prng.float() * this.profile.restartMs, () => {
@@ -158,44 +169,44 @@ export class World {
     });
   }
 
-  #sent(by: Endpoint, { type, term, reject }: Message): void {
-    if (type === MessageType.VOTE_RESP && !reject) this.#voted(by);
+  #onSent(by: Endpoint, { type, term, reject }: Message): void {
+    if (type === MessageType.VOTE_RESP && !reject) this.#onVoted(by);
     if (type !== MessageType.APP && type !== MessageType.HEARTBEAT && type !== MessageType.SNAP) return;
-    const machine = this.lives.get(by.process);
+    const machine = this.machinesByProcess.get(by.process);
     if (machine === undefined) return;
     this.#leader = machine;
     if (this.log.leads(term, machine.name)) this.trace.add(machine.name, `leads in term ${term}`);
   }
 
   /** The member's vote has been sent, but may not be durable. */
-  #voted(by: Endpoint): void {
-    const { voterDeath } = this.profile;
-    if (voterDeath === 0 || !this.faulty || !this.#prng.chance(voterDeath)) return;
+  #onVoted(by: Endpoint): void {
+    const { crashAfterVote } = this.profile;
+    if (crashAfterVote === 0 || !this.faulty || !this.#prng.chance(crashAfterVote)) return;
     this.clock.schedule(0, () => {
-      if (!by.process.dead) this.lives.get(by.process)?.crash('process');
+      if (!by.process.dead) this.machinesByProcess.get(by.process)?.crash('process');
     });
   }
 
   /**
    * A member ID belongs to one data directory: with another one, the member would vote and acknowledge a second time.
    */
-  #admitted(by: Endpoint, { memberId, instance }: Hello): void {
-    const machine = this.lives.get(by.process);
+  #onAdmitted(by: Endpoint, { memberId, instance }: Hello): void {
+    const machine = this.machinesByProcess.get(by.process);
     if (machine === undefined) return;
-    const known = machine.met.get(memberId);
-    machine.met.set(memberId, instance);
+    const known = machine.admittedPeers.get(memberId);
+    machine.admittedPeers.set(memberId, instance);
     if (known !== undefined && known !== instance) {
       const who = this.#machines.find(({ id }) => id === memberId)?.name ?? memberId.toString(16);
-      this.findings.add(
-        'a wiped member is not let in',
-        `${machine.name} has met ${who} before, with another data directory`,
+      this.violations.add(
+        'a wiped member is not admitted',
+        `${machine.name} has admitted ${who} before, with another data directory`,
       );
     }
   }
 
   /** Passes events from inside the members to the checks. */
   observer(): Observer {
-    const nameOf = (process: ProcessClock) => this.lives.get(process)?.name ?? '?';
+    const nameOf = (process: ProcessClock) => this.machinesByProcess.get(process)?.name ?? '?';
     return {
       committed: (process, entries) => this.log.committed(process, nameOf(process), entries),
       installed: (process, snapshot, conf) => {
@@ -218,7 +229,7 @@ export class World {
 }
 
 /** Whether a member had a reason to halt on its own, and reported it. */
-function mayGiveUp(machine: Machine, code: string): boolean {
+function mayHalt(machine: Machine, code: string): boolean {
   if (code === 'unavailable' || code === 'deadline_exceeded') return true;
   if (code === 'disk') return machine.diskFailed;
   return machine.removed || machine.wiped;

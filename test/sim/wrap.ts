@@ -2,11 +2,11 @@
 export function wrap<T extends object, K extends keyof T>(
   prototype: T,
   name: K,
-  make: (original: T[K]) => T[K],
+  decorate: (original: T[K]) => T[K],
 ): () => void {
   const original = prototype[name];
   if (typeof original !== 'function') throw new Error(`there is no method ${String(name)} to wrap`);
-  prototype[name] = make(original);
+  prototype[name] = decorate(original);
   return () => {
     prototype[name] = original;
   };

@@ -1,22 +1,22 @@
 import type { StoreEvent } from '../../../src/store/mvcc/types.js';
-import type { Findings } from '../findings.js';
 import { Model, type ModelEvent } from './model.js';
+import type { Violations } from './violations.js';
 
 /** The single history of the keyspace that all members must have. The first member to apply a revision defines it. */
 export class HistoryCheck {
   readonly model = new Model();
-  readonly #findings: Findings;
-  readonly #by: string[] = [];
+  readonly #violations: Violations;
+  readonly #firstAppliedBy: string[] = [];
 
-  constructor(findings: Findings) {
-    this.#findings = findings;
+  constructor(violations: Violations) {
+    this.#violations = violations;
   }
 
   /** Called when a member has applied a revision. */
   revised(who: string, revision: number, events: readonly StoreEvent[]): void {
     const { model } = this;
     if (revision > model.head + 1) {
-      this.#findings.add(
+      this.#violations.add(
         'revisions have no gaps',
         `${who} is at ${revision}, but no member was beyond ${model.head}`,
       );
@@ -27,17 +27,17 @@ export class HistoryCheck {
       return;
     }
     model.add(events.map(toModelEvent));
-    this.#by[revision] = who;
+    this.#firstAppliedBy[revision] = who;
     for (const { type, kv } of events) {
-      const ours = model.at(kv.key, revision);
+      const expected = model.at(kv.key, revision);
       const same =
         type === 'delete'
-          ? ours === undefined
-          : ours?.createRevision === kv.createRevision &&
-            ours.version === kv.version &&
+          ? expected === undefined
+          : expected?.createRevision === kv.createRevision &&
+            expected.version === kv.version &&
             kv.modRevision === revision;
       if (!same)
-        this.#findings.add(
+        this.#violations.add(
           'versions increase by one',
           `${who} at ${revision}: ${kv.key} v${kv.version} created ${kv.createRevision}`,
         );
@@ -47,11 +47,12 @@ export class HistoryCheck {
   #compare(who: string, revision: number, events: readonly StoreEvent[]): void {
     const known = this.model.events(revision);
     const same =
-      known.length === events.length && known.every((event, at) => isSame(event, events[at] as StoreEvent));
+      known.length === events.length &&
+      known.every((event, at) => isSameEvent(event, events[at] as StoreEvent));
     if (!same) {
-      this.#findings.add(
+      this.#violations.add(
         'no acknowledged write is lost',
-        `revision ${revision} is ${describe(known)} on ${this.#by[revision]}, ${describe(events.map(toModelEvent))} on ${who}`,
+        `revision ${revision} is ${describeEvents(known)} on ${this.#firstAppliedBy[revision]}, ${describeEvents(events.map(toModelEvent))} on ${who}`,
       );
     }
   }
@@ -63,11 +64,11 @@ export function toModelEvent({ type, kv }: StoreEvent): ModelEvent {
   return { type, key: kv.key, value: kv.value, lease: kv.lease, recreated };
 }
 
-export function isSame(a: ModelEvent, { type, kv }: StoreEvent): boolean {
+export function isSameEvent(a: ModelEvent, { type, kv }: StoreEvent): boolean {
   return a.type === type && a.key === kv.key && (type === 'delete' || a.value.equals(kv.value));
 }
 
-export function describe(events: readonly ModelEvent[]): string {
+export function describeEvents(events: readonly ModelEvent[]): string {
   return events
     .map(({ type, key, value }) => (type === 'put' ? `${key}=${value.toString('latin1')}` : `-${key}`))
     .join(' ');

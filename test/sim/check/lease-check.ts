@@ -1,151 +1,160 @@
 import type { Clock } from '../../../src/lib/io/clock.js';
 import { isTtlLease } from '../../../src/store/mvcc/ttl-leases.js';
-import type { Findings } from '../findings.js';
 import { HEARTBEAT_MS } from '../machine.js';
 import type { Model } from './model.js';
+import type { Violations } from './violations.js';
 
 /** The fastest rate of any member's clock. */
 export const MAX_RATE = 1.02;
-/** So much of a stall may count against a lease: the leader can't tell it from a late timer. */
-const UNNOTICED_MS = 4 * HEARTBEAT_MS;
+/** This much of a stall may count against a lease, because the leader can't distinguish it from a late timer. */
+const UNDETECTABLE_STALL_MS = 4 * HEARTBEAT_MS;
 
 interface Lease {
   readonly ttlSeconds: number;
-  /** Until this true time only a client may end the lease. */
+  /** The lease must not expire before this time on the simulator's clock. */
   guaranteedUntilMs: number;
-  /** The same, if stalls don't count. */
+  /** Like `guaranteedUntilMs`, but extended by the stalls of the whole cluster. */
   withStallsUntilMs: number;
   /** A client has requested its revocation. */
-  revokeAsked: boolean;
-  endedMs: number | undefined;
+  revokeRequested: boolean;
+  revokedMs: number | undefined;
 }
 
 /**
- * Checks that leases expire in time, and not before. Each answered grant or keep-alive guarantees the whole TTL from
- * the moment of the request, even by the fastest clock. When a lease ends, its keys must be deleted with it.
+ * Checks that leases expire in time, and not before. Each acknowledged grant or keep-alive guarantees the whole TTL from
+ * the moment of the request, even by the fastest clock. When a lease is revoked, its keys must be deleted with it.
  */
 export class LeaseCheck {
   readonly #clock: Clock;
-  readonly #findings: Findings;
+  readonly #violations: Violations;
   readonly #model: Model;
   readonly #leases = new Map<bigint, Lease>();
   /** Revoked leases, by the index of the entry. */
-  readonly #ends = new Map<number, bigint>();
-  readonly #ended = new Map<bigint, number>();
+  readonly #revocations = new Map<number, bigint>();
+  readonly #revokedAtMs = new Map<bigint, number>();
 
-  constructor(clock: Clock, findings: Findings, model: Model) {
+  constructor(clock: Clock, violations: Violations, model: Model) {
     this.#clock = clock;
-    this.#findings = findings;
+    this.#violations = violations;
     this.#model = model;
   }
 
-  /** Called when a grant has been answered; it was requested at `askedMs`. */
-  granted(id: bigint, ttlSeconds: number, askedMs: number): void {
+  /** Called when a grant has been acknowledged; it was requested at `requestedMs`. */
+  granted(id: bigint, ttlSeconds: number, requestedMs: number): void {
     this.#leases.set(id, {
       ttlSeconds,
-      guaranteedUntilMs: askedMs + (ttlSeconds * 1_000) / MAX_RATE,
+      guaranteedUntilMs: requestedMs + (ttlSeconds * 1_000) / MAX_RATE,
       withStallsUntilMs: 0,
-      revokeAsked: false,
-      endedMs: this.#ended.get(id),
+      revokeRequested: false,
+      revokedMs: this.#revokedAtMs.get(id),
     });
-    this.#judge(id);
+    this.#checkNotEarly(id);
   }
 
-  /** Called when a keep-alive has been answered with a TTL; 0 means that there is no such lease. */
-  renewed(id: bigint, ttlSeconds: number, askedMs: number): void {
+  /** Called when a keep-alive has returned a TTL; 0 means that there is no such lease. */
+  renewed(id: bigint, ttlSeconds: number, requestedMs: number): void {
     const lease = this.#leases.get(id);
     if (lease === undefined) return;
     if (ttlSeconds === 0) {
-      if (lease.endedMs === undefined && this.#clock.monotonicMs() < lease.guaranteedUntilMs)
-        this.#findings.add('a lease never ends early', `${name(id)} is unknown to a member before its time`);
+      if (lease.revokedMs === undefined && this.#clock.monotonicMs() < lease.guaranteedUntilMs)
+        this.#violations.add(
+          'a lease never expires early',
+          `${describeLease(id)} is unknown to a member before its TTL has elapsed`,
+        );
       return;
     }
-    const until = askedMs + (ttlSeconds * 1_000) / MAX_RATE;
+    const until = requestedMs + (ttlSeconds * 1_000) / MAX_RATE;
     lease.guaranteedUntilMs = Math.max(lease.guaranteedUntilMs, until);
-    this.#judge(id);
+    this.#checkNotEarly(id);
   }
 
   /** Called when a member has reported the remaining time; a negative one means that there is no such lease. */
-  told(id: bigint, ttlSeconds: number): void {
+  timeToLive(id: bigint, ttlSeconds: number): void {
     const lease = this.#leases.get(id);
-    if (lease === undefined || ttlSeconds >= 0 || lease.endedMs !== undefined) return;
+    if (lease === undefined || ttlSeconds >= 0 || lease.revokedMs !== undefined) return;
     if (this.#clock.monotonicMs() < lease.guaranteedUntilMs)
-      this.#findings.add('a lease never ends early', `${name(id)} is unknown to a member before its time`);
+      this.#violations.add(
+        'a lease never expires early',
+        `${describeLease(id)} is unknown to a member before its TTL has elapsed`,
+      );
   }
 
-  /** Called when a time of `ms` begins in which no member can take renewals. */
+  /** Called at the start of a stall of `ms`, during which no member can renew leases. */
   stalled(ms: number): void {
     for (const lease of this.#leases.values()) {
       const untilMs = Math.max(lease.guaranteedUntilMs, lease.withStallsUntilMs);
-      if (lease.endedMs === undefined && untilMs > this.#clock.monotonicMs() + UNNOTICED_MS)
-        lease.withStallsUntilMs = untilMs + Math.max(0, ms - UNNOTICED_MS);
+      if (lease.revokedMs === undefined && untilMs > this.#clock.monotonicMs() + UNDETECTABLE_STALL_MS)
+        lease.withStallsUntilMs = untilMs + Math.max(0, ms - UNDETECTABLE_STALL_MS);
     }
   }
 
   /** Called before a client requests the revocation. */
-  revokeAsked(id: bigint): void {
+  revokeRequested(id: bigint): void {
     const lease = this.#leases.get(id);
-    if (lease !== undefined) lease.revokeAsked = true;
+    if (lease !== undefined) lease.revokeRequested = true;
   }
 
   /** Called when the entry that revokes the lease is committed. */
   revoked(id: bigint, index: number): void {
-    this.#ends.set(index, id);
+    this.#revocations.set(index, id);
     // Only the first revocation counts; a second one finds no lease.
-    if (this.#ended.has(id)) return;
+    if (this.#revokedAtMs.has(id)) return;
     const now = this.#clock.monotonicMs();
-    this.#ended.set(id, now);
+    this.#revokedAtMs.set(id, now);
     const lease = this.#leases.get(id);
     if (lease === undefined) return;
-    lease.endedMs = now;
-    this.#judge(id);
+    lease.revokedMs = now;
+    this.#checkNotEarly(id);
   }
 
-  #judge(id: bigint): void {
+  #checkNotEarly(id: bigint): void {
     const lease = this.#leases.get(id);
-    if (lease?.endedMs === undefined || lease.revokeAsked) return;
+    if (lease?.revokedMs === undefined || lease.revokeRequested) return;
     for (const [invariant, untilMs] of [
-      ['a lease never ends early', lease.guaranteedUntilMs],
+      ['a lease never expires early', lease.guaranteedUntilMs],
       ['a stall does not count against leases', lease.withStallsUntilMs],
     ] as const) {
-      if (lease.endedMs >= untilMs) continue;
-      const early = (untilMs - lease.endedMs).toFixed(0);
-      this.#findings.add(invariant, `${name(id)} of ${lease.ttlSeconds} s ended ${early} ms too early`);
+      if (lease.revokedMs >= untilMs) continue;
+      const early = (untilMs - lease.revokedMs).toFixed(0);
+      this.#violations.add(
+        invariant,
+        `${describeLease(id)} of ${lease.ttlSeconds} s expired ${early} ms too early`,
+      );
     }
   }
 
   /** Called when the entry at `index` has created a revision, for the first time on any member. */
   revised(index: number, revision: number): void {
-    const id = this.#ends.get(index);
+    const id = this.#revocations.get(index);
     if (id === undefined) return;
-    const gone = new Set(this.#model.events(revision).map(({ key }) => key));
+    const deleted = new Set(this.#model.events(revision).map(({ key }) => key));
     for (const { key, lease } of this.#model.range('\0', '\0', revision - 1)) {
-      // The end of a directory's TTL deletes its contents as well.
-      if (lease === id ? !gone.has(key) : gone.has(key) && !isTtlLease(id))
-        this.#findings.add(
+      // The expiry of a v2 directory deletes its contents as well.
+      if (lease === id ? !deleted.has(key) : deleted.has(key) && !isTtlLease(id))
+        this.#violations.add(
           'the keys of a lease are deleted with it',
-          `${name(id)} ended at ${revision}: ${key} was not deleted`,
+          `${describeLease(id)} ended at ${revision}: ${key} was not deleted`,
         );
     }
   }
 
   /** At the end of a run, every lease that hasn't been renewed for `ms` must be gone. */
-  checkGone(ms: number): void {
+  checkExpired(ms: number): void {
     const now = this.#clock.monotonicMs();
-    for (const [id, { endedMs, guaranteedUntilMs }] of this.#leases) {
-      if (endedMs === undefined && guaranteedUntilMs + ms < now)
-        this.#findings.add('a lease expires', `${name(id)} should have expired`);
+    for (const [id, { revokedMs, guaranteedUntilMs }] of this.#leases) {
+      if (revokedMs === undefined && guaranteedUntilMs + ms < now)
+        this.#violations.add('a lease expires', `${describeLease(id)} should have expired`);
     }
     for (const { key, lease } of this.#model.range('\0', '\0', this.#model.head)) {
-      if (lease !== 0n && this.#ended.has(lease))
-        this.#findings.add(
+      if (lease !== 0n && this.#revokedAtMs.has(lease))
+        this.#violations.add(
           'the keys of a lease are deleted with it',
-          `${key} still exists after the end of ${name(lease)}`,
+          `${key} still exists after the end of ${describeLease(lease)}`,
         );
     }
   }
 }
 
-function name(id: bigint): string {
+function describeLease(id: bigint): string {
   return `lease ${id.toString(16)}`;
 }

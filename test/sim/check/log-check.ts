@@ -1,21 +1,16 @@
-import {
-  ConfChange,
-  type Entry,
-  EntryType,
-  type SnapshotMetadata,
-} from '../../../src/proto/generated/raft.js';
+import { type Entry, EntryType, type SnapshotMetadata } from '../../../src/proto/generated/raft.js';
 import { decodeRequest } from '../../../src/store/member/log/entry-codec.js';
-import type { Findings } from '../findings.js';
 import type { Applied } from '../observe.js';
+import type { Violations } from './violations.js';
 
 /** What the cluster has agreed on at one index. */
-interface Agreed {
+interface CommittedEntry {
   readonly term: number;
   readonly data: number;
   readonly by: string;
 }
 
-interface State {
+interface AppliedState {
   readonly revision: number;
   readonly rows: number;
   readonly conf: string | undefined;
@@ -23,14 +18,13 @@ interface State {
 }
 
 /** The progress of one process of a member. */
-interface Life {
+interface Progress {
   committed: number;
   applied: number;
-  /** The configuration didn't come from an entry, so it is compared with the next one. */
 }
 
 export interface LogCheckPorts {
-  readonly findings: Findings;
+  readonly violations: Violations;
   /** Called once for each lease, when its revocation is first seen as committed. */
   readonly revoked: (lease: bigint, index: number) => void;
 }
@@ -40,18 +34,18 @@ export interface LogCheckPorts {
  * have the same state and configuration at the same index.
  */
 export class LogCheck {
-  readonly #findings: Findings;
+  readonly #violations: Violations;
   readonly #revoked: LogCheckPorts['revoked'];
   readonly #leaders = new Map<number, string>();
-  readonly #log = new Map<number, Agreed>();
-  readonly #states = new Map<number, State>();
+  readonly #log = new Map<number, CommittedEntry>();
+  readonly #states = new Map<number, AppliedState>();
   /** Indexes of the applied configuration changes in ascending order, and the resulting configurations. */
   readonly #confs: { readonly index: number; readonly conf: string }[] = [];
-  readonly #lives = new Map<object, Life>();
+  readonly #progress = new Map<object, Progress>();
   lastIndex = 0;
 
-  constructor({ findings, revoked }: LogCheckPorts) {
-    this.#findings = findings;
+  constructor({ violations, revoked }: LogCheckPorts) {
+    this.#violations = violations;
     this.#revoked = revoked;
   }
 
@@ -59,32 +53,32 @@ export class LogCheck {
     return this.#leaders.size;
   }
 
-  /** Called when a member acts as leader. Returns true if this is new. */
+  /** Called when a member acts as leader. Returns true the first time in a term. */
   leads(term: number, who: string): boolean {
     const known = this.#leaders.get(term);
     if (known === who) return false;
     if (known === undefined) this.#leaders.set(term, who);
-    else this.#findings.add('one leader per term', `${known} and ${who} lead in term ${term}`);
+    else this.#violations.add('one leader per term', `${known} and ${who} lead in term ${term}`);
     return known === undefined;
   }
 
-  committed(life: object, who: string, entries: readonly Entry[]): void {
+  committed(process: object, who: string, entries: readonly Entry[]): void {
     for (const entry of entries) {
       const { index, term } = entry;
-      const mine = { term, data: digest(entry), by: who };
+      const own = { term, data: digest(entry), by: who };
       const known = this.#log.get(index);
-      if (known === undefined) this.#agree(entry, mine);
-      else if (known.term !== term || known.data !== mine.data) {
-        this.#findings.add(
+      if (known === undefined) this.#recordFirstCommit(entry, own);
+      else if (known.term !== term || known.data !== own.data) {
+        this.#violations.add(
           'committed logs are equal',
           `at ${index} ${known.by} has an entry of term ${known.term}, ${who} one of term ${term}${known.term === term ? ' with other data' : ''}`,
         );
       }
-      this.#follows(life, who, 'committed', index);
+      this.#checkConsecutive(process, who, 'committed', index);
     }
   }
 
-  #agree(entry: Entry, agreed: Agreed): void {
+  #recordFirstCommit(entry: Entry, agreed: CommittedEntry): void {
     this.#log.set(entry.index, agreed);
     this.lastIndex = Math.max(this.lastIndex, entry.index);
     if (entry.type !== EntryType.NORMAL || entry.data.length === 0) return;
@@ -92,8 +86,8 @@ export class LogCheck {
     if (kind?.$case === 'leaseRevoke') this.#revoked(kind.value.ID, entry.index);
   }
 
-  applied(life: object, who: string, { index, revision, rows, conf }: Applied): void {
-    this.#follows(life, who, 'applied', index);
+  applied(process: object, who: string, { index, revision, rows, conf }: Applied): void {
+    this.#checkConsecutive(process, who, 'applied', index);
     const known = this.#states.get(index);
     if (known === undefined) {
       this.#states.set(index, { revision, rows, conf, by: who });
@@ -101,47 +95,47 @@ export class LogCheck {
       return;
     }
     if (known.revision !== revision || known.rows !== rows) {
-      this.#findings.add(
+      this.#violations.add(
         'applied states are equal',
-        `entry ${index} made revision ${known.revision} on ${known.by} and ${revision} on ${who}; rows ${known.rows === rows ? 'equal' : 'differ'}`,
+        `entry ${index} created revision ${known.revision} on ${known.by} and ${revision} on ${who}; rows ${known.rows === rows ? 'equal' : 'differ'}`,
       );
     }
-    if (known.conf !== conf) this.#confsDiffer(index, known.by, known.conf, who, conf);
+    if (known.conf !== conf) this.#reportConfMismatch(index, known.by, known.conf, who, conf);
   }
 
-  installed(life: object, who: string, { index }: SnapshotMetadata, conf: string): void {
-    const mine = this.#life(life);
-    mine.committed = Math.max(mine.committed, index);
-    mine.applied = Math.max(mine.applied, index);
-    const agreed = this.#confs.findLast((each) => each.index <= index);
+  installed(process: object, who: string, { index }: SnapshotMetadata, conf: string): void {
+    const own = this.#progressOf(process);
+    own.committed = Math.max(own.committed, index);
+    own.applied = Math.max(own.applied, index);
+    const agreed = this.#confs.findLast((change) => change.index <= index);
     if (agreed !== undefined && agreed.conf !== conf)
-      this.#confsDiffer(index, 'the log', agreed.conf, who, conf);
+      this.#reportConfMismatch(index, 'the log', agreed.conf, who, conf);
   }
 
-  #confsDiffer(
+  #reportConfMismatch(
     index: number,
     by: string,
     theirs: string | undefined,
     who: string,
     own: string | undefined,
   ): void {
-    this.#findings.add('configurations are equal', `at ${index} ${by} has ${theirs}, ${who} ${own}`);
+    this.#violations.add('configurations are equal', `at ${index} ${by} has ${theirs}, ${who} ${own}`);
   }
 
-  #life(life: object): Life {
-    let mine = this.#lives.get(life);
-    if (mine === undefined) {
-      mine = { committed: 0, applied: 0 };
-      this.#lives.set(life, mine);
+  #progressOf(process: object): Progress {
+    let own = this.#progress.get(process);
+    if (own === undefined) {
+      own = { committed: 0, applied: 0 };
+      this.#progress.set(process, own);
     }
-    return mine;
+    return own;
   }
 
-  #follows(life: object, who: string, what: 'committed' | 'applied', index: number): void {
-    const mine = this.#life(life);
-    if (mine[what] !== 0 && index !== mine[what] + 1)
-      this.#findings.add('entries come in order', `${who} has ${what} ${index} after ${mine[what]}`);
-    mine[what] = index;
+  #checkConsecutive(process: object, who: string, stage: 'committed' | 'applied', index: number): void {
+    const own = this.#progressOf(process);
+    if (own[stage] !== 0 && index !== own[stage] + 1)
+      this.#violations.add('entries come in order', `${who} has ${stage} ${index} after ${own[stage]}`);
+    own[stage] = index;
   }
 }
 
@@ -149,10 +143,4 @@ function digest({ type, data }: Entry): number {
   let hash = 0x811c9dc5 ^ type;
   for (let at = 0; at < data.length; at++) hash = Math.imul(hash ^ (data[at] as number), 0x01000193);
   return hash >>> 0;
-}
-
-/** Describes a configuration change in traces. */
-export function describeChange(entry: Entry): string {
-  const { type, nodeId } = ConfChange.decode(entry.data);
-  return `${type} ${nodeId.toString(16)}`;
 }

@@ -13,7 +13,7 @@ export interface ModelEvent {
   readonly key: string;
   readonly value: Buffer;
   readonly lease: bigint;
-  /** A put that replaced a file as the v2 API does: the key begins again. */
+  /** Set for a put through the v2 API that resets the key's create revision and version. */
   readonly recreated?: boolean;
 }
 
@@ -78,9 +78,9 @@ export class Model {
       return kv === undefined ? [] : [kv];
     }
     const found: KeyValue[] = [];
-    for (const each of this.#versions.keys()) {
-      if (!isIn(each, key, end)) continue;
-      const kv = this.at(each, revision);
+    for (const candidate of this.#versions.keys()) {
+      if (!isInRange(candidate, key, end)) continue;
+      const kv = this.at(candidate, revision);
       if (kv !== undefined) found.push(kv);
     }
     return found.sort((a, b) => (a.key < b.key ? -1 : 1));
@@ -88,6 +88,6 @@ export class Model {
 }
 
 /** Whether a key is in etcd's range [key, end). */
-export function isIn(each: string, key: string, end: string): boolean {
-  return end === '' ? each === key : each >= key && (end === '\0' || each < end);
+export function isInRange(candidate: string, key: string, end: string): boolean {
+  return end === '' ? candidate === key : candidate >= key && (end === '\0' || candidate < end);
 }

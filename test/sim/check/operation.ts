@@ -9,7 +9,7 @@ export type Request =
 
 export type Response = rpc.RangeResponse | rpc.PutResponse | rpc.DeleteRangeResponse | rpc.TxnResponse;
 
-/** One call of a client and its result. Positions in the order of all events serve as times. */
+/** One call of a client and its result. `called` and `returned` are logical timestamps. */
 export interface Operation {
   readonly client: string;
   /**
@@ -18,19 +18,19 @@ export interface Operation {
    */
   readonly tag: string;
   readonly machine: string;
-  /** Which process of the machine received the request. */
-  readonly life: number;
+  /** Counts the machine's restarts, and so identifies the process that received the request. */
+  readonly incarnation: number;
   readonly request: Request;
   readonly called: number;
   calledMs: number;
   /** Infinity if there was no response. */
   returned: number;
   response: Response | undefined;
-  /** Why the operation never reached a member, or was refused by the state. It has no effect. */
-  refused: string | undefined;
+  /** Set if the operation certainly had no effect: why it didn't reach a member, or was rejected. */
+  rejected: string | undefined;
 }
 
-/** Whether the response must reflect everything that was answered before the call. */
+/** Whether the response must reflect every operation that returned before the call. */
 export function isLinearizable({ request }: Operation): boolean {
   return request.kind !== 'range' || (!request.range.serializable && request.range.revision === 0);
 }
@@ -47,8 +47,9 @@ export function hasWritten({ request, response }: Operation): boolean {
       return (response as rpc.DeleteRangeResponse).deleted > 0;
     case 'txn':
       return (response as rpc.TxnResponse).responses.some(
-        ({ response: each }) =>
-          each?.$case === 'responsePut' || (each?.$case === 'responseDeleteRange' && each.value.deleted > 0),
+        ({ response: result }) =>
+          result?.$case === 'responsePut' ||
+          (result?.$case === 'responseDeleteRange' && result.value.deleted > 0),
       );
   }
 }
@@ -67,7 +68,7 @@ export function describeRequest(request: Request): string {
     case 'range': {
       const { key, rangeEnd, revision, serializable } = request.range;
       const at = revision > 0 ? ` at ${revision}` : '';
-      return `${serializable ? 'peek' : 'get'} ${interval(key, rangeEnd)}${at}`;
+      return `${serializable ? 'serializable get' : 'get'} ${interval(key, rangeEnd)}${at}`;
     }
     case 'put':
       return describePut(request.put);

@@ -1,7 +1,7 @@
 import { RESERVED_DIRECTORY } from '../../../src/lib/keyspace.js';
-import type { Findings } from '../findings.js';
 import type { Model } from './model.js';
 import { describeOperation, hasWritten, isLinearizable, type Operation, revisionOf } from './operation.js';
+import type { Violations } from './violations.js';
 
 /**
  * Compares the order of revisions with real time. Revisions order all writes, and each response names the revision that
@@ -9,30 +9,30 @@ import { describeOperation, hasWritten, isLinearizable, type Operation, revision
  * call.
  */
 export class OrderCheck {
-  readonly #findings: Findings;
+  readonly #violations: Violations;
   readonly #model: Model;
 
-  constructor(findings: Findings, model: Model) {
-    this.#findings = findings;
+  constructor(violations: Violations, model: Model) {
+    this.#violations = violations;
     this.#model = model;
   }
 
   check(operations: readonly Operation[]): void {
-    const answered = operations.filter(({ response }) => response !== undefined);
-    this.#sweep('reads are linearizable', answered, operations.filter(isLinearizable));
-    const lifeOf = ({ machine, life }: Operation) => `${machine} ${life}`;
-    for (const life of new Set(answered.map(lifeOf))) {
-      const here = answered.filter((operation) => lifeOf(operation) === life);
-      this.#sweep('the revisions of a member never decrease', here, here);
+    const completed = operations.filter(({ response }) => response !== undefined);
+    this.#checkRealTimeOrder('reads are linearizable', completed, operations.filter(isLinearizable));
+    const processOf = ({ machine, incarnation }: Operation) => `${machine} ${incarnation}`;
+    for (const process of new Set(completed.map(processOf))) {
+      const served = completed.filter((operation) => processOf(operation) === process);
+      this.#checkRealTimeOrder('the revisions of a member never decrease', served, served);
     }
     this.#checkEffects(operations);
   }
 
   /**
-   * Each operation in `later` must be at least as new as the newest of `answered` that returned before it was called.
+   * Each operation in `later` must be at least as new as the newest of `completed` that returned before it was called.
    */
-  #sweep(rule: string, answered: readonly Operation[], later: readonly Operation[]): void {
-    const returns = answered.toSorted((a, b) => a.returned - b.returned);
+  #checkRealTimeOrder(invariant: string, completed: readonly Operation[], later: readonly Operation[]): void {
+    const returns = completed.toSorted((a, b) => a.returned - b.returned);
     const calls = later.toSorted((a, b) => a.called - b.called);
     let newest: Operation | undefined;
     let at = 0;
@@ -48,9 +48,9 @@ export class OrderCheck {
       }
       const revision = revisionOf(operation);
       if (revision < revisionOf(newest) || (hasWritten(operation) && revision === revisionOf(newest))) {
-        this.#findings.add(
-          rule,
-          `${describeOperation(operation)} was answered at revision ${revision}, but before it was called ${describeOperation(newest)} had returned revision ${revisionOf(newest)}`,
+        this.#violations.add(
+          invariant,
+          `${describeOperation(operation)} returned at revision ${revision}, but before it was called ${describeOperation(newest)} had returned revision ${revisionOf(newest)}`,
         );
         return;
       }
@@ -59,38 +59,41 @@ export class OrderCheck {
 
   /** An operation without a response may have taken effect, but not before it was called. */
   #checkUnknown(operation: Operation, after: number): void {
-    const revision = this.#effects.get(operation.tag);
+    const revision = this.#revisionsByTag.get(operation.tag);
     if (revision === undefined || revision > after) return;
-    this.#findings.add(
+    this.#violations.add(
       'reads are linearizable',
       `${describeOperation(operation)} created revision ${revision}, but was called when ${after} was known`,
     );
   }
 
-  readonly #effects = new Map<string, number>();
+  readonly #revisionsByTag = new Map<string, number>();
 
-  /** Finds the outcome of each writing operation in the history. */
-  index(): void {
+  /** Finds the revision that each write created. Must be called before {@link check}. */
+  indexEffects(): void {
     for (let revision = 2; revision <= this.#model.head; revision++) {
       for (const { type, key, value } of this.#model.events(revision)) {
-        // The state of a rollout can be the same again.
+        // The record of a rollout may be written with the same value twice.
         if (type === 'delete' || key.startsWith(RESERVED_DIRECTORY)) continue;
         const tag = value.toString('latin1');
-        const known = this.#effects.get(tag);
+        const known = this.#revisionsByTag.get(tag);
         if (known !== undefined && known !== revision)
-          this.#findings.add('nothing is applied twice', `${tag} was written at ${known} and at ${revision}`);
-        this.#effects.set(tag, revision);
+          this.#violations.add(
+            'nothing is applied twice',
+            `${tag} was written at ${known} and at ${revision}`,
+          );
+        this.#revisionsByTag.set(tag, revision);
       }
     }
   }
 
   #checkEffects(operations: readonly Operation[]): void {
     for (const operation of operations) {
-      const revision = this.#effects.get(operation.tag);
-      if (operation.refused !== undefined && revision !== undefined) {
-        this.#findings.add(
-          'refused operations have no effect',
-          `${describeOperation(operation)} was refused (${operation.refused}), but created revision ${revision}`,
+      const revision = this.#revisionsByTag.get(operation.tag);
+      if (operation.rejected !== undefined && revision !== undefined) {
+        this.#violations.add(
+          'rejected operations have no effect',
+          `${describeOperation(operation)} was rejected (${operation.rejected}), but created revision ${revision}`,
         );
       }
     }

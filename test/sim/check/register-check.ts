@@ -1,26 +1,26 @@
 import type * as rpc from '../../../src/proto/generated/etcd_rpc.js';
 import { checkLinearizable } from '../../support/linearizability/check.js';
 import type { Action, Operation as Call, Output } from '../../support/linearizability/history.js';
-import type { Findings } from '../findings.js';
 import { isLinearizable, type Operation } from './operation.js';
+import type { Violations } from './violations.js';
 
 /** Prefix of keys that only single-key operations use: each key is a register whose history is checked on its own. */
-export const REGISTER_PREFIX = 'r';
+const REGISTER_PREFIX = 'r';
 
 /** Checks that each register is linearizable, using only the clients' calls and responses, not the revisions. */
-export function checkRegisters(findings: Findings, operations: readonly Operation[]): void {
+export function checkRegisters(violations: Violations, operations: readonly Operation[]): void {
   const calls: Call[] = [];
   for (const operation of operations) {
     const call = toCall(operation);
     if (call !== undefined) calls.push(call);
   }
   const result = checkLinearizable(calls, { maxSteps: 200_000 });
-  if (result.verdict === 'not linearizable') findings.add('registers are linearizable', result.explanation);
+  if (result.verdict === 'not linearizable') violations.add('registers are linearizable', result.explanation);
 }
 
 function toCall(operation: Operation): Call | undefined {
-  const { client, called, returned, response, request, refused } = operation;
-  if (refused !== undefined || !isLinearizable(operation)) return undefined;
+  const { client, called, returned, response, request, rejected } = operation;
+  if (rejected !== undefined || !isLinearizable(operation)) return undefined;
   if (request.kind === 'range') {
     const { key, rangeEnd } = request.range;
     if (rangeEnd.length > 0 || response === undefined || !isRegister(key)) return undefined;
@@ -28,11 +28,11 @@ function toCall(operation: Operation): Call | undefined {
     const output: Output = { kind: 'found', value: kv?.value.toString('latin1') ?? null };
     return { client, key: key.toString(), action: { kind: 'get' }, called, returned, output };
   }
-  const mutation = mutationOf(operation);
+  const mutation = toMutation(operation);
   return mutation === undefined ? undefined : { client, called, returned, ...mutation };
 }
 
-function mutationOf({
+function toMutation({
   request,
   response,
 }: Operation): { key: string; action: Action; output: Output | undefined } | undefined {

@@ -1,37 +1,39 @@
 import type { ServiceChange, ServiceResult } from '../../../src/render/service/types.js';
 import type { VirtualClock } from '../clock.js';
-import type { Findings } from '../findings.js';
 import type { Model } from './model.js';
+import type { Violations } from './violations.js';
 
-/** A change of a host's service, from the reload until the service has been healthy for a while, or is restored. */
+/** A change of a host's service, from the reload until the service has been healthy for a while, or is rolled back. */
 interface Change {
   readonly content: string;
-  /** End of the slot. If the host is still changing then, it is down or hangs, and the others needn't wait any longer. */
+  /** When the slot expires. A host that is still changing then is down or hung, and the others needn't wait for it. */
   readonly untilMs: number;
   isOver: boolean;
 }
 
 interface Host {
-  /** The file with which confetd was started: the change to it began earlier, or the whole host has started with it. */
-  found: string | undefined;
-  /** When its last slot began, and when the lease ends. */
+  /**
+   * The file at confetd's start. Reloading it isn't a new change: that began earlier, or the service booted with it.
+   */
+  initialContent: string | undefined;
+  /** When the host's last slot was granted, and when its lease expires. */
   grantedMs: number;
   untilMs: number;
   change: Change | undefined;
   /**
-   * What its service has refused, when, and how many others began later. A host that was disturbed since then, or whose
-   * slot was over, may not have told the others.
+   * The content that the service has rejected, when, and how many hosts have started the same change since. Unset if
+   * the host may have been unable to report the failure, because of a fault or because its slot had expired.
    */
-  refused: { readonly content: string; readonly atMs: number; later: number } | undefined;
+  rejection: { readonly content: string; readonly atMs: number; laterStarts: number } | undefined;
 }
 
 /**
- * Hosts change one after another, all to the same keys, and none after one of them has failed. Their files say at which
- * revision the keys are from. Knows nothing about how the hosts agree on that.
+ * Checks that hosts change one after another, all to the same keys, and none after one has failed. Each rendered file
+ * contains the revision of its keys. The check is independent of the protocol by which the hosts coordinate.
  */
 export class RolloutCheck {
   readonly #clock: VirtualClock;
-  readonly #findings: Findings;
+  readonly #violations: Violations;
   readonly #model: Model;
   readonly #directory: string;
   readonly #parallel: number;
@@ -39,34 +41,34 @@ export class RolloutCheck {
   /** The revisions that changed the keys, and up to which revision the history was searched. */
   readonly #changes: number[] = [];
   #searched = 0;
-  /** The newest change that a host has begun with. */
+  /** The newest change that any host has started to apply. */
   #newest = 0;
   /** Number of changes, for the summary. */
   changes = 0;
 
   constructor(
-    ports: { readonly clock: VirtualClock; readonly findings: Findings; readonly model: Model },
+    ports: { readonly clock: VirtualClock; readonly violations: Violations; readonly model: Model },
     { directory, parallel }: { readonly directory: string; readonly parallel: number },
   ) {
     this.#clock = ports.clock;
-    this.#findings = ports.findings;
+    this.#violations = ports.violations;
     this.#model = ports.model;
     this.#directory = directory;
     this.#parallel = parallel;
   }
 
-  /** Confetd starts on a host. */
-  started(name: string, found: string | undefined): void {
+  /** Called when confetd starts on a host. */
+  started(name: string, initialContent: string | undefined): void {
     const host = this.#host(name);
-    host.found = found;
-    // With the power, the host has lost the new file, and its service starts with the previous one.
-    if (host.change !== undefined && host.change.content !== found) host.change.isOver = true;
-    this.disturbed(name);
+    host.initialContent = initialContent;
+    // The new file was lost in a power failure, so the service has booted with the previous one.
+    if (host.change !== undefined && host.change.content !== initialContent) host.change.isOver = true;
+    this.interrupted(name);
   }
 
-  /** The host was stopped, paused or cut off, so it may not have told the others that it has failed. */
-  disturbed(name: string): void {
-    this.#host(name).refused = undefined;
+  /** Called when a host is killed, paused or partitioned, so that it may fail to report a rejected change. */
+  interrupted(name: string): void {
+    this.#host(name).rejection = undefined;
   }
 
   granted(name: string, untilMs: number): void {
@@ -75,80 +77,80 @@ export class RolloutCheck {
     host.untilMs = untilMs;
   }
 
-  /** The host's service is told to take new content. */
+  /** Called when a host's service is reloaded with new content. */
   began(name: string, content: string): void {
     const host = this.#host(name);
-    const isNew = host.found !== undefined && host.found !== content;
-    if (isNew) this.#judge(name, host, content);
+    const isNew = host.initialContent !== undefined && host.initialContent !== content;
+    if (isNew) this.#checkChange(name, host, content);
     if (isNew) this.changes++;
     // From now on, the same content can be a new change.
-    host.found = '';
+    host.initialContent = '';
     host.change = { content, untilMs: isNew ? host.untilMs : 0, isOver: false };
   }
 
-  /** The service has taken the file in place, or not. */
+  /** Called with the result of a reload. */
   ended(name: string, purpose: ServiceChange['purpose'], status: ServiceResult['status']): void {
     const host = this.#host(name);
     const { change } = host;
     if (status === 'rejected' && purpose === 'change') {
       const atMs = this.#clock.monotonicMs();
       if (change !== undefined && atMs < host.untilMs)
-        host.refused = { content: change.content, atMs, later: 0 };
+        host.rejection = { content: change.content, atMs, laterStarts: 0 };
       return;
     }
     if (change !== undefined) change.isOver = true;
   }
 
-  #judge(name: string, { grantedMs }: Host, content: string): void {
+  #checkChange(name: string, { grantedMs }: Host, content: string): void {
     const now = this.#clock.monotonicMs();
-    const wanted = `${this.valuesAt(revisionOf(content))} ${revisionOf(content)}`;
-    if (content !== wanted)
-      this.#findings.add(
+    const expected = `${this.valuesAt(revisionOf(content))} ${revisionOf(content)}`;
+    if (content !== expected)
+      this.#violations.add(
         'a file has the keys of one revision',
-        `${name} has ${content} instead of ${wanted}`,
+        `${name} has ${content} instead of ${expected}`,
       );
     const others = [...this.#hosts].filter(([other]) => other !== name);
     const changing = others.filter(([, { change }]) => change && !change.isOver && now < change.untilMs);
-    const tell = (hosts: typeof others) =>
+    const describe = (hosts: typeof others) =>
       hosts.map(([other, { change }]) => `${other} to ${change?.content}`).join(', ');
     if (changing.length >= this.#parallel)
-      this.#findings.add(
+      this.#violations.add(
         'at most `parallel` hosts change at a time',
-        `${name} changes to ${content} during the changes of ${tell(changing)}`,
+        `${name} changes to ${content} during the changes of ${describe(changing)}`,
       );
-    const own = this.#changeOf(content);
+    const own = this.#changeRevision(content);
     // A host needn't know of keys that were put and deleted again.
-    const isOther = (revision: number) => this.valuesAt(revision) !== this.valuesAt(own);
-    const mixed = changing.filter(([, { change }]) => isOther(this.#changeOf(change?.content ?? '')));
+    const differs = (revision: number) => this.valuesAt(revision) !== this.valuesAt(own);
+    const mixed = changing.filter(([, { change }]) => differs(this.#changeRevision(change?.content ?? '')));
     if (mixed.length > 0)
-      this.#findings.add('two rollouts never mix', `${name} changes to ${content} with ${tell(mixed)}`);
-    // It may have received the keys before others changed them, and changed them back.
-    const isCurrent = this.#changes.some((revision) => revision >= this.#newest && !isOther(revision));
+      this.#violations.add('two rollouts never mix', `${name} changes to ${content} with ${describe(mixed)}`);
+    // The host may have received the keys before others changed them, and changed them back.
+    const isCurrent = this.#changes.some((revision) => revision >= this.#newest && !differs(revision));
     if (own < this.#newest && !isCurrent)
-      this.#findings.add(
+      this.#violations.add(
         'two rollouts never mix',
         `${name} changes to ${content}, after revision ${this.#newest} has begun`,
       );
     else this.#newest = Math.max(this.#newest, own);
-    for (const [other, { refused }] of others) {
-      if (refused === undefined || refused.atMs >= grantedMs) continue;
-      if (this.#changeOf(refused.content) !== own) continue;
-      // While it restores its file, the other slots are free.
-      if (++refused.later >= this.#parallel)
-        this.#findings.add(
+    for (const [other, { rejection }] of others) {
+      if (rejection === undefined || rejection.atMs >= grantedMs) continue;
+      if (this.#changeRevision(rejection.content) !== own) continue;
+      // While the failed host rolls back, the other slots are free.
+      if (++rejection.laterStarts >= this.#parallel)
+        this.#violations.add(
           'a failure halts the rollout',
-          `${name} changes to ${content}, which ${other} has refused`,
+          `${name} changes to ${content}, which ${other} has rejected`,
         );
     }
   }
 
   #host(name: string): Host {
     const host = this.#hosts.get(name) ?? {
-      found: undefined,
+      initialContent: undefined,
       grantedMs: 0,
       untilMs: 0,
       change: undefined,
-      refused: undefined,
+      rejection: undefined,
     };
     this.#hosts.set(name, host);
     return host;
@@ -161,7 +163,7 @@ export class RolloutCheck {
   }
 
   /** The revision of the newest change that a file contains. */
-  #changeOf(content: string): number {
+  #changeRevision(content: string): number {
     while (this.#searched < this.#model.head) {
       this.#searched++;
       if (this.#model.events(this.#searched).some(({ key }) => key.startsWith(`${this.#directory}/`)))

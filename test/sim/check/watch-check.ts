@@ -1,11 +1,11 @@
 import type { StoreEvent, WatchBatch } from '../../../src/store/mvcc/types.js';
-import type { Findings } from '../findings.js';
-import { describe, isSame, toModelEvent } from './history-check.js';
-import { isIn, type Model, type ModelEvent } from './model.js';
+import { describeEvents, isSameEvent, toModelEvent } from './history-check.js';
+import { isInRange, type Model, type ModelEvent } from './model.js';
+import type { Violations } from './violations.js';
 
 /** Checks the events of one watch: complete revisions in order, each once, without gaps. */
 export class WatchCheck {
-  readonly #findings: Findings;
+  readonly #violations: Violations;
   readonly #model: Model;
   readonly #who: string;
   readonly #key: string;
@@ -14,13 +14,13 @@ export class WatchCheck {
   next: number;
 
   constructor(
-    findings: Findings,
+    violations: Violations,
     model: Model,
     who: string,
     range: { key: string; end: string },
     from: number,
   ) {
-    this.#findings = findings;
+    this.#violations = violations;
     this.#model = model;
     this.#who = who;
     this.#key = range.key;
@@ -28,19 +28,23 @@ export class WatchCheck {
     this.next = from;
   }
 
-  told({ revision, events }: WatchBatch): void {
+  delivered({ revision, events }: WatchBatch): void {
     if (revision < this.next) {
-      this.#findings.add('watches are in order', `${this.#who} received ${revision} instead of ${this.next}`);
+      this.#violations.add(
+        'watches are in order',
+        `${this.#who} received ${revision} instead of ${this.next}`,
+      );
       return;
     }
-    this.#nothingBefore(revision);
-    const wanted = this.#wanted(revision);
-    const whole =
-      wanted.length === events.length && wanted.every((event, at) => isSame(event, events[at] as StoreEvent));
-    if (!whole) {
-      this.#findings.add(
+    this.#checkNoneMissed(revision);
+    const expected = this.#expectedEvents(revision);
+    const isComplete =
+      expected.length === events.length &&
+      expected.every((event, at) => isSameEvent(event, events[at] as StoreEvent));
+    if (!isComplete) {
+      this.#violations.add(
         'watches receive complete revisions',
-        `${this.#who} at ${revision}: ${describe(events.map(toModelEvent))} instead of ${describe(wanted)}`,
+        `${this.#who} at ${revision}: ${describeEvents(events.map(toModelEvent))} instead of ${describeEvents(expected)}`,
       );
     }
     for (const event of events) this.#checkPrevious(event);
@@ -53,27 +57,30 @@ export class WatchCheck {
     const previous = event.previous();
     const before = this.#model.at(key, modRevision - 1);
     if (previous !== undefined && previous.modRevision !== before?.modRevision)
-      this.#findings.add(
+      this.#violations.add(
         'watches return the previous pair',
         `${this.#who} at ${modRevision}: the previous ${key} has revision ${previous.modRevision} instead of ${before?.modRevision}`,
       );
   }
 
   /** The member claims to have delivered everything up to a revision. */
-  synced(revision: number): void {
-    if (revision >= this.next) this.#nothingBefore(revision + 1);
+  progressNotified(revision: number): void {
+    if (revision >= this.next) this.#checkNoneMissed(revision + 1);
   }
 
-  #nothingBefore(revision: number): void {
+  #checkNoneMissed(revision: number): void {
     for (; this.next < revision; this.next++) {
-      const missed = this.#wanted(this.next);
+      const missed = this.#expectedEvents(this.next);
       if (missed.length === 0) continue;
-      this.#findings.add('watches have no gaps', `${this.#who} missed ${this.next}: ${describe(missed)}`);
+      this.#violations.add(
+        'watches have no gaps',
+        `${this.#who} missed ${this.next}: ${describeEvents(missed)}`,
+      );
       return;
     }
   }
 
-  #wanted(revision: number): ModelEvent[] {
-    return this.#model.events(revision).filter(({ key }) => isIn(key, this.#key, this.#end));
+  #expectedEvents(revision: number): ModelEvent[] {
+    return this.#model.events(revision).filter(({ key }) => isInRange(key, this.#key, this.#end));
   }
 }

@@ -1,10 +1,10 @@
 import * as rpc from '../../../src/proto/generated/etcd_rpc.js';
 
-const NONE = Buffer.alloc(0);
+const EMPTY = Buffer.alloc(0);
 
 /** Requests with etcd's defaults for all fields that aren't given. */
 export function putRequest(key: string, value: string, fields: Partial<rpc.PutRequest> = {}): rpc.PutRequest {
-  return { ...rpc.PutRequest.decode(NONE), key: Buffer.from(key), value: Buffer.from(value), ...fields };
+  return { ...rpc.PutRequest.decode(EMPTY), key: Buffer.from(key), value: Buffer.from(value), ...fields };
 }
 
 export function rangeRequest(
@@ -12,7 +12,7 @@ export function rangeRequest(
   end = '',
   fields: Partial<rpc.RangeRequest> = {},
 ): rpc.RangeRequest {
-  return { ...rpc.RangeRequest.decode(NONE), key: Buffer.from(key), rangeEnd: Buffer.from(end), ...fields };
+  return { ...rpc.RangeRequest.decode(EMPTY), key: Buffer.from(key), rangeEnd: Buffer.from(end), ...fields };
 }
 
 export function deleteRequest(key: string, end = '', prevKv = false): rpc.DeleteRangeRequest {
@@ -34,8 +34,8 @@ export const deleteOp = (request: rpc.DeleteRangeRequest): rpc.RequestOp => ({
 const { Compare_CompareResult: Result, Compare_CompareTarget: Target } = rpc;
 
 /** The key has this value; null means that there is no such key. */
-export function holds(key: string, value: string | null): rpc.Compare {
-  const compare = { key: Buffer.from(key), rangeEnd: NONE, result: Result.Equal };
+export function hasValue(key: string, value: string | null): rpc.Compare {
+  const compare = { key: Buffer.from(key), rangeEnd: EMPTY, result: Result.Equal };
   return value === null
     ? { ...compare, target: Target.Create, targetUnion: { $case: 'createRevision', value: 0 } }
     : { ...compare, target: Target.Value, targetUnion: { $case: 'value', value: Buffer.from(value) } };
@@ -45,7 +45,7 @@ export function holds(key: string, value: string | null): rpc.Compare {
 export function unchangedSince(key: string, revision: number): rpc.Compare {
   return {
     key: Buffer.from(key),
-    rangeEnd: NONE,
+    rangeEnd: EMPTY,
     result: Result.Less,
     target: Target.Mod,
     targetUnion: { $case: 'modRevision', value: revision + 1 },
@@ -55,7 +55,7 @@ export function unchangedSince(key: string, revision: number): rpc.Compare {
 export function hasVersion(key: string, version: number): rpc.Compare {
   return {
     key: Buffer.from(key),
-    rangeEnd: NONE,
+    rangeEnd: EMPTY,
     result: Result.Greater,
     target: Target.Version,
     targetUnion: { $case: 'version', value: version },

@@ -3,8 +3,8 @@ import type { Request } from '../check/operation.js';
 import {
   deleteOp,
   deleteRequest,
+  hasValue,
   hasVersion,
-  holds,
   putOp,
   putRequest,
   rangeOp,
@@ -17,39 +17,39 @@ import {
  * transactions use together.
  */
 const REGISTERS = 3;
-const SHARED = 4;
+const TXN_KEYS = 4;
 
 /** Keys that are written and deleted together, so that their entries take many slices. */
-const MANY = 16;
-const MANY_AT_ONCE = 9;
+const BULK_KEYS = 16;
+const BULK_KEYS_PER_TXN = 9;
 
 /** What a client has seen. Comparisons based on it hold about half of the time. */
-export interface Knowledge {
+export interface ClientView {
   revision: number;
   readonly values: Map<string, string>;
 }
 
 /** The client's next request; the values that it writes contain `tag`. */
-export function drawRequest(prng: Prng, tag: string, knowledge: Knowledge): Request {
+export function randomRequest(prng: Prng, tag: string, view: ClientView): Request {
   const register = `r${prng.below(REGISTERS)}`;
   const kind = prng.below(20);
   if (kind < 5) return { kind: 'put', put: putRequest(register, tag, { prevKv: prng.chance(0.3) }) };
   if (kind < 10) return { kind: 'range', range: rangeRequest(register) };
   if (kind === 10) return { kind: 'delete', delete: deleteRequest(register) };
-  if (kind < 13) return swap(register, tag, knowledge);
+  if (kind < 13) return compareAndSwap(register, tag, view);
   if (kind < 15) return { kind: 'range', range: rangeRequest('a', 'z', { serializable: prng.chance(0.5) }) };
-  if (kind === 15) return past(prng, knowledge);
-  if (kind === 16) return { kind: 'delete', delete: deleteRequest('t', `t${prng.below(SHARED)}`, true) };
-  return shared(prng, tag, knowledge);
+  if (kind === 15) return historicalRead(prng, view);
+  if (kind === 16) return { kind: 'delete', delete: deleteRequest('t', `t${prng.below(TXN_KEYS)}`, true) };
+  return multiKeyTxn(prng, tag, view);
 }
 
 /** The next request of a client that works on many keys at once; it may include a comparison over all of them. */
-export function drawBulk(prng: Prng, tag: string, { revision }: Knowledge): Request {
-  const key = () => `w${String(prng.below(MANY)).padStart(2, '0')}`;
+export function randomBulkRequest(prng: Prng, tag: string, { revision }: ClientView): Request {
+  const key = () => `w${String(prng.below(BULK_KEYS)).padStart(2, '0')}`;
   const kind = prng.below(10);
   if (kind < 5) {
-    const keys = new Set(Array.from({ length: MANY_AT_ONCE }, key));
-    const success = [...keys].map((each) => putOp(putRequest(each, tag)));
+    const keys = new Set(Array.from({ length: BULK_KEYS_PER_TXN }, key));
+    const success = [...keys].map((name) => putOp(putRequest(name, tag)));
     return { kind: 'txn', txn: { compare: [], success, failure: [] } };
   }
   if (kind === 5) return { kind: 'delete', delete: deleteRequest('w', 'x', prng.chance(0.3)) };
@@ -72,22 +72,22 @@ export function drawBulk(prng: Prng, tag: string, { revision }: Knowledge): Requ
   return { kind: 'txn', txn: { compare, success, failure: [all] } };
 }
 
-function swap(register: string, tag: string, { values }: Knowledge): Request {
-  const guard = holds(register, values.get(register) ?? null);
+function compareAndSwap(register: string, tag: string, { values }: ClientView): Request {
+  const guard = hasValue(register, values.get(register) ?? null);
   const success = [putOp(putRequest(register, tag))];
   return { kind: 'txn', txn: { compare: [guard], success, failure: [] } };
 }
 
 /** A read at an earlier revision that the client has seen. */
-function past(prng: Prng, { revision }: Knowledge): Request {
+function historicalRead(prng: Prng, { revision }: ClientView): Request {
   const range = rangeRequest('a', 'z', { revision: Math.max(1, revision - prng.below(8)) });
   return { kind: 'range', range };
 }
 
 /** A transaction on several keys. */
-function shared(prng: Prng, tag: string, { revision }: Knowledge): Request {
-  const first = prng.below(SHARED);
-  const key = (offset: number) => `t${(first + offset) % SHARED}`;
+function multiKeyTxn(prng: Prng, tag: string, { revision }: ClientView): Request {
+  const first = prng.below(TXN_KEYS);
+  const key = (offset: number) => `t${(first + offset) % TXN_KEYS}`;
   const compare = [
     unchangedSince(key(0), prng.chance(0.7) ? revision + 3 : revision - 3),
     ...(prng.chance(0.3) ? [hasVersion(key(1), prng.below(4))] : []),

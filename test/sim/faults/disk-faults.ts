@@ -2,8 +2,8 @@ import type { Prng } from '../../../src/lib/prng.js';
 import type { Machine } from '../machine.js';
 import type { World } from '../world.js';
 
-const NORMAL_MS = 1;
-const ROOM_BYTES = 12_000;
+const NORMAL_LATENCY_MS = 1;
+const MAX_FREE_BYTES = 12_000;
 /** Time within which a member must halt after its log has failed. */
 const HALT_MS = 1_000;
 
@@ -25,16 +25,18 @@ export class DiskFaults {
     const ms = this.#prng.float() * this.#world.profile.slowDiskMs;
     this.#world.trace.add(machine.name, `its disk takes up to ${ms.toFixed(0)} ms`);
     machine.disk.setMaxLatency(ms);
-    this.#world.clock.schedule(this.#prng.float() * 5_000, () => machine.disk.setMaxLatency(NORMAL_MS));
+    this.#world.clock.schedule(this.#prng.float() * 5_000, () =>
+      machine.disk.setMaxLatency(NORMAL_LATENCY_MS),
+    );
   }
 
   /** Makes one of the next writes or syncs fail and lose its data. */
   failDisk(): void {
     const machine = this.#world.anyMachine(this.#prng);
     const operation = this.#prng.chance(0.7) ? 'sync' : 'write';
-    let left = this.#prng.below(20);
+    let remaining = this.#prng.below(20);
     machine.disk.failWhen((step) => {
-      if (step.operation !== operation || left-- > 0) return undefined;
+      if (step.operation !== operation || remaining-- > 0) return undefined;
       machine.disk.failWhen(undefined);
       this.#world.trace.add(machine.name, `a ${operation} of ${step.path} fails`);
       machine.diskFailed = true;
@@ -48,7 +50,7 @@ export class DiskFaults {
     const { process } = machine;
     if (process === undefined) return;
     process.schedule(HALT_MS, () =>
-      this.#world.findings.add(
+      this.#world.violations.add(
         'a member whose log has failed halts',
         `${machine.name} is still running ${HALT_MS} ms after a failed write or sync of its log`,
       ),
@@ -58,7 +60,7 @@ export class DiskFaults {
   fullDisk(): void {
     const machine = this.#world.anyMachine(this.#prng);
     this.#world.trace.add(machine.name, 'its disk is almost full');
-    machine.setFull(true, this.#prng.below(ROOM_BYTES));
+    machine.setFull(true, this.#prng.below(MAX_FREE_BYTES));
     this.#world.clock.schedule(this.#prng.float() * 6_000, () => {
       machine.setFull(false, 0);
       this.#world.trace.add(machine.name, 'its disk has free space again');
@@ -69,7 +71,7 @@ export class DiskFaults {
     for (const machine of this.#world.machines) {
       machine.setFull(false, 0);
       machine.disk.failWhen(undefined);
-      machine.disk.setMaxLatency(NORMAL_MS);
+      machine.disk.setMaxLatency(NORMAL_LATENCY_MS);
     }
   }
 }

@@ -5,7 +5,7 @@ import type { World } from '../world.js';
 const MAX_PAUSE_MS = 4_000;
 /** Longer than the TTL of any lease. */
 const MAX_STALL_MS = 8_000;
-const STEPS = 60;
+const CRASH_WITHIN_STEPS = 60;
 
 /** Crashes, power losses and paused processes. */
 export class MachineFaults {
@@ -22,14 +22,14 @@ export class MachineFaults {
   }
 
   killAtStep(): void {
-    this.#world.anyMachine(this.#prng).crashSoon('process', STEPS);
+    this.#world.anyMachine(this.#prng).crashSoon('process', CRASH_WITHIN_STEPS);
   }
 
   killAll(): void {
     for (const machine of this.#world.machines) machine.crash('process');
   }
 
-  power(): void {
+  powerLoss(): void {
     this.#world.anyMachine(this.#prng).crash('power');
   }
 
@@ -38,11 +38,11 @@ export class MachineFaults {
     this.#world.anyMachine(this.#prng).stop();
   }
 
-  powerAtStep(): void {
-    this.#world.anyMachine(this.#prng).crashSoon('power', STEPS);
+  powerLossAtStep(): void {
+    this.#world.anyMachine(this.#prng).crashSoon('power', CRASH_WITHIN_STEPS);
   }
 
-  powerAll(): void {
+  powerLossAll(): void {
     for (const machine of this.#world.machines) machine.crash('power');
   }
 
@@ -51,8 +51,8 @@ export class MachineFaults {
   }
 
   /**
-   * Pauses the leader for at least this long, and possibly long enough for the others to elect another one, which it
-   * doesn't know when it continues.
+   * Pauses the leader for at least this long, and possibly long enough for the others to elect another one, so that it
+   * resumes as a stale leader.
    */
   pauseLeader(atLeastMs = 0): void {
     this.#pause(this.#world.leader ?? this.#world.anyMachine(this.#prng), atLeastMs);

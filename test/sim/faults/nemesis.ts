@@ -2,14 +2,47 @@ import { sleep } from '../../../src/lib/io/clock.js';
 import type { Prng } from '../../../src/lib/prng.js';
 import type { World } from '../world.js';
 import { DiskFaults } from './disk-faults.js';
-import type { FaultKind } from './kinds.js';
 import { MachineFaults } from './machine-faults.js';
 import { NetworkFaults } from './network-faults.js';
 import { Operator } from './operator.js';
 
-/**
- * Causes random faults, weighted by the profile, until its time is over, and then undoes everything that can be undone.
- */
+/** All faults that a run can cause. */
+export type FaultKind =
+  // Processes and machines.
+  | 'kill'
+  | 'killAtStep'
+  | 'killAll'
+  | 'powerLoss'
+  | 'stop'
+  | 'powerLossAtStep'
+  | 'powerLossAll'
+  | 'pause'
+  | 'pauseLeader'
+  | 'pauseAll'
+  | 'jumpWall'
+  | 'isolateAndPauseLeader'
+  | 'isolateLeaderAndFollower'
+  // The network.
+  | 'partition'
+  | 'asymmetricPartition'
+  | 'isolate'
+  | 'isolateLeader'
+  | 'heal'
+  // Disks.
+  | 'slowDisk'
+  | 'failDisk'
+  | 'fullDisk'
+  | 'wipe'
+  // Actions of operators.
+  | 'transfer'
+  | 'compact'
+  | 'addLearner'
+  | 'addVoter'
+  | 'promote'
+  | 'remove'
+  | 'update';
+
+/** Injects random faults, weighted by the profile, like Jepsen's nemesis. */
 export class Nemesis {
   readonly #world: World;
   readonly #prng: Prng;
@@ -35,26 +68,26 @@ export class Nemesis {
     const world = this.#world;
     const { faultMs, faultEveryMs, faults } = world.profile;
     const kinds = Object.entries(faults).flatMap(([kind, weight]) => Array<string>(weight).fill(kind));
-    world.wires.weather = world.profile.weather;
+    world.network.conditions = world.profile.conditions;
     while (world.clock.monotonicMs() < faultMs) {
-      // The pauses of a Poisson process, so that faults also come in bursts.
+      // The intervals of a Poisson process, so that faults also come in bursts.
       await sleep(world.clock, -Math.log(1 - this.#prng.float()) * faultEveryMs);
       const kind = kinds[this.#prng.below(Math.max(kinds.length, 1))] as FaultKind | undefined;
       if (kind === undefined) continue;
       world.counters.faults[kind] = (world.counters.faults[kind] ?? 0) + 1;
-      this.#strike(kind);
+      this.#inject(kind);
     }
   }
 
-  #strike(kind: FaultKind): void {
+  #inject(kind: FaultKind): void {
     switch (kind) {
       case 'kill':
       case 'killAtStep':
       case 'killAll':
-      case 'power':
+      case 'powerLoss':
       case 'stop':
-      case 'powerAtStep':
-      case 'powerAll':
+      case 'powerLossAtStep':
+      case 'powerLossAll':
       case 'pause':
       case 'pauseLeader':
       case 'pauseAll':
@@ -62,18 +95,18 @@ export class Nemesis {
         this.#machines[kind]();
         return;
       case 'partition':
-      case 'oneWay':
+      case 'asymmetricPartition':
       case 'isolate':
       case 'isolateLeader':
-      case 'mend':
+      case 'heal':
         this.#network[kind]();
         return;
-      case 'strandLeader':
+      case 'isolateAndPauseLeader':
         this.#network.isolateLeader();
         this.#machines.pauseLeader(1_200);
         return;
-      case 'strandPair': {
-        const follower = this.#network.strandPair();
+      case 'isolateLeaderAndFollower': {
+        const follower = this.#network.isolateLeaderAndFollower();
         if (follower !== undefined) this.#disks.slow(follower);
         return;
       }
@@ -95,20 +128,20 @@ export class Nemesis {
   }
 
   /** Ends all faults. */
-  calm(): void {
+  healAll(): void {
     this.#world.faulty = false;
-    this.#network.mend();
-    this.#world.wires.weather = { ...this.#world.wires.weather, ...CALM };
+    this.#network.heal();
+    this.#world.network.conditions = { ...this.#world.network.conditions, ...NO_FAULTS };
     this.#machines.resumeAll();
     this.#disks.repairAll();
   }
 }
 
-const CALM = {
+const NO_FAULTS = {
   loss: 0,
   duplication: 0,
-  straggling: 0,
-  cutTransfer: 0,
-  corruptTransfer: 0,
+  delaySpike: 0,
+  snapshotInterruption: 0,
+  snapshotCorruption: 0,
   reordering: false,
 };

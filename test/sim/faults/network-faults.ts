@@ -16,12 +16,12 @@ export class NetworkFaults {
   partition(): void {
     const side = new Map(this.#names().map((name) => [name, this.#prng.chance(0.5)]));
     this.#cut((from, to) => side.get(from) !== side.get(to));
-    const names = [...side].filter(([, one]) => one).map(([name]) => name);
+    const names = [...side].filter(([, isInFirst]) => isInFirst).map(([name]) => name);
     this.#world.trace.add('net', `cut between ${names.join(' ') || 'no machine'} and the others`);
   }
 
   /** Cuts some directions; the opposite ones may still work. */
-  oneWay(): void {
+  asymmetricPartition(): void {
     const cuts: string[] = [];
     this.#cut((from, to) => {
       const cut = this.#prng.chance(0.3);
@@ -42,39 +42,42 @@ export class NetworkFaults {
 
   #isolate(name: string): void {
     // Sometimes one direction still works.
-    const way = this.#prng.below(4);
-    this.#cut((from, to) => (from === name && way !== 0) || (to === name && way !== 1));
-    this.#world.trace.add('net', `${name} ${['is not heard of', 'hears nothing'][1 - way] ?? 'is cut off'}`);
+    const direction = this.#prng.below(4);
+    this.#cut((from, to) => (from === name && direction !== 0) || (to === name && direction !== 1));
+    this.#world.trace.add(
+      'net',
+      `${name} ${["can't send", "can't receive"][1 - direction] ?? 'is isolated'}`,
+    );
   }
 
-  /** Cuts off the leader together with one other member, for about the duration of an election. */
-  strandPair(): Machine | undefined {
+  /** Isolates the leader together with one other member, for about the duration of an election. */
+  isolateLeaderAndFollower(): Machine | undefined {
     const { leader, machines, clock } = this.#world;
     const others = machines.filter((machine) => machine !== leader);
     const follower = others[this.#prng.below(others.length)];
     if (leader === undefined || follower === undefined) return undefined;
     const pair = [leader.name, follower.name];
     this.#cut((from, to) => pair.includes(from) !== pair.includes(to));
-    this.#world.trace.add('net', `${pair.join(' and ')} are cut off`);
-    clock.schedule(1_500 + this.#prng.float() * 1_000, () => this.mend());
+    this.#world.trace.add('net', `${pair.join(' and ')} are isolated`);
+    clock.schedule(1_500 + this.#prng.float() * 1_000, () => this.heal());
     return follower;
   }
 
-  mend(): void {
-    if (!this.#world.wires.isCut) return;
-    this.#world.wires.mend();
-    this.#world.trace.add('net', 'mended');
+  heal(): void {
+    if (!this.#world.network.isCut) return;
+    this.#world.network.heal();
+    this.#world.trace.add('net', 'healed');
   }
 
   #names(): string[] {
     return this.#world.machines.map(({ name }) => name);
   }
 
-  #cut(where: (from: string, to: string) => boolean): void {
-    const { wires } = this.#world;
-    wires.mend();
+  #cut(isCut: (from: string, to: string) => boolean): void {
+    const { network } = this.#world;
+    network.heal();
     for (const from of this.#names()) {
-      for (const to of this.#names()) if (from !== to && where(from, to)) wires.cut(from, to);
+      for (const to of this.#names()) if (from !== to && isCut(from, to)) network.cut(from, to);
     }
   }
 }

@@ -1,7 +1,7 @@
 import { sleep } from '../../../src/lib/io/clock.js';
 import type { Prng } from '../../../src/lib/prng.js';
 import type { Member as MemberRow } from '../../../src/proto/generated/etcd_rpc.js';
-import { Caller, type Reply } from '../clients/caller.js';
+import { type Reply, RpcClient } from '../clients/rpc-client.js';
 import { joinCluster } from '../cluster.js';
 import type { Machine } from '../machine.js';
 import type { World } from '../world.js';
@@ -15,14 +15,14 @@ const MAX_WIPES = 1;
 export class Operator {
   readonly #world: World;
   readonly #prng: Prng;
-  readonly #caller: Caller;
+  readonly #rpc: RpcClient;
   #busy = false;
   #wipes = 0;
 
   constructor(world: World, prng: Prng) {
     this.#world = world;
     this.#prng = prng;
-    this.#caller = new Caller(world, prng);
+    this.#rpc = new RpcClient(world, prng);
   }
 
   /** Whether a membership change is in progress. */
@@ -34,10 +34,10 @@ export class Operator {
     const { leader, machines } = this.#world;
     const target = machines[this.#prng.below(machines.length)];
     if (leader === undefined || target === undefined || target === leader) return;
-    this.#world.trace.add('ops', `leadership to go from ${leader.name} to ${target.name}`);
-    void this.#caller
+    this.#world.trace.add('ops', `transfer leadership from ${leader.name} to ${target.name}`);
+    void this.#rpc
       .call(leader, TIMEOUT_MS, (member) => member.moveLeader(target.id))
-      .then((reply) => this.#tell(`leadership to ${target.name}`, reply));
+      .then((reply) => this.#traceReply(`leadership to ${target.name}`, reply));
   }
 
   compact(): void {
@@ -45,51 +45,51 @@ export class Operator {
     const revision = Math.max(1, history.model.head - this.#prng.below(30));
     const machine = this.#world.anyMachine(this.#prng);
     this.#world.trace.add('ops', `compact to ${revision} at ${machine.name}`);
-    void this.#caller
+    void this.#rpc
       .call(machine, TIMEOUT_MS, (member) => member.compact({ revision, physical: this.#prng.chance(0.5) }))
-      .then((reply) => this.#tell(`compaction to ${revision}`, reply));
-    void this.#caller
+      .then((reply) => this.#traceReply(`compaction to ${revision}`, reply));
+    void this.#rpc
       .call(machine, TIMEOUT_MS, (member) => member.defragment())
-      .then((reply) => this.#tell(`defragmentation of ${machine.name}`, reply));
+      .then((reply) => this.#traceReply(`defragmentation of ${machine.name}`, reply));
   }
 
   addLearner(): void {
-    this.#alone(() => this.#add(true));
+    this.#runIfIdle(() => this.#add(true));
   }
 
   addVoter(): void {
-    this.#alone(() => this.#add(false));
+    this.#runIfIdle(() => this.#add(false));
   }
 
   promote(): void {
-    this.#alone(async () => {
+    this.#runIfIdle(async () => {
       const learner = (await this.#members())?.find(({ isLearner }) => isLearner);
       if (learner === undefined) return;
-      const reply = await this.#ask((machine) =>
-        this.#caller.call(machine, TIMEOUT_MS, (member) => member.memberPromote({ ID: learner.ID })),
+      const reply = await this.#onAnyMachine((machine) =>
+        this.#rpc.call(machine, TIMEOUT_MS, (member) => member.memberPromote({ ID: learner.ID })),
       );
-      this.#tell(`promotion of ${this.#nameOf(learner)}`, reply);
+      this.#traceReply(`promotion of ${this.#nameOf(learner)}`, reply);
     });
   }
 
   update(): void {
-    this.#alone(async () => {
+    this.#runIfIdle(async () => {
       const members = await this.#members();
       const chosen = members?.[this.#prng.below(members.length)];
       const machine = this.#world.machines.find(({ url }) =>
-        chosen?.peerURLs.some((each) => each.startsWith(url)),
+        chosen?.peerURLs.some((peerUrl) => peerUrl.startsWith(url)),
       );
       if (chosen === undefined || machine === undefined) return;
       const peerURLs = this.#prng.chance(0.5) ? [machine.url] : [machine.otherUrl];
-      const reply = await this.#ask((at) =>
-        this.#caller.call(at, TIMEOUT_MS, (member) => member.memberUpdate({ ID: chosen.ID, peerURLs })),
+      const reply = await this.#onAnyMachine((via) =>
+        this.#rpc.call(via, TIMEOUT_MS, (member) => member.memberUpdate({ ID: chosen.ID, peerURLs })),
       );
-      this.#tell(`${machine.name} to ${peerURLs.join()}`, reply);
+      this.#traceReply(`${machine.name} to ${peerURLs.join()}`, reply);
     });
   }
 
   remove(): void {
-    this.#alone(async () => {
+    this.#runIfIdle(async () => {
       const members = await this.#members();
       if (members === undefined || members.filter(({ isLearner }) => !isLearner).length <= MIN_VOTERS) return;
       const chosen = members[this.#prng.below(members.length)];
@@ -97,9 +97,9 @@ export class Operator {
     });
   }
 
-  /** Replaces a disk by an empty one. The member starts as if new, is refused, and is then replaced properly. */
+  /** Replaces a disk by an empty one. The member starts as if new, is rejected, and is then replaced properly. */
   wipe(): void {
-    this.#alone(async () => {
+    this.#runIfIdle(async () => {
       const machine = this.#world.anyMachine(this.#prng);
       if (machine.member === undefined || machine.removed || this.#wipes >= MAX_WIPES) return;
       this.#wipes++;
@@ -112,7 +112,7 @@ export class Operator {
     });
   }
 
-  #alone(work: () => Promise<void>): void {
+  #runIfIdle(work: () => Promise<void>): void {
     if (this.#busy) return;
     this.#busy = true;
     void work().finally(() => {
@@ -128,16 +128,16 @@ export class Operator {
   /** Adds a member for an empty machine, and starts it there. */
   async #join(machine: Machine, isLearner: boolean): Promise<void> {
     const peerURLs = [machine.url];
-    const reply = await this.#ask((at) =>
-      this.#caller.call(at, TIMEOUT_MS, (member) => member.memberAdd({ peerURLs, isLearner })),
+    const reply = await this.#onAnyMachine((via) =>
+      this.#rpc.call(via, TIMEOUT_MS, (member) => member.memberAdd({ peerURLs, isLearner })),
     );
-    this.#tell(`${machine.name} added${isLearner ? ' as a learner' : ''}`, reply);
-    if (reply.kind === 'nobody' || reply.kind === 'error') {
-      if (reply.kind === 'nobody' || reply.error.code !== 'unavailable') return;
+    this.#traceReply(`${machine.name} added${isLearner ? ' as a learner' : ''}`, reply);
+    if (reply.kind === 'unreachable' || reply.kind === 'error') {
+      if (reply.kind === 'unreachable' || reply.error.code !== 'unavailable') return;
     }
     // If the response was lost, the member list shows whether the member was added.
-    const members = reply.kind === 'answer' ? reply.response.members : await this.#members();
-    const row = members?.find((each) => each.peerURLs.includes(machine.url));
+    const members = reply.kind === 'ok' ? reply.response.members : await this.#members();
+    const row = members?.find((peerUrl) => peerUrl.peerURLs.includes(machine.url));
     if (members === undefined || row === undefined) return;
     joinCluster(machine, members, row.ID);
     machine.removed = false;
@@ -151,32 +151,33 @@ export class Operator {
   async #remove(row: MemberRow): Promise<boolean> {
     const machine = this.#world.machines.find(({ id }) => id === row.ID);
     if (machine !== undefined) machine.removed = true;
-    const reply = await this.#ask((at) =>
-      this.#caller.call(at, TIMEOUT_MS, (member) => member.memberRemove({ ID: row.ID })),
+    const reply = await this.#onAnyMachine((via) =>
+      this.#rpc.call(via, TIMEOUT_MS, (member) => member.memberRemove({ ID: row.ID })),
     );
-    this.#tell(`${this.#nameOf(row)} removed`, reply);
+    this.#traceReply(`${this.#nameOf(row)} removed`, reply);
     const members = await this.#members();
-    const gone = members?.every(({ ID }) => ID !== row.ID) === true;
-    if (machine === undefined) return gone;
-    if (members !== undefined) machine.removed = gone;
-    // The process may have ended meanwhile, and a member that was to be removed isn't restarted automatically.
+    const isRemoved = members?.every(({ ID }) => ID !== row.ID) === true;
+    if (machine === undefined) return isRemoved;
+    if (members !== undefined) machine.removed = isRemoved;
+    // The process may have exited meanwhile, and a member that was to be removed isn't restarted automatically.
     if (!machine.removed && !machine.wiped) machine.start();
-    if (gone && !machine.wiped) await sleep(this.#world.clock, 3_000).then(() => this.#world.retire(machine));
-    return gone;
+    if (isRemoved && !machine.wiped)
+      await sleep(this.#world.clock, 3_000).then(() => this.#world.retire(machine));
+    return isRemoved;
   }
 
   async #members(): Promise<MemberRow[] | undefined> {
     for (let attempt = 0; attempt < 5; attempt++) {
-      const reply = await this.#ask((machine) =>
-        this.#caller.call(machine, TIMEOUT_MS, (member) => member.memberList({ linearizable: true })),
+      const reply = await this.#onAnyMachine((machine) =>
+        this.#rpc.call(machine, TIMEOUT_MS, (member) => member.memberList({ linearizable: true })),
       );
-      if (reply.kind === 'answer') return reply.response.members;
+      if (reply.kind === 'ok') return reply.response.members;
       await sleep(this.#world.clock, 500);
     }
     return undefined;
   }
 
-  #ask<T>(call: (machine: Machine) => Promise<Reply<T>>): Promise<Reply<T>> {
+  #onAnyMachine<T>(call: (machine: Machine) => Promise<Reply<T>>): Promise<Reply<T>> {
     return call(this.#world.anyMachine(this.#prng));
   }
 
@@ -184,8 +185,8 @@ export class Operator {
     return this.#world.machines.find(({ id }) => id === ID)?.name ?? peerURLs.join();
   }
 
-  #tell(what: string, reply: Reply<unknown>): void {
-    const why = reply.kind === 'error' ? `: ${reply.error.message}` : '';
-    this.#world.trace.add('ops', `${what}: ${reply.kind}${why}`);
+  #traceReply(action: string, reply: Reply<unknown>): void {
+    const detail = reply.kind === 'error' ? `: ${reply.error.message}` : '';
+    this.#world.trace.add('ops', `${action}: ${reply.kind}${detail}`);
   }
 }

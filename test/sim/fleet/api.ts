@@ -4,7 +4,7 @@ import { byteStringToUtf8, prefixEnd, utf8ToByteString } from '../../../src/lib/
 import { ConfetdError } from '../../../src/lib/errors.js';
 import type { Prng } from '../../../src/lib/prng.js';
 import type { Member } from '../../../src/store/member/member.js';
-import { Caller, type Reply } from '../clients/caller.js';
+import { type Reply, RpcClient } from '../clients/rpc-client.js';
 import type { Machine } from '../machine.js';
 import type { ProcessClock } from '../process-clock.js';
 import type { World } from '../world.js';
@@ -18,16 +18,16 @@ export class ClusterApi implements KeysAndLeases, Pick<SlotStore, 'watch'> {
   readonly #world: World;
   readonly #process: ProcessClock;
   readonly #prng: Prng;
-  readonly #caller: Caller;
+  readonly #rpc: RpcClient;
   #machine: Machine;
   /** The host reaches no member. */
-  isCutOff = false;
+  isPartitioned = false;
 
   constructor(world: World, process: ProcessClock, prng: Prng) {
     this.#world = world;
     this.#process = process;
     this.#prng = prng;
-    this.#caller = new Caller(world, prng);
+    this.#rpc = new RpcClient(world, prng);
     this.#machine = world.anyMachine(prng);
   }
 
@@ -54,24 +54,24 @@ export class ClusterApi implements KeysAndLeases, Pick<SlotStore, 'watch'> {
 
   follow(options: MemberWatchOptions): MemberWatch {
     const ports = { world: this.#world, process: this.#process, prng: this.#prng };
-    return new MemberWatch({ ...ports, isCutOff: () => this.isCutOff }, options);
+    return new MemberWatch({ ...ports, isPartitioned: () => this.isPartitioned }, options);
   }
 
-  /** Answers enter the process like everything else, so a paused one gets them later, and a dead one never. */
+  /** Responses are delivered through the process's clock, so a paused process gets them late, and a dead one never. */
   #call<T>(run: (member: Member) => Promise<T>): Promise<T> {
     const { clock } = this.#world;
     return new Promise((resolve, reject) => {
-      const answered = (reply: Reply<T>) =>
+      const onReply = (reply: Reply<T>) =>
         this.#process.enter(() => {
-          if (reply.kind === 'answer') {
+          if (reply.kind === 'ok') {
             resolve(reply.response);
             return;
           }
           this.#machine = this.#world.anyMachine(this.#prng);
           reject(reply.kind === 'error' ? reply.error : new ConfetdError('unavailable', reply.kind));
         });
-      if (this.isCutOff) clock.schedule(TIMEOUT_MS, () => answered({ kind: 'lost' }));
-      else void this.#caller.call(this.#machine, TIMEOUT_MS, run).then(answered);
+      if (this.isPartitioned) clock.schedule(TIMEOUT_MS, () => onReply({ kind: 'timeout' }));
+      else void this.#rpc.call(this.#machine, TIMEOUT_MS, run).then(onReply);
     });
   }
 }

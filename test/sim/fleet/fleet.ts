@@ -5,8 +5,8 @@ import type { Prng } from '../../../src/lib/prng.js';
 import type { RequestOp } from '../../../src/proto/generated/etcd_rpc.js';
 import type { MemoryFiles } from '../../unit/render/engine/memory-files.js';
 import { RolloutCheck } from '../check/rollout-check.js';
-import { Caller } from '../clients/caller.js';
 import { deleteOp, deleteRequest, putOp, putRequest } from '../clients/requests.js';
+import { RpcClient } from '../clients/rpc-client.js';
 import { ProcessClock } from '../process-clock.js';
 import type { World } from '../world.js';
 import { ClusterApi } from './api.js';
@@ -17,21 +17,21 @@ const KEYS = [`${DIRECTORY}/1`, `${DIRECTORY}/2`] as const;
 const MAX_PARALLEL = 2;
 const CHANGE_MS = 9_000;
 const PUT_MS = 3_000;
-const BAD = 0.3;
+const BAD_CHANGE_PROBABILITY = 0.3;
 const FAULT_MS = 3_000;
-/** Some hosts are away for longer than a slot may be held. */
-const MAX_AWAY_MS = 30_000;
-/** Steps of a change, in most of which something can be lost. */
-const STEPS = 60;
-/** Time until all hosts have the last change, including the slots of hosts that were down. */
-const SETTLE_MS = 200_000;
-const LOOK_MS = 1_000;
+/** Longer than the lease of a rollout slot. */
+const MAX_OUTAGE_MS = 30_000;
+/** About the number of file and service operations in one change. */
+const CRASH_WITHIN_STEPS = 60;
+/** Time until all hosts have the last change, including the expiry of the slots of hosts that were down. */
+const CONVERGE_MS = 200_000;
+const POLL_MS = 1_000;
 
 /** Hosts that change the same service one after another, while they and the cluster fail. */
 export class Fleet {
   readonly #world: World;
   readonly #prng: Prng;
-  readonly #caller: Caller;
+  readonly #rpc: RpcClient;
   readonly #check: RolloutCheck;
   readonly #hosts: readonly RenderingHost[];
   readonly #backups = new Map<RenderingHost, MemoryFiles>();
@@ -40,11 +40,11 @@ export class Fleet {
   constructor(world: World) {
     this.#world = world;
     this.#prng = world.fork();
-    this.#caller = new Caller(world, this.#prng);
-    const { clock, findings, history, profile } = world;
+    this.#rpc = new RpcClient(world, this.#prng);
+    const { clock, violations, history, profile } = world;
     const parallel = 1 + this.#prng.below(MAX_PARALLEL);
     this.#check = new RolloutCheck(
-      { clock, findings, model: history.model },
+      { clock, violations, model: history.model },
       { directory: DIRECTORY, parallel },
     );
     this.#hosts = Array.from({ length: profile.hosts }, (_, at) => {
@@ -56,11 +56,11 @@ export class Fleet {
     });
   }
 
-  /** Changes the keys and disturbs the hosts until the faults end. */
+  /** Changes the keys and injects faults into the hosts until the faults end. */
   async run(): Promise<void> {
-    await this.#putSurely('first');
+    await this.#putWithRetry('first');
     for (const host of this.#hosts) host.start();
-    await Promise.all([this.#change(), this.#disturb()]);
+    await Promise.all([this.#change(), this.#injectFaults()]);
   }
 
   async #change(): Promise<void> {
@@ -68,16 +68,16 @@ export class Fleet {
     while (this.#world.faulty) {
       await sleep(clock, this.#prng.float() * 2 * CHANGE_MS);
       if (!this.#world.faulty) return;
-      await this.#write(this.#drawChange());
+      await this.#write(this.#randomChange());
     }
   }
 
-  #drawChange(): readonly RequestOp[] {
+  #randomChange(): readonly RequestOp[] {
     const [first, second] = KEYS;
     if (this.#prng.chance(0.3)) return [deleteOp(deleteRequest(second))];
-    const refusedBy = this.#prng.chance(0.4) ? 'all' : this.#any().label;
-    const value = `v${++this.#count}${this.#prng.chance(BAD) ? `!${refusedBy}` : ''}`;
-    // Most changes replace a value that was refused before.
+    const rejectedBy = this.#prng.chance(0.4) ? 'all' : this.#anyHost().label;
+    const value = `v${++this.#count}${this.#prng.chance(BAD_CHANGE_PROBABILITY) ? `!${rejectedBy}` : ''}`;
+    // Most changes replace a value that was rejected before.
     if (this.#prng.chance(0.3)) return [putOp(putRequest(second, value))];
     return [putOp(putRequest(first, value)), deleteOp(deleteRequest(second))];
   }
@@ -86,37 +86,37 @@ export class Fleet {
   async #write(success: readonly RequestOp[]): Promise<boolean> {
     const machine = this.#world.anyMachine(this.#prng);
     const request = { compare: [], success: [...success], failure: [] };
-    const reply = await this.#caller.call(machine, PUT_MS, async (member) => member.txn(request));
-    const what = success.map(({ request: op }) =>
+    const reply = await this.#rpc.call(machine, PUT_MS, async (member) => member.txn(request));
+    const changes = success.map(({ request: op }) =>
       op?.$case === 'requestPut'
         ? `${op.value.key.toString()} = ${op.value.value.toString()}`
         : `without ${KEYS[1]}`,
     );
-    this.#world.trace.add('ops', `${what.join(', ')} at ${machine.name}: ${reply.kind}`);
-    return reply.kind === 'answer';
+    this.#world.trace.add('ops', `${changes.join(', ')} at ${machine.name}: ${reply.kind}`);
+    return reply.kind === 'ok';
   }
 
-  #any(): RenderingHost {
+  #anyHost(): RenderingHost {
     return this.#hosts[this.#prng.below(this.#hosts.length)] as RenderingHost;
   }
 
-  async #disturb(): Promise<void> {
+  async #injectFaults(): Promise<void> {
     while (this.#world.faulty) {
       await sleep(this.#world.clock, -Math.log(1 - this.#prng.float()) * FAULT_MS);
-      if (this.#world.faulty) this.#strike(this.#any());
+      if (this.#world.faulty) this.#injectFault(this.#anyHost());
     }
   }
 
-  #strike(host: RenderingHost): void {
+  #injectFault(host: RenderingHost): void {
     const prng = this.#prng;
-    const awayMs = prng.float() ** 2 * MAX_AWAY_MS;
+    const outageMs = prng.float() ** 2 * MAX_OUTAGE_MS;
     switch (prng.below(9)) {
       case 0:
         host.kill();
         return;
       case 1:
       case 2:
-        host.killSoon(prng.below(STEPS));
+        host.killSoon(prng.below(CRASH_WITHIN_STEPS));
         return;
       case 3:
         host.losePower(() => prng.chance(0.5));
@@ -125,10 +125,10 @@ export class Fleet {
         host.stop();
         return;
       case 5:
-        host.pause(awayMs);
+        host.pause(outageMs);
         return;
       case 6:
-        host.cutOff(awayMs);
+        host.partition(outageMs);
         return;
       case 7:
         if (host.file !== undefined) this.#backups.set(host, host.backUp());
@@ -140,24 +140,24 @@ export class Fleet {
     }
   }
 
-  /** After the faults, the next change reaches every host. Then the hosts are switched off. */
-  async settle(): Promise<void> {
-    const { clock, findings, history } = this.#world;
+  /** Checks that after the faults, the next change reaches every host. Then the hosts are switched off. */
+  async checkConvergence(): Promise<void> {
+    const { clock, violations, history } = this.#world;
     for (const host of this.#hosts) host.recover();
-    await this.#putSurely('last');
-    const untilMs = clock.monotonicMs() + SETTLE_MS;
+    await this.#putWithRetry('last');
+    const untilMs = clock.monotonicMs() + CONVERGE_MS;
     const value = () => this.#check.valuesAt(history.model.head);
-    const isBehind = ({ file, isWell }: RenderingHost) => file?.split(' ')[0] !== value() || !isWell;
+    const isBehind = ({ file, isHealthy }: RenderingHost) => file?.split(' ')[0] !== value() || !isHealthy;
     while (this.#hosts.some(isBehind)) {
-      // An earlier write without an answer may be applied later.
-      if (!value().startsWith('last') || value().includes(',')) await this.#putSurely('last');
+      // An earlier write without a response may be applied later.
+      if (!value().startsWith('last') || value().includes(',')) await this.#putWithRetry('last');
       await this.#resume();
       if (clock.monotonicMs() > untilMs) {
         const behind = this.#hosts.filter(isBehind).map(({ label, file }) => `${label} has ${file}`);
-        findings.add('no slot is lost for ever', `${DIRECTORY} is ${value()}, but ${behind.join(', ')}`);
+        violations.add('every rollout completes', `${DIRECTORY} is ${value()}, but ${behind.join(', ')}`);
         return;
       }
-      await sleep(clock, LOOK_MS);
+      await sleep(clock, POLL_MS);
     }
     for (const host of this.#hosts) host.retire();
   }
@@ -177,7 +177,7 @@ export class Fleet {
   }
 
   /** Writes until a write is certain to be stored. */
-  async #putSurely(name: string): Promise<void> {
+  async #putWithRetry(name: string): Promise<void> {
     const [first, second] = KEYS;
     for (;;) {
       const put = putOp(putRequest(first, `${name}${++this.#count}`));

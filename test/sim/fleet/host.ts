@@ -25,8 +25,8 @@ const TEMPLATE = `*${DIRECTORY}/* @rev`;
 export const ROLLOUT = 'web';
 const FILE = '/out/web';
 const HEALTHY_FOR_MS = 2_000;
-/** A restored service is only looked at once. */
-const RESTORED_MS = 200;
+/** After a rollback, the service's health is checked only once. */
+const ROLLBACK_MS = 200;
 const STOP_MS = 5_000;
 const MAX_DOWN_MS = 60_000;
 
@@ -38,7 +38,7 @@ export interface HostOptions {
   readonly time: ProcessTime;
 }
 
-interface Life {
+interface Incarnation {
   readonly process: ProcessClock;
   readonly api: ClusterApi;
   readonly renderer: Renderer;
@@ -46,8 +46,8 @@ interface Life {
 }
 
 /**
- * A host outside of the cluster, with a service and with confetd's real renderer, which asks the cluster for the host's
- * slots. The service goes on running when confetd ends.
+ * A host outside of the cluster, with a simulated service and confetd's real renderer, which acquires rollout slots
+ * from the cluster. The service keeps running when confetd exits.
  */
 export class RenderingHost {
   readonly label: string;
@@ -57,8 +57,8 @@ export class RenderingHost {
   readonly #prng: Prng;
   readonly #service = new SimulatedService();
   #files = new MemoryFiles(['/c/templates', '/out', '/state']);
-  #life: Life | undefined;
-  #lives = 0;
+  #incarnation: Incarnation | undefined;
+  #incarnations = 0;
   #isRetired = false;
 
   constructor(world: World, check: RolloutCheck, options: HostOptions) {
@@ -72,14 +72,14 @@ export class RenderingHost {
     this.#service.refuses = ({ web = '' }) => web.includes('!all') || web.includes(`!${this.label}`);
     const apply = this.#service.apply.bind(this.#service);
     this.#service.apply = async (change, signal) => {
-      this.#begins(change);
+      this.#onApply(change);
       const result = await apply(change, signal);
       this.#check.ended(this.label, change.purpose, result.status);
-      if (this.#life?.api.isCutOff === true) this.#check.disturbed(this.label);
-      // Its first file was refused, so the next one is the first.
+      if (this.#incarnation?.api.isPartitioned === true) this.#check.interrupted(this.label);
+      // The host's first file was rejected and removed, so the next one counts as the first again.
       if (change.purpose === 'rollback' && this.file === undefined)
         this.#check.started(this.label, undefined);
-      this.#say(`${change.purpose}: ${result.status}`);
+      this.#trace(`${change.purpose}: ${result.status}`);
       return result;
     };
   }
@@ -89,47 +89,49 @@ export class RenderingHost {
   }
 
   /** Whether the service runs with the file in place. */
-  get isWell(): boolean {
+  get isHealthy(): boolean {
     return this.#service.running?.web === this.file;
   }
 
   start(): void {
-    if (this.#life !== undefined || this.#isRetired) return;
+    if (this.#incarnation !== undefined || this.#isRetired) return;
     const { number, time } = this.#options;
     const process = new ProcessClock(this.#world.clock, time);
     const api = new ClusterApi(this.#world, process, this.#prng);
     const { clock } = this.#world;
-    this.#lives++;
+    this.#incarnations++;
     this.#service.on(this.#files);
-    this.#service.during = () => sleep(process, this.#takesMs);
+    this.#service.during = () => sleep(process, this.#randomDelayMs);
     this.#check.started(this.label, this.file);
-    this.#say(`starts, life ${this.#lives}, with ${this.file ?? 'no file'}`);
+    this.#trace(`starts, incarnation ${this.#incarnations}, with ${this.file ?? 'no file'}`);
     const leases = new ProcessLeases(
-      { pid: this.#lives, host: number, isRunning: () => false },
+      { pid: this.#incarnations, host: number, isRunning: () => false },
       this.#prng.uint32(),
     );
     const ports = { store: slotStore(api), leases, clock: process, random: this.#prng };
     const slots = new SlotCoordinator(() => this.#options.name, ports);
-    const asked: RolloutSlots = {
+    const observedSlots: RolloutSlots = {
       onAvailable: (listener) => slots.onAvailable(listener),
       acquire: async (request) => {
-        const askedMs = clock.monotonicMs();
+        const requestedMs = clock.monotonicMs();
         const admission = await slots.acquire(request);
-        this.#say(admission.status === 'granted' ? 'has a slot' : `${admission.status}: ${admission.reason}`);
-        if (admission.status === 'granted') this.#check.granted(this.label, askedMs + request.limitMs);
+        this.#trace(
+          admission.status === 'granted' ? 'acquires a slot' : `${admission.status}: ${admission.reason}`,
+        );
+        if (admission.status === 'granted') this.#check.granted(this.label, requestedMs + request.limitMs);
         return admission;
       },
       release: (rollout, failure) => {
-        this.#say(`releases its slot ${failure}`);
+        this.#trace(`releases its slot ${failure}`);
         return slots.release(rollout, failure);
       },
     };
     const source = new KeySource(DIRECTORY, api, process);
     const options = { templates: '/c/templates', stateDirectory: '/state', intervalMs: 0 };
-    const renderer = new Renderer(source, this.#ports(process, asked), options);
-    this.#life = { process, api, renderer, slots };
+    const renderer = new Renderer(source, this.#ports(process, observedSlots), options);
+    this.#incarnation = { process, api, renderer, slots };
     void this.#files.crashed.then(() => {
-      if (this.#life?.process === process) this.kill();
+      if (this.#incarnation?.process === process) this.kill();
     });
     process.enter(() => void this.#boot(renderer));
   }
@@ -162,43 +164,43 @@ export class RenderingHost {
   }
 
   #log(): Log {
-    const write = (_fields: object, message: string) => this.#say(message.split('\n')[0] ?? '');
+    const write = (_fields: object, message: string) => this.#trace(message.split('\n')[0] ?? '');
     return { debug() {}, info: write, warn: write, error: write };
   }
 
-  get #takesMs(): number {
+  get #randomDelayMs(): number {
     return this.#prng.float() * HEALTHY_FOR_MS;
   }
 
-  #begins({ purpose }: Pick<ServiceChange, 'purpose'>): void {
+  #onApply({ purpose }: Pick<ServiceChange, 'purpose'>): void {
     const file = this.file ?? '';
-    this.#say(`${purpose} to ${file}`);
-    if (purpose === 'rollback') this.#service.during = () => sleep(this.#clock, RESTORED_MS);
-    else this.#service.during = () => sleep(this.#clock, HEALTHY_FOR_MS + this.#takesMs);
+    this.#trace(`${purpose} to ${file}`);
+    if (purpose === 'rollback') this.#service.during = () => sleep(this.#clock, ROLLBACK_MS);
+    else this.#service.during = () => sleep(this.#clock, HEALTHY_FOR_MS + this.#randomDelayMs);
     if (purpose === 'change') this.#check.began(this.label, file);
   }
 
   get #clock(): ProcessClock {
-    if (this.#life === undefined) throw new Error('only a running process changes the service');
-    return this.#life.process;
+    if (this.#incarnation === undefined) throw new Error('only a running process changes the service');
+    return this.#incarnation.process;
   }
 
-  /** Ends confetd, as with SIGKILL. */
+  /** Simulates SIGKILL. */
   kill(): void {
-    this.#say('is killed');
-    this.#end();
+    this.#trace('is killed');
+    this.#terminate();
     this.#files = this.#files.reboot('all');
   }
 
-  /** Ends confetd at one of the next steps of its files or its service. */
+  /** Kills confetd at one of the next steps of its files or its service. */
   killSoon(steps: number): void {
     this.#files.crashAt = this.#files.steps + steps;
   }
 
-  /** Ends everything on the host. The service starts again with the file that is there. */
+  /** Simulates a power loss. The service starts again with the file that is there. */
   losePower(survivors: Survivors): void {
-    this.#end();
-    this.#say('loses power');
+    this.#terminate();
+    this.#trace('loses power');
     this.#restartWith(this.#files.reboot(survivors));
   }
 
@@ -207,11 +209,11 @@ export class RenderingHost {
     return this.#files.reboot('all');
   }
 
-  /** The whole host is an earlier one. */
+  /** Restores the whole host from a backup, as with the snapshot of a virtual machine. */
   restore(backup: MemoryFiles): void {
-    this.#end();
+    this.#terminate();
     this.#restartWith(backup.reboot('all'));
-    this.#say(`comes back with ${this.file}`);
+    this.#trace(`comes back with ${this.file}`);
   }
 
   #restartWith(files: MemoryFiles): void {
@@ -220,36 +222,36 @@ export class RenderingHost {
     this.#service.running = this.#service.refuses(contents) ? undefined : contents;
   }
 
-  /** Ends confetd, as with SIGTERM. */
+  /** Simulates SIGTERM. */
   stop(): void {
-    const life = this.#life;
-    if (life === undefined) return;
-    this.#say('is told to stop');
-    const end = async (): Promise<void> => {
-      await life.renderer.shutdown(STOP_MS);
-      await life.slots.close();
-      if (this.#life === life) this.kill();
+    const incarnation = this.#incarnation;
+    if (incarnation === undefined) return;
+    this.#trace('receives SIGTERM');
+    const shutDown = async (): Promise<void> => {
+      await incarnation.renderer.shutdown(STOP_MS);
+      await incarnation.slots.close();
+      if (this.#incarnation === incarnation) this.kill();
     };
-    life.process.enter(() => void end());
+    incarnation.process.enter(() => void shutDown());
   }
 
-  /** Cuts the host off from the cluster for a while. */
-  cutOff(ms: number): void {
-    const life = this.#life;
-    if (life === undefined) return;
-    this.#say(`is cut off for ${ms.toFixed(0)} ms`);
-    this.#check.disturbed(this.label);
-    life.api.isCutOff = true;
+  /** Partitions the host from the cluster for a while. */
+  partition(ms: number): void {
+    const incarnation = this.#incarnation;
+    if (incarnation === undefined) return;
+    this.#trace(`is partitioned for ${ms.toFixed(0)} ms`);
+    this.#check.interrupted(this.label);
+    incarnation.api.isPartitioned = true;
     this.#world.clock.schedule(ms, () => {
-      life.api.isCutOff = false;
+      incarnation.api.isPartitioned = false;
     });
   }
 
   pause(ms: number): void {
-    const process = this.#life?.process;
+    const process = this.#incarnation?.process;
     if (process === undefined || process.paused) return;
-    this.#say(`is paused for ${ms.toFixed(0)} ms`);
-    this.#check.disturbed(this.label);
+    this.#trace(`is paused for ${ms.toFixed(0)} ms`);
+    this.#check.interrupted(this.label);
     process.pause();
     this.#world.clock.schedule(ms, () => process.resume());
   }
@@ -257,27 +259,27 @@ export class RenderingHost {
   /** Ends all faults. */
   recover(): void {
     this.#files.crashAt = Number.POSITIVE_INFINITY;
-    if (this.#life !== undefined) this.#life.api.isCutOff = false;
-    this.#life?.process.resume();
+    if (this.#incarnation !== undefined) this.#incarnation.api.isPartitioned = false;
+    this.#incarnation?.process.resume();
     this.start();
   }
 
   /** Switches the host off for good. */
   retire(): void {
     this.#isRetired = true;
-    this.#end();
+    this.#terminate();
   }
 
-  /** Confetd is started again later, at times long after its slot. */
-  #end(): void {
-    if (this.#life === undefined) return;
-    this.#life.process.die();
-    this.#life = undefined;
-    this.#check.disturbed(this.label);
+  /** Ends the process and schedules a restart, sometimes long after the host's slot has expired. */
+  #terminate(): void {
+    if (this.#incarnation === undefined) return;
+    this.#incarnation.process.die();
+    this.#incarnation = undefined;
+    this.#check.interrupted(this.label);
     this.#world.clock.schedule(this.#prng.float() ** 3 * MAX_DOWN_MS, () => this.start());
   }
 
-  #say(what: string): void {
-    this.#world.trace.add(this.label, what);
+  #trace(event: string): void {
+    this.#world.trace.add(this.label, event);
   }
 }

@@ -4,9 +4,9 @@ import type { KeyRange, WatchBatch, Watcher } from '../../../src/store/mvcc/type
 import type { ProcessClock } from '../process-clock.js';
 import type { World } from '../world.js';
 
-/** How often a client looks whether the member that it watches is there. */
-const LOOK_MS = 1_000;
-/** How often an idle watch is told of the newest revision; every 10 minutes in etcd. */
+/** How often the client checks its connection. */
+const POLL_MS = 1_000;
+/** Interval of progress notifications; etcd's is 10 minutes. */
 const PROGRESS_MS = 20_000;
 
 interface Connection {
@@ -20,12 +20,12 @@ export interface MemberWatchPorts {
   /** The process that watches. */
   readonly process: ProcessClock;
   readonly prng: Prng;
-  readonly isCutOff: () => boolean;
+  readonly isPartitioned: () => boolean;
 }
 
 export interface MemberWatchOptions {
   readonly range: KeyRange;
-  /** The first revision; 0 for the next one. Then the watch begins anew after an interruption, and misses changes. */
+  /** The first revision; 0 for the next one. With 0, changes during a reconnection are missed. */
   readonly from: number;
   /** Maximum time until a change arrives. */
   readonly maxLagMs: number;
@@ -40,69 +40,70 @@ export class MemberWatch {
   readonly #ports: MemberWatchPorts;
   readonly #options: MemberWatchOptions;
   #next: number;
-  #on: Connection | undefined;
+  #connection: Connection | undefined;
   /** When the last change arrives. */
   #arrivalMs = 0;
-  #toldMs = 0;
+  #lastProgressMs = 0;
   #isClosed = false;
 
   constructor(ports: MemberWatchPorts, options: MemberWatchOptions) {
     this.#ports = ports;
     this.#options = options;
     this.#next = options.from;
-    this.#look();
+    this.#poll();
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#leave();
+    this.#disconnect();
   }
 
-  #leave(): void {
-    const on = this.#on;
-    this.#on = undefined;
-    on?.process.enter(() => on.watcher?.cancel());
+  #disconnect(): void {
+    const connection = this.#connection;
+    this.#connection = undefined;
+    connection?.process.enter(() => connection.watcher?.cancel());
   }
 
-  #look(): void {
-    const { world, process, isCutOff } = this.#ports;
+  #poll(): void {
+    const { world, process, isPartitioned } = this.#ports;
     if (process.dead) this.close();
     if (this.#isClosed) return;
-    world.clock.schedule(LOOK_MS, () => this.#look());
-    if (isCutOff() || this.#on?.process.dead === true) this.#leave();
-    if (this.#on === undefined && !isCutOff()) this.#begin();
-    if (world.clock.monotonicMs() > this.#toldMs + PROGRESS_MS) this.#inquire();
+    world.clock.schedule(POLL_MS, () => this.#poll());
+    if (isPartitioned() || this.#connection?.process.dead === true) this.#disconnect();
+    if (this.#connection === undefined && !isPartitioned()) this.#connect();
+    if (world.clock.monotonicMs() > this.#lastProgressMs + PROGRESS_MS) this.#requestProgress();
   }
 
-  #inquire(): void {
-    const on = this.#on;
-    this.#toldMs = this.#ports.world.clock.monotonicMs();
-    on?.process.enter(() => {
-      const { revision } = on.member;
-      if (on.watcher?.synced === true) this.#arrive(on, () => this.#options.progress?.(revision));
+  #requestProgress(): void {
+    const connection = this.#connection;
+    this.#lastProgressMs = this.#ports.world.clock.monotonicMs();
+    connection?.process.enter(() => {
+      const { revision } = connection.member;
+      if (connection.watcher?.synced === true)
+        this.#deliver(connection, () => this.#options.progress?.(revision));
     });
   }
 
-  #begin(): void {
+  #connect(): void {
     const { world, prng } = this.#ports;
     const { range, compacted } = this.#options;
     const { process, member } = world.anyMachine(prng);
     if (process === undefined || member === undefined || process.paused) return;
     const spec = { ...range, startRevision: this.#next, noPut: false, noDelete: false };
     // The first changes may be delivered before there is a watcher.
-    const on: Connection = { process, member };
-    this.#on = on;
+    const connection: Connection = { process, member };
+    this.#connection = connection;
     process.enter(() => {
-      on.watcher = member.watch(spec, {
+      connection.watcher = member.watch(spec, {
         deliver: (batch) => {
-          this.#arrive(on, () => {
+          this.#deliver(connection, () => {
             if (this.#next > 0) this.#next = batch.revision + 1;
             this.#options.deliver(batch);
           });
           return true;
         },
         compacted: () =>
-          this.#arrive(on, () => {
+          this.#deliver(connection, () => {
             this.close();
             compacted();
           }),
@@ -111,13 +112,13 @@ export class MemberWatch {
   }
 
   /** Changes arrive in order, unless the connection breaks before. */
-  #arrive(on: Connection, task: () => void): void {
-    const { world, process, prng, isCutOff } = this.#ports;
+  #deliver(connection: Connection, task: () => void): void {
+    const { world, process, prng, isPartitioned } = this.#ports;
     const { clock } = world;
     this.#arrivalMs = Math.max(this.#arrivalMs, clock.monotonicMs() + prng.float() * this.#options.maxLagMs);
     clock.schedule(this.#arrivalMs - clock.monotonicMs(), () => {
-      if (isCutOff()) this.#leave();
-      else if (this.#on === on)
+      if (isPartitioned()) this.#disconnect();
+      else if (this.#connection === connection)
         process.enter(() => {
           if (!this.#isClosed) task();
         });

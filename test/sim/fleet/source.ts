@@ -64,18 +64,18 @@ export class KeySource implements Source {
   /** Resolves when the keys have to be loaded again. */
   #watch(snapshot: Snapshot, listener: SourceListener, signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
-      let told = snapshot.revision;
-      const tell = (revision: number, changes: readonly Change[]) => {
-        if (signal.aborted || revision <= told) return;
-        told = revision;
+      let delivered = snapshot.revision;
+      const publish = (revision: number, changes: readonly Change[]) => {
+        if (signal.aborted || revision <= delivered) return;
+        delivered = revision;
         listener.changes({ revision, changes, committedAtMs: undefined });
       };
       const watch = this.#api.follow({
         range: spanningRange([this.#directory]),
-        from: told + 1,
+        from: delivered + 1,
         maxLagMs: MAX_LAG_MS,
-        deliver: ({ revision, events }) => tell(revision, events.map(changeOf)),
-        progress: (revision) => tell(revision, []),
+        deliver: ({ revision, events }) => publish(revision, events.map(toChange)),
+        progress: (revision) => publish(revision, []),
         compacted: resolve,
       });
       const end = () => {
@@ -87,7 +87,7 @@ export class KeySource implements Source {
   }
 }
 
-function changeOf({ type, kv }: StoreEvent): Change {
+function toChange({ type, kv }: StoreEvent): Change {
   const key = byteStringToUtf8(kv.key);
   const { modRevision } = kv;
   return type === 'put'

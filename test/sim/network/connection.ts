@@ -1,16 +1,16 @@
+import { type Backoff, backoffMs } from '../../../src/lib/backoff.js';
 import { Hello, MessageBatch, Refusal } from '../../../src/proto/generated/peer.js';
 import type { Message } from '../../../src/proto/generated/raft.js';
 import type { Peer } from '../../../src/store/transport/types.js';
-import { describeMessage } from './describe.js';
 import type { Endpoint } from './endpoint.js';
-import type { Stream } from './wires.js';
+import type { Stream } from './network.js';
+import { describeMessage } from './network.js';
 
 const MAX_QUEUED_BATCHES = 64;
 const HANDSHAKE_MS = 1_000;
-const BACKOFF_MS = 100;
-const MAX_BACKOFF_MS = 1_500;
+const BACKOFF: Backoff = { initialMs: 100, maxMs: 1_500 };
 /** Time without any delivery after which a connection counts as broken. */
-const SILENCE_MS = 1_500;
+const IDLE_TIMEOUT_MS = 1_500;
 
 /**
  * A stream of messages from one process to one member. It is reopened whenever it breaks, as long as the member is a
@@ -25,7 +25,7 @@ export class Connection {
   #remote: { readonly endpoint: Endpoint; readonly stream: Stream; readonly sinceMs: number } | undefined;
   #queue: Message[][] = [];
   #attempt = 0;
-  #backoffMs = BACKOFF_MS;
+  #retries = 0;
   #silentSinceMs: number | undefined;
   #closed = false;
 
@@ -47,7 +47,7 @@ export class Connection {
   moveTo(urls: readonly string[]): void {
     if (urls.join() === this.#urls.join()) return;
     this.#urls = urls;
-    this.#break();
+    this.#reconnect();
   }
 
   close(): void {
@@ -66,13 +66,13 @@ export class Connection {
   #write(messages: Message[]): void {
     const remote = this.#remote;
     if (remote === undefined) return;
-    const { wires, machine } = this.#from;
+    const { network, machine } = this.#from;
     const { endpoint } = remote;
     for (const message of messages)
-      wires.trace.add(machine, `→ ${endpoint.machine} ${describeMessage(message)}`);
+      network.trace.add(machine, `→ ${endpoint.machine} ${describeMessage(message)}`);
     const bytes = Buffer.from(MessageBatch.encode({ hello: undefined, to: 0n, messages }).finish());
-    const undeliverable = () => this.#undelivered(remote);
-    wires.carry(
+    const undeliverable = () => this.#onUndeliverable(remote);
+    network.send(
       this.#from,
       endpoint,
       () => {
@@ -83,19 +83,19 @@ export class Connection {
     );
   }
 
-  #undelivered(remote: object): void {
+  #onUndeliverable(remote: object): void {
     if (this.#remote !== remote) return;
     const now = this.#from.process.monotonicMs();
     this.#silentSinceMs ??= now;
     this.#from.host?.unreachable(this.#id);
-    if (!this.#isThere() || now - this.#silentSinceMs > SILENCE_MS) this.#break();
+    if (!this.#isRemoteAlive() || now - this.#silentSinceMs > IDLE_TIMEOUT_MS) this.#reconnect();
   }
 
-  #isThere(): boolean {
+  #isRemoteAlive(): boolean {
     return this.#remote?.endpoint.alive === true;
   }
 
-  #break(): void {
+  #reconnect(): void {
     this.#remote = undefined;
     this.#silentSinceMs = undefined;
     this.#queue = [];
@@ -105,58 +105,62 @@ export class Connection {
   #retry(): void {
     const attempt = ++this.#attempt;
     this.#url++;
-    this.#from.process.schedule(this.#backoffMs, () => {
+    this.#from.process.schedule(backoffMs(this.#retries++, BACKOFF), () => {
       if (attempt === this.#attempt) this.#open();
     });
-    this.#backoffMs = Math.min(this.#backoffMs * 2, MAX_BACKOFF_MS);
   }
 
   /** Both sides check each other's hello before anything else is sent. */
   #open(): void {
     const attempt = ++this.#attempt;
-    const { host, process, wires } = this.#from;
+    const { host, process, network } = this.#from;
     const failed = () => {
       if (attempt === this.#attempt && !this.#closed) this.#retry();
     };
-    const target = this.url === undefined ? undefined : wires.listenerAt(this.url);
+    const target = this.url === undefined ? undefined : network.listenerAt(this.url);
     if (target === undefined || host === undefined) {
-      // Never in the caller's turn, because the caller may be about to connect.
+      // Fail asynchronously, because the caller may be about to connect.
       process.schedule(1, failed);
       return;
     }
     process.schedule(HANDSHAKE_MS, failed);
     const hello = Buffer.from(Hello.encode(host.hello).finish());
-    const arrive = () =>
+    const deliver = () =>
       void target.admit({ hello: Hello.decode(hello), to: this.#id }).then((refusal) => {
-        const theirs = target.host === undefined ? undefined : Hello.encode(target.host.hello).finish();
-        wires.carry(target, this.#from, () => {
-          if (attempt === this.#attempt && !this.#closed) void this.#welcomed(target, refusal, theirs);
+        const remoteHello = target.host === undefined ? undefined : Hello.encode(target.host.hello).finish();
+        network.send(target, this.#from, () => {
+          if (attempt === this.#attempt && !this.#closed)
+            void this.#onHandshakeResponse(target, refusal, remoteHello);
         });
       });
-    wires.carry(this.#from, target, arrive, { undeliverable: failed });
+    network.send(this.#from, target, deliver, { undeliverable: failed });
   }
 
-  async #welcomed(target: Endpoint, refusal: Refusal, theirs: Uint8Array | undefined): Promise<void> {
-    const { host, process, wires, machine } = this.#from;
+  async #onHandshakeResponse(
+    target: Endpoint,
+    refusal: Refusal,
+    remoteHello: Uint8Array | undefined,
+  ): Promise<void> {
+    const { host, process, network, machine } = this.#from;
     const attempt = ++this.#attempt;
     if (host === undefined) return;
-    if (refusal !== Refusal.ADMITTED || theirs === undefined) {
-      wires.trace.add(machine, `refused by ${target.machine}: ${Refusal[refusal]}`);
+    if (refusal !== Refusal.ADMITTED || remoteHello === undefined) {
+      network.trace.add(machine, `rejected by ${target.machine}: ${Refusal[refusal]}`);
       if (refusal !== Refusal.STARTING) host.onRejected(this.#id, refusal);
       this.#retry();
       return;
     }
-    const hello = Hello.decode(theirs);
-    const own = await host.admit(hello);
+    const hello = Hello.decode(remoteHello);
+    const verdict = await host.admit(hello);
     if (attempt !== this.#attempt || this.#closed) return;
-    if (own !== Refusal.ADMITTED) {
-      wires.trace.add(machine, `refuses ${target.machine}: ${Refusal[own]}`);
+    if (verdict !== Refusal.ADMITTED) {
+      network.trace.add(machine, `rejects ${target.machine}: ${Refusal[verdict]}`);
       this.#retry();
       return;
     }
-    wires.admitted(this.#from, hello);
+    network.admitted(this.#from, hello);
     this.#remote = { endpoint: target, stream: { lastArrivalMs: 0 }, sinceMs: process.monotonicMs() };
-    this.#backoffMs = BACKOFF_MS;
+    this.#retries = 0;
     const queue = this.#queue;
     this.#queue = [];
     for (const batch of queue) this.#write(batch);

@@ -5,13 +5,13 @@ import { MessageType } from '../../../src/proto/generated/raft.js';
 import type { Peer, PeerHost, PeerNetwork, Transport } from '../../../src/store/transport/types.js';
 import type { ProcessClock } from '../process-clock.js';
 import { Connection } from './connection.js';
+import type { SimNetwork } from './network.js';
+import { unavailable } from './network.js';
 import { sendSnapshot } from './snapshot.js';
-import { unavailable } from './unavailable.js';
-import type { Wires } from './wires.js';
 
 /** One process's view of the network; it ends with the process. */
 export class Endpoint implements PeerNetwork, Transport {
-  readonly wires: Wires;
+  readonly network: SimNetwork;
   readonly process: ProcessClock;
   /** The machine's name, which partitions refer to. */
   readonly machine: string;
@@ -20,11 +20,11 @@ export class Endpoint implements PeerNetwork, Transport {
   #host: PeerHost | undefined;
   #closed = false;
 
-  constructor(wires: Wires, process: ProcessClock, machine: string, urls: readonly string[]) {
-    this.wires = wires;
+  constructor(network: SimNetwork, process: ProcessClock, machine: string, urls: readonly string[]) {
+    this.network = network;
     this.process = process;
     this.machine = machine;
-    for (const url of urls) wires.listen(url, this);
+    for (const url of urls) network.listen(url, this);
   }
 
   get alive(): boolean {
@@ -61,7 +61,7 @@ export class Endpoint implements PeerNetwork, Transport {
     if (!this.alive) return;
     const batches = new Map<bigint, Message[]>();
     for (const message of messages) {
-      this.wires.sent(this, message);
+      this.network.sent(this, message);
       if (message.type === MessageType.SNAP) {
         this.#sendSnapshot(message);
         continue;
@@ -78,58 +78,58 @@ export class Endpoint implements PeerNetwork, Transport {
 
   #sendSnapshot(message: Message): void {
     const { to } = message;
-    const ended = (succeeded: boolean) => {
+    const report = (succeeded: boolean) => {
       if (this.alive) this.#host?.snapshotSent(to, succeeded);
     };
     const url = this.#connections.get(to)?.url;
     // Only one transfer at a time: the active one hasn't been reported yet.
     if (url === undefined || this.#transfers.has(to)) {
-      void this.process.yield().then(() => ended(false));
+      void this.process.yield().then(() => report(false));
       return;
     }
     this.#transfers.add(to);
     void sendSnapshot(this, url, message).then((succeeded) => {
       this.#transfers.delete(to);
-      ended(succeeded);
+      report(succeeded);
     });
   }
 
-  call(whom: string | bigint, request: PeerRequest, timeoutMs: number): Promise<PeerResponse> {
-    const url = typeof whom === 'string' ? whom : this.#connections.get(whom)?.url;
-    if (url === undefined) return Promise.reject(unavailable(`member ${String(whom)} isn't known`));
+  call(destination: string | bigint, request: PeerRequest, timeoutMs: number): Promise<PeerResponse> {
+    const url = typeof destination === 'string' ? destination : this.#connections.get(destination)?.url;
+    if (url === undefined) return Promise.reject(unavailable(`member ${String(destination)} isn't known`));
     const hello = request.hello ?? this.#host?.hello;
-    const to = typeof whom === 'bigint' ? whom : request.to;
-    return this.#ask(url, Buffer.from(PeerRequest.encode({ ...request, hello, to }).finish()), timeoutMs);
+    const to = typeof destination === 'bigint' ? destination : request.to;
+    return this.#request(url, Buffer.from(PeerRequest.encode({ ...request, hello, to }).finish()), timeoutMs);
   }
 
-  #ask(url: string, bytes: Buffer, timeoutMs: number): Promise<PeerResponse> {
-    return new Promise((done, failed) => {
-      const failure = () => {
+  #request(url: string, bytes: Buffer, timeoutMs: number): Promise<PeerResponse> {
+    return new Promise((resolve, reject) => {
+      const fail = () => {
         timer.cancel();
-        failed(unavailable(`no response from ${url}`));
+        reject(unavailable(`no response from ${url}`));
       };
-      const timer = this.process.schedule(timeoutMs, failure);
-      const target = this.wires.listenerAt(url);
+      const timer = this.process.schedule(timeoutMs, fail);
+      const target = this.network.listenerAt(url);
       if (target === undefined) {
-        this.process.schedule(1, failure);
+        this.process.schedule(1, fail);
         return;
       }
-      const answered = (answer: Buffer) => {
+      const onResponse = (encoded: Buffer) => {
         timer.cancel();
-        const response = PeerResponse.decode(answer);
-        if (response.error === undefined) done(response);
-        else failed(new ConfetdError(response.error.code as 'unavailable', response.error.message));
+        const response = PeerResponse.decode(encoded);
+        if (response.error === undefined) resolve(response);
+        else reject(new ConfetdError(response.error.code as 'unavailable', response.error.message));
       };
-      const arrive = () =>
-        void target.#answer(bytes).then((answer) => {
-          this.wires.carry(target, this, () => (answer === undefined ? failure() : answered(answer)));
+      const deliver = () =>
+        void target.#handleRequest(bytes).then((encoded) => {
+          this.network.send(target, this, () => (encoded === undefined ? fail() : onResponse(encoded)));
         });
-      this.wires.carry(this, target, arrive, { undeliverable: failure });
+      this.network.send(this, target, deliver, { undeliverable: fail });
     });
   }
 
   /** Undefined if nothing is listening yet. */
-  async #answer(bytes: Buffer): Promise<Buffer | undefined> {
+  async #handleRequest(bytes: Buffer): Promise<Buffer | undefined> {
     const host = this.#host;
     if (host === undefined) return undefined;
     const request = PeerRequest.decode(bytes);
@@ -137,7 +137,7 @@ export class Endpoint implements PeerNetwork, Transport {
     const response: PeerResponse =
       refusal === Refusal.ADMITTED
         ? await host.handleCall(request)
-        : { refusal, error: refusedError(refusal), kind: undefined };
+        : { refusal, error: rejectionError(refusal), kind: undefined };
     return Buffer.from(PeerResponse.encode(response).finish());
   }
 
@@ -146,16 +146,16 @@ export class Endpoint implements PeerNetwork, Transport {
     const host = this.#host;
     if (host === undefined || hello === undefined) return Refusal.STARTING;
     if (to !== 0n && to !== host.hello.memberId) return Refusal.OTHER_MEMBER;
-    const theirs = Hello.decode(Hello.encode(hello).finish());
-    const refusal = await host.admit(theirs);
+    const remoteHello = Hello.decode(Hello.encode(hello).finish());
+    const refusal = await host.admit(remoteHello);
     if (refusal !== Refusal.ADMITTED) return refusal;
-    this.wires.admitted(this, theirs);
-    this.#learn(theirs);
+    this.network.admitted(this, remoteHello);
+    this.#addPeer(remoteHello);
     return refusal;
   }
 
   /** Every admitted member can be sent responses, even if its addition hasn't been applied here yet. */
-  #learn({ memberId: id, peerUrls }: Hello): void {
+  #addPeer({ memberId: id, peerUrls }: Hello): void {
     if (this.alive && id !== 0n && peerUrls.length > 0 && !this.#connections.has(id))
       this.#connections.set(id, new Connection(this, { id, peerUrls }));
   }
@@ -176,6 +176,6 @@ export class Endpoint implements PeerNetwork, Transport {
   }
 }
 
-function refusedError(refusal: Refusal): { code: string; message: string } {
-  return { code: 'unavailable', message: `the peer refuses: ${Refusal[refusal]}` };
+function rejectionError(refusal: Refusal): { code: string; message: string } {
+  return { code: 'unavailable', message: `rejected by the peer: ${Refusal[refusal]}` };
 }

@@ -1,13 +1,10 @@
 import { createHash } from 'node:crypto';
-import { messageOf } from '../../../src/lib/errors.js';
-import { sleep } from '../../../src/lib/io/clock.js';
+import { ConfetdError, messageOf } from '../../../src/lib/errors.js';
+import { type Clock, sleep, type Timer } from '../../../src/lib/io/clock.js';
 import { Refusal } from '../../../src/proto/generated/peer.js';
 import { Message } from '../../../src/proto/generated/raft.js';
-import { describeMessage } from './describe.js';
 import type { Endpoint } from './endpoint.js';
-import { Parts } from './parts.js';
-import { unavailable } from './unavailable.js';
-import type { Stream } from './wires.js';
+import { describeMessage, type Stream, unavailable } from './network.js';
 
 const PART_BYTES = 2_048;
 const PART_MS = 1;
@@ -16,23 +13,23 @@ const TRANSFER_MS = 10_000;
 
 /** Streams a copy of the state after a SNAP message. Resolves with whether it has arrived; never rejects. */
 export async function sendSnapshot(from: Endpoint, url: string, message: Message): Promise<boolean> {
-  const { wires, process, machine } = from;
+  const { network, process, machine } = from;
   const line = describeMessage(message);
   const copy = await from.host?.openSnapshot().catch((error: unknown) => {
-    wires.trace.add(machine, `${line}: no copy: ${messageOf(error)}`);
+    network.trace.add(machine, `${line}: no copy: ${messageOf(error)}`);
     return undefined;
   });
   if (copy === undefined) return false;
-  const target = wires.listenerAt(url);
+  const target = network.listenerAt(url);
   try {
     if (target === undefined) return false;
-    wires.trace.add(machine, `→ ${target.machine} ${line}: ${copy.bytes} bytes begin`);
+    network.trace.add(machine, `→ ${target.machine} ${line}: ${copy.bytes} bytes begin`);
     const receipt = new Promise<boolean>((resolve) => {
       process.schedule(TRANSFER_MS, () => resolve(false));
       void stream(from, target, message, copy.chunks(), resolve);
     });
     const succeeded = await receipt;
-    wires.trace.add(machine, `→ ${target.machine} ${line}: ${succeeded ? 'arrived' : 'failed'}`);
+    network.trace.add(machine, `→ ${target.machine} ${line}: ${succeeded ? 'arrived' : 'failed'}`);
     return succeeded;
   } finally {
     await copy.close();
@@ -44,49 +41,57 @@ async function stream(
   target: Endpoint,
   message: Message,
   chunks: AsyncIterable<Buffer>,
-  ended: (succeeded: boolean) => void,
+  done: (succeeded: boolean) => void,
 ): Promise<void> {
-  const { wires, process } = from;
+  const { network, process } = from;
   const bytes = Buffer.from(Message.encode(message).finish());
-  const parts = new Parts(target.process);
+  const parts = new SnapshotReceiver(target.process);
   const order: Stream = { lastArrivalMs: 0 };
-  const post = (arrive: () => void) =>
-    wires.carry(from, target, arrive, {
+  const send = (deliver: () => void) =>
+    network.send(from, target, deliver, {
       stream: order,
       reliable: true,
-      undeliverable: () => ended(false),
+      undeliverable: () => done(false),
     });
-  post(() => {
+  send(() => {
     void receive(from, target, bytes, parts).then((succeeded) =>
-      wires.carry(target, from, () => ended(succeeded), { reliable: true }),
+      network.send(target, from, () => done(succeeded), { reliable: true }),
     );
   });
   const hash = createHash('sha256');
-  const { prng } = wires;
+  const { prng } = network;
   for await (const chunk of chunks) {
     for (let at = 0; at < chunk.length; at += PART_BYTES) {
       const part = Buffer.from(chunk.subarray(at, at + PART_BYTES));
       hash.update(part);
-      if (prng.chance(wires.weather.corruptTransfer)) {
-        wires.trace.add(from.machine, `a byte of the snapshot for ${target.machine} is damaged on its way`);
-        const place = prng.below(part.length);
-        part.writeUInt8(part.readUInt8(place) ^ 0x40, place);
+      if (prng.chance(network.conditions.snapshotCorruption)) {
+        network.trace.add(
+          from.machine,
+          `a byte of the snapshot for ${target.machine} is corrupted in transit`,
+        );
+        const offset = prng.below(part.length);
+        part.writeUInt8(part.readUInt8(offset) ^ 0x40, offset);
       }
-      if (prng.chance(wires.weather.cutTransfer)) {
-        wires.trace.add(from.machine, `the transfer of a snapshot to ${target.machine} is interrupted`);
-        post(() => parts.fail(unavailable('the connection broke')));
-        ended(false);
+      if (prng.chance(network.conditions.snapshotInterruption)) {
+        network.trace.add(from.machine, `the transfer of a snapshot to ${target.machine} is interrupted`);
+        send(() => parts.fail(unavailable('the connection broke')));
+        done(false);
         return;
       }
-      post(() => parts.push(part));
+      send(() => parts.push(part));
       await sleep(process, PART_MS);
     }
   }
   const digest = hash.digest();
-  post(() => parts.end(digest));
+  send(() => parts.end(digest));
 }
 
-async function receive(from: Endpoint, target: Endpoint, bytes: Buffer, parts: Parts): Promise<boolean> {
+async function receive(
+  from: Endpoint,
+  target: Endpoint,
+  bytes: Buffer,
+  parts: SnapshotReceiver,
+): Promise<boolean> {
   const message = Message.decode(bytes);
   const { host } = target;
   if (host === undefined || from.host === undefined) return false;
@@ -96,7 +101,66 @@ async function receive(from: Endpoint, target: Endpoint, bytes: Buffer, parts: P
     await host.receiveSnapshot(message, parts.read());
     return true;
   } catch (error) {
-    target.wires.trace.add(target.machine, `a snapshot is rejected: ${messageOf(error)}`);
+    target.network.trace.add(target.machine, `a snapshot is rejected: ${messageOf(error)}`);
     return false;
+  }
+}
+
+/** Time without data after which a stream counts as broken. */
+const IDLE_MS = 4_000;
+
+/** The receiving end of a snapshot's stream: its parts in order, and at the end a check of the digest. */
+class SnapshotReceiver {
+  readonly #clock: Clock;
+  #queue: Buffer[] = [];
+  #digest: Buffer | undefined;
+  #failure: Error | undefined;
+  #wake: (() => void) | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  push(part: Buffer): void {
+    this.#queue.push(part);
+    this.#wake?.();
+  }
+
+  end(digest: Buffer): void {
+    this.#digest = digest;
+    this.#wake?.();
+  }
+
+  fail(error: Error): void {
+    this.#failure ??= error;
+    this.#wake?.();
+  }
+
+  async *read(): AsyncGenerator<Buffer> {
+    const hash = createHash('sha256');
+    for (;;) {
+      if (this.#failure !== undefined) throw this.#failure;
+      const part = this.#queue.shift();
+      if (part !== undefined) {
+        hash.update(part);
+        yield part;
+      } else if (this.#digest === undefined) {
+        await this.#waitForData();
+      } else if (hash.digest().equals(this.#digest)) {
+        return;
+      } else {
+        throw new ConfetdError('data_loss', "the snapshot is corrupt: its digest doesn't match");
+      }
+    }
+  }
+
+  async #waitForData(): Promise<void> {
+    let idle: Timer | undefined;
+    await new Promise<void>((resolve) => {
+      this.#wake = resolve;
+      idle = this.#clock.schedule(IDLE_MS, () => this.fail(unavailable('no more data has arrived')));
+    });
+    idle?.cancel();
+    this.#wake = undefined;
   }
 }

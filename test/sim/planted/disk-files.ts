@@ -3,13 +3,13 @@ import type { Disk, DiskFile, OpenMode } from '../../../src/lib/io/disk.js';
 /** Wraps the files of a disk. */
 export function withFiles(
   disk: Disk,
-  make: (file: DiskFile, path: string, how: OpenMode) => DiskFile | Promise<DiskFile>,
+  decorate: (file: DiskFile, path: string, mode: OpenMode) => DiskFile | Promise<DiskFile>,
 ): Disk {
   return {
     list: (directory) => disk.list(directory),
     exists: (path) => disk.exists(path),
     makeDirectory: (path) => disk.makeDirectory(path),
-    open: async (path, how) => await make(await disk.open(path, how), path, how),
+    open: async (path, mode) => await decorate(await disk.open(path, mode), path, mode),
     stream: (path) => disk.stream(path),
     rename: (from, to) => disk.rename(from, to),
     remove: (path) => disk.remove(path),

@@ -1,26 +1,29 @@
+import { ConfetdError } from '../../../src/lib/errors.js';
 import type { Prng } from '../../../src/lib/prng.js';
 import type { Hello } from '../../../src/proto/generated/peer.js';
-import type { Message } from '../../../src/proto/generated/raft.js';
+import { type Message, MessageType } from '../../../src/proto/generated/raft.js';
 import type { VirtualClock } from '../clock.js';
 import type { Trace } from '../trace.js';
+import { type NetworkConditions, RELIABLE, randomDelayMs, spikeDelayMs } from './conditions.js';
 import type { Endpoint } from './endpoint.js';
-import { FAIR, lateMs, travelMs, type Weather } from './weather.js';
 
-export interface WiresOptions {
+export interface SimNetworkOptions {
   readonly clock: VirtualClock;
   readonly prng: Prng;
   readonly trace: Trace;
   /** Called with every raft message when it is sent, for the checks. */
   readonly sent?: (by: Endpoint, message: Message) => void;
   /** Called when a process has admitted another one. */
-  readonly admitted?: (by: Endpoint, whom: Hello) => void;
+  readonly admitted?: (by: Endpoint, hello: Hello) => void;
 }
 
 /** How a message is delivered, and what its sender learns about it in its own process. */
-export interface Fate {
+export interface SendOptions {
   /** On a connection, messages arrive in the order of sending, unless `reordering` is set. */
   readonly stream?: Stream;
-  /** The message isn't lost, duplicated or reordered, as if retransmitted by a lower layer. A cut still stops it. */
+  /**
+   * The message isn't lost, duplicated or reordered, as if retransmitted by a lower layer. A partition still stops it.
+   */
   readonly reliable?: boolean;
   /** Called if the receiver no longer exists or can't be reached. Without it, the sender learns nothing. */
   readonly undeliverable?: () => void;
@@ -35,13 +38,13 @@ export interface Stream {
  * The network between the machines. A message is a function that runs in the receiver's process when it arrives; the
  * data that it contains was encoded to bytes when it was sent.
  */
-export class Wires {
+export class SimNetwork {
   readonly clock: VirtualClock;
   readonly prng: Prng;
   readonly trace: Trace;
   readonly sent: (by: Endpoint, message: Message) => void;
-  readonly admitted: (by: Endpoint, whom: Hello) => void;
-  weather: Weather = FAIR;
+  readonly admitted: (by: Endpoint, hello: Hello) => void;
+  conditions: NetworkConditions = RELIABLE;
   delivered = 0;
   dropped = 0;
   /** Directions that are cut, as `from>to` with machine names. */
@@ -49,7 +52,7 @@ export class Wires {
   /** The endpoint that listens on each URL. */
   readonly #listeners = new Map<string, Endpoint>();
 
-  constructor({ clock, prng, trace, sent, admitted }: WiresOptions) {
+  constructor({ clock, prng, trace, sent, admitted }: SimNetworkOptions) {
     this.clock = clock;
     this.prng = prng;
     this.trace = trace;
@@ -71,7 +74,7 @@ export class Wires {
     this.#cuts.add(`${from}>${to}`);
   }
 
-  mend(): void {
+  heal(): void {
     this.#cuts.clear();
   }
 
@@ -84,46 +87,73 @@ export class Wires {
   }
 
   /** Sends a message from one process to another. */
-  carry(from: Endpoint, to: Endpoint, arrive: () => void, fate: Fate = {}): void {
-    const { weather, prng } = this;
-    const { reliable = false, stream } = fate;
-    if (!reliable && weather.loss > 0 && prng.chance(weather.loss)) {
+  send(from: Endpoint, to: Endpoint, deliver: () => void, options: SendOptions = {}): void {
+    const { conditions, prng } = this;
+    const { reliable = false, stream } = options;
+    if (!reliable && conditions.loss > 0 && prng.chance(conditions.loss)) {
       this.dropped++;
       return;
     }
-    this.#travel(from, to, arrive, travelMs(weather, prng), fate);
+    this.#scheduleDelivery(from, to, deliver, randomDelayMs(conditions, prng), options);
     // A connection that breaks and is reopened may deliver a message twice.
-    if (!reliable && stream !== undefined && weather.duplication > 0 && prng.chance(weather.duplication)) {
-      this.#travel(from, to, arrive, lateMs(weather, prng), {});
+    if (
+      !reliable &&
+      stream !== undefined &&
+      conditions.duplication > 0 &&
+      prng.chance(conditions.duplication)
+    ) {
+      this.#scheduleDelivery(from, to, deliver, spikeDelayMs(conditions, prng), {});
     }
   }
 
-  #travel(
+  #scheduleDelivery(
     from: Endpoint,
     to: Endpoint,
-    arrive: () => void,
-    takesMs: number,
-    { stream, reliable, undeliverable }: Fate,
+    deliver: () => void,
+    delayMs: number,
+    { stream, reliable, undeliverable }: SendOptions,
   ): void {
-    const { clock, weather } = this;
-    let atMs = clock.monotonicMs() + takesMs;
-    if (stream !== undefined && (reliable === true || !weather.reordering)) {
+    const { clock, conditions } = this;
+    let atMs = clock.monotonicMs() + delayMs;
+    if (stream !== undefined && (reliable === true || !conditions.reordering)) {
       atMs = Math.max(atMs, stream.lastArrivalMs);
       stream.lastArrivalMs = atMs;
     }
-    // The cut is somewhere on the way: the message may have passed it already, or not have reached it yet.
+    // A partition that begins while the message is in flight may or may not stop it.
     const passed = this.prng.chance(0.5) && this.reaches(from.machine, to.machine);
     clock.schedule(atMs - clock.monotonicMs(), () => {
       if (to.alive && (passed || this.reaches(from.machine, to.machine))) {
         this.delivered++;
-        to.process.enter(arrive);
+        to.process.enter(deliver);
         return;
       }
       this.dropped++;
       if (undeliverable === undefined) return;
-      // A reset arrives immediately; an unreachable host is noticed only because it is silent.
-      const resetMs = this.reaches(to.machine, from.machine) ? travelMs(this.weather, this.prng) : 500;
+      // A reset arrives immediately; an unreachable host is noticed only after a timeout.
+      const resetMs = this.reaches(to.machine, from.machine)
+        ? randomDelayMs(this.conditions, this.prng)
+        : 500;
       clock.schedule(resetMs, () => from.process.enter(undeliverable));
     });
   }
+}
+
+/** A raft message in one compact line: type, term, and the relevant other fields. */
+export function describeMessage(message: Message): string {
+  const { type, term, index, logTerm, entries, commit, reject, context } = message;
+  let line = `${MessageType[type]} t${term}`;
+  if (index > 0 || logTerm > 0) line += ` i${index}`;
+  if (logTerm > 0) line += `/${logTerm}`;
+  if (entries.length > 0) line += ` +${entries.length}`;
+  if (commit > 0) line += ` c${commit}`;
+  if (reject) line += ` no(${message.rejectHint})`;
+  if (context.length > 0) line += ` x${context.toString('hex').replace(/^0+/, '')}`;
+  const metadata = message.snapshot?.metadata;
+  if (metadata !== undefined) line += ` snapshot ${metadata.index}/${metadata.term}`;
+  return line;
+}
+
+/** The error of a call that gets no response. */
+export function unavailable(message: string): ConfetdError {
+  return new ConfetdError('unavailable', message);
 }

@@ -4,43 +4,43 @@ import type { Prng } from '../../../src/lib/prng.js';
 import { V2Request, V2Request_Kind } from '../../../src/proto/generated/member.js';
 import type { V2Event } from '../../../src/store/v2/types.js';
 import type { World } from '../world.js';
-import { Caller } from './caller.js';
+import { RpcClient } from './rpc-client.js';
 
 const TIMEOUT_MS = 3_000;
 const PATHS = ['/p', '/p/a', '/p/a/x', '/p/b', '/p/b/y'];
 
 /** A client of the v2 API: it changes files and directories, some with a TTL. */
-export class Paths {
+export class V2Client {
   readonly #world: World;
   readonly #name: string;
   readonly #prng: Prng;
-  readonly #caller: Caller;
+  readonly #rpc: RpcClient;
   #count = 0;
 
   constructor(world: World, name: string) {
     this.#world = world;
     this.#name = name;
     this.#prng = world.fork();
-    this.#caller = new Caller(world, this.#prng);
+    this.#rpc = new RpcClient(world, this.#prng);
   }
 
   async run(): Promise<void> {
     const world = this.#world;
-    while (world.clientsRun) {
-      await sleep(world.clock, this.#prng.float() * 2 * world.profile.thinkMs);
-      const request = this.#draw();
+    while (world.clientsRunning) {
+      await sleep(world.clock, this.#prng.float() * 2 * world.profile.thinkTimeMs);
+      const request = this.#randomRequest();
       const machine = world.anyMachine(this.#prng);
-      const reply = await this.#caller.call(machine, TIMEOUT_MS, (member) => member.v2.change(request));
+      const reply = await this.#rpc.call(machine, TIMEOUT_MS, (member) => member.v2.change(request));
       const path = toByteString(request.path);
       world.trace.add(
         this.#name,
         `${V2Request_Kind[request.kind]} ${path} at ${machine.name}: ${reply.kind}`,
       );
-      if (reply.kind === 'answer') this.#check(reply.response);
+      if (reply.kind === 'ok') this.#check(reply.response);
     }
   }
 
-  #draw(): V2Request {
+  #randomRequest(): V2Request {
     const prng = this.#prng;
     const path = Buffer.from(PATHS[prng.below(PATHS.length)] ?? '/p');
     const kinds = [
@@ -61,13 +61,13 @@ export class Paths {
     });
   }
 
-  /** The revision of the answer must contain the change. */
+  /** The revision of the response must contain the change. */
   #check({ node, index }: V2Event): void {
-    const { findings, history } = this.#world;
+    const { violations, history } = this.#world;
     const found = history.model.at(node.path, index)?.value;
     const same = node.value === undefined ? found === undefined : found?.equals(node.value) === true;
     if (index > history.model.head || !same) {
-      findings.add('no acknowledged write is lost', `${this.#name} changed ${node.path} at ${index}`);
+      violations.add('no acknowledged write is lost', `${this.#name} changed ${node.path} at ${index}`);
     }
   }
 }

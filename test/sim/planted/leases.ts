@@ -1,17 +1,18 @@
+import { LeaseClock } from '../../../src/store/lease/lease-clock.js';
 import { Lessor } from '../../../src/store/lease/lessor.js';
 import type { Machine } from '../machine.js';
 import { ProcessClock } from '../process-clock.js';
 import { wrap } from '../wrap.js';
-import type { Planted } from './types.js';
+import type { PlantedBug } from './planted-bug.js';
 
 const machines = new WeakMap<ProcessClock, Machine>();
 
 /** Every member expires leases by its own clock, although only the leader knows about renewals. */
-export const expireOnFollower: Planted = {
+export const expireOnFollower: PlantedBug = {
   name: 'expire a lease on a follower',
   profile: 'clocks',
   seeds: 10,
-  sabotage: (ports, machine) => {
+  wrapPorts: (ports, machine) => {
     if (ports.clock instanceof ProcessClock) machines.set(ports.clock, machine);
     return ports;
   },
@@ -30,4 +31,13 @@ export const expireOnFollower: Planted = {
           });
         },
     ),
+};
+
+/** Leases expire by the system's clock, which also runs while the leader can't renew them. */
+export const countStall: PlantedBug = {
+  name: 'count a stall against leases',
+  profile: 'stalls3',
+  seeds: 3,
+  plant: () =>
+    wrap(LeaseClock.prototype, 'monotonicMs', () => () => ProcessClock.current?.monotonicMs() ?? 0),
 };

@@ -14,116 +14,113 @@ import {
 } from '../check/operation.js';
 import type { Machine } from '../machine.js';
 import type { World } from '../world.js';
-import { Caller, type Reply } from './caller.js';
-import { drawRequest, type Knowledge } from './workload.js';
+import { type Reply, RpcClient } from './rpc-client.js';
+import { type ClientView, randomRequest } from './workload.js';
 
 const MAX_TIMEOUT_MS = 8_000;
 /** Delay after a refused connection. */
-const NOBODY_MS = 150;
+const RECONNECT_DELAY_MS = 150;
 
-/**
- * Errors with which the state refuses a request without changing anything. After any other error the outcome is
- * unknown.
- */
-const REFUSALS = new Set(['not_found', 'out_of_range', 'invalid_argument', 'failed_precondition']);
+/** Errors that guarantee that the request had no effect. After any other error the outcome is unknown. */
+const REJECTION_CODES = new Set(['not_found', 'out_of_range', 'invalid_argument', 'failed_precondition']);
 
 /** One client: it sends one request after another, to the same member for a while, and remembers what it has seen. */
-export class Session {
+export class KvClient {
   readonly #world: World;
   readonly #name: string;
-  readonly #draw: typeof drawRequest;
+  readonly #generate: typeof randomRequest;
   readonly #prng: Prng;
-  readonly #caller: Caller;
-  readonly #knowledge: Knowledge = { revision: 1, values: new Map() };
+  readonly #rpc: RpcClient;
+  readonly #view: ClientView = { revision: 1, values: new Map() };
   #machine: Machine;
   #count = 0;
 
-  /** `draw` chooses its requests. */
-  constructor(world: World, name: string, draw: typeof drawRequest = drawRequest) {
+  /** `generate` produces the client's requests. */
+  constructor(world: World, name: string, generate: typeof randomRequest = randomRequest) {
     this.#world = world;
     this.#name = name;
-    this.#draw = draw;
+    this.#generate = generate;
     this.#prng = world.fork();
-    this.#caller = new Caller(world, this.#prng);
+    this.#rpc = new RpcClient(world, this.#prng);
     this.#machine = world.anyMachine(this.#prng);
   }
 
-  /** Runs until the run ends the clients. */
+  /** Runs until the workload is stopped. */
   async run(): Promise<void> {
     const world = this.#world;
-    while (world.clientsRun) {
-      await sleep(world.clock, this.#prng.float() * world.profile.thinkMs);
-      await this.#ask();
+    while (world.clientsRunning) {
+      await sleep(world.clock, this.#prng.float() * world.profile.thinkTimeMs);
+      await this.#sendRequest();
     }
   }
 
-  async #ask(): Promise<void> {
+  async #sendRequest(): Promise<void> {
     const world = this.#world;
-    if (this.#prng.chance(world.profile.switching)) this.#machine = world.anyMachine(this.#prng);
+    if (this.#prng.chance(world.profile.switchMember)) this.#machine = world.anyMachine(this.#prng);
     const machine = this.#machine;
     const tag = `${this.#name}.${++this.#count}`;
-    const request = this.#draw(this.#prng, tag, this.#knowledge);
+    const request = this.#generate(this.#prng, tag, this.#view);
     const operation = world.record({ client: this.#name, tag, machine, request });
     world.trace.add(this.#name, `${tag} ${machine.name} ${describeRequest(request)}`);
     const timeoutMs = 500 + this.#prng.float() * MAX_TIMEOUT_MS;
-    const ended = (reply: Reply<Response>) => this.#ended(operation, reply);
-    const reply = await this.#caller.call(machine, timeoutMs, (member) => run(member, request), ended);
-    ended(reply);
-    if (reply.kind !== 'answer') this.#machine = world.anyMachine(this.#prng);
-    if (reply.kind === 'nobody') await sleep(world.clock, NOBODY_MS);
+    const onReply = (reply: Reply<Response>) => this.#onReply(operation, reply);
+    const reply = await this.#rpc.call(machine, timeoutMs, (member) => send(member, request), onReply);
+    onReply(reply);
+    if (reply.kind !== 'ok') this.#machine = world.anyMachine(this.#prng);
+    if (reply.kind === 'unreachable') await sleep(world.clock, RECONNECT_DELAY_MS);
   }
 
-  #ended(operation: Operation, reply: Reply<Response>): void {
+  #onReply(operation: Operation, reply: Reply<Response>): void {
     const world = this.#world;
     const { outcomes } = world.counters;
     switch (reply.kind) {
-      case 'answer':
+      case 'ok':
         operation.response = reply.response;
-        operation.returned = world.ticket();
-        outcomes.answered++;
-        this.#learn(operation);
+        operation.returned = world.nextTimestamp();
+        outcomes.ok++;
+        this.#remember(operation);
         world.trace.add(
           this.#name,
           `${operation.tag} ${hasWritten(operation) ? 'wrote' : 'saw'} ${revisionOf(operation)}`,
         );
         return;
       case 'error':
-        this.#failed(operation, reply.error);
+        this.#onError(operation, reply.error);
         return;
-      case 'nobody':
-        operation.refused = 'no member was serving there';
-        outcomes.nobody++;
+      case 'unreachable':
+        operation.rejected = 'no member was serving there';
+        outcomes.unreachable++;
         break;
-      case 'lost':
+      case 'timeout':
         outcomes.unknown++;
     }
     world.trace.add(this.#name, `${operation.tag} ${reply.kind}`);
   }
 
-  #failed(operation: Operation, error: ConfetdError): void {
+  #onError(operation: Operation, error: ConfetdError): void {
     const { counters, trace } = this.#world;
-    if (REFUSALS.has(error.code)) {
-      operation.refused = error.message;
-      counters.outcomes.refused++;
+    if (REJECTION_CODES.has(error.code)) {
+      operation.rejected = error.message;
+      counters.outcomes.rejected++;
     } else {
       counters.outcomes.unknown++;
     }
     trace.add(this.#name, `${operation.tag} ${error.code} ${error.message}`);
   }
 
-  #learn(operation: Operation): void {
-    const knowledge = this.#knowledge;
-    knowledge.revision = Math.max(knowledge.revision, revisionOf(operation));
+  #remember(operation: Operation): void {
+    const view = this.#view;
+    view.revision = Math.max(view.revision, revisionOf(operation));
     const { request, response } = operation;
-    if (request.kind === 'put') knowledge.values.set(request.put.key.toString(), operation.tag);
-    if (request.kind === 'delete') knowledge.values.delete(request.delete.key.toString());
+    if (request.kind === 'put') view.values.set(request.put.key.toString(), operation.tag);
+    if (request.kind === 'delete') view.values.delete(request.delete.key.toString());
     if (request.kind !== 'range') return;
     for (const { key, value } of (response as RangeResponse).kvs)
-      knowledge.values.set(key.toString(), value.toString());
+      view.values.set(key.toString(), value.toString());
   }
 }
 
-function run(member: Member, request: Request): Thenable<Response> {
+function send(member: Member, request: Request): Thenable<Response> {
   switch (request.kind) {
     case 'range':
       return member.range(request.range);

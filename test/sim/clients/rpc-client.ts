@@ -8,15 +8,15 @@ import type { World } from '../world.js';
 const MAX_DELAY_MS = 3;
 
 export type Reply<T> =
-  | { readonly kind: 'answer'; readonly response: T }
+  | { readonly kind: 'ok'; readonly response: T }
   | { readonly kind: 'error'; readonly error: ConfetdError }
-  /** No member is serving there, so the call has no effect. */
-  | { readonly kind: 'nobody' }
+  /** The connection was refused, so the call has no effect. */
+  | { readonly kind: 'unreachable' }
   /** It is unknown whether the call takes effect. */
-  | { readonly kind: 'lost' };
+  | { readonly kind: 'timeout' };
 
 /** A client's connections to members. Each call takes time in both directions and may be lost on the way. */
-export class Caller {
+export class RpcClient {
   readonly #world: World;
   readonly #prng: Prng;
 
@@ -25,35 +25,38 @@ export class Caller {
     this.#prng = prng;
   }
 
-  /** Calls a member. Resolves after `timeoutMs` at the latest; `late` receives a response that arrives after that. */
+  /**
+   * Calls a member. Resolves after `timeoutMs` at the latest; `onLateReply` receives a response that arrives after
+   * that.
+   */
   call<T>(
     machine: Machine,
     timeoutMs: number,
     run: (member: Member) => Thenable<T>,
-    late?: (reply: Reply<T>) => void,
+    onLateReply?: (reply: Reply<T>) => void,
   ): Promise<Reply<T>> {
     return new Promise((resolve) => {
-      let open = true;
-      const end = (reply: Reply<T>) => {
-        if (open) resolve(reply);
-        else late?.(reply);
-        open = false;
+      let isPending = true;
+      const complete = (reply: Reply<T>) => {
+        if (isPending) resolve(reply);
+        else onLateReply?.(reply);
+        isPending = false;
       };
       const { clock } = this.#world;
-      const back = (reply: Reply<T>) => clock.schedule(this.#delayMs(), () => end(reply));
+      const respond = (reply: Reply<T>) => clock.schedule(this.#delayMs(), () => complete(reply));
       clock.schedule(timeoutMs, () => {
-        if (open) end({ kind: 'lost' });
+        if (isPending) complete({ kind: 'timeout' });
       });
       clock.schedule(this.#delayMs(), () => {
         const { process, member } = machine;
         if (process === undefined || member === undefined) {
-          back({ kind: 'nobody' });
+          respond({ kind: 'unreachable' });
           return;
         }
         process.enter(() => {
           run(member).then(
-            (response) => back({ kind: 'answer', response }),
-            (error) => back({ kind: 'error', error: toError(error) }),
+            (response) => respond({ kind: 'ok', response }),
+            (error) => respond({ kind: 'error', error: toError(error) }),
           );
         });
       });

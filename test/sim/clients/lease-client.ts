@@ -1,29 +1,29 @@
 import { sleep } from '../../../src/lib/io/clock.js';
 import type { Prng } from '../../../src/lib/prng.js';
 import type { World } from '../world.js';
-import { Caller } from './caller.js';
 import { putRequest } from './requests.js';
+import { RpcClient } from './rpc-client.js';
 
 const TIMEOUT_MS = 3_000;
 
 /** A client that uses leases: it grants one, attaches keys, renews it for a while, and then revokes or abandons it. */
-export class Leasing {
+export class LeaseClient {
   readonly #world: World;
   readonly #name: string;
   readonly #prng: Prng;
-  readonly #caller: Caller;
+  readonly #rpc: RpcClient;
   #count = 0;
 
   constructor(world: World, name: string) {
     this.#world = world;
     this.#name = name;
     this.#prng = world.fork();
-    this.#caller = new Caller(world, this.#prng);
+    this.#rpc = new RpcClient(world, this.#prng);
   }
 
   async run(): Promise<void> {
     const world = this.#world;
-    while (world.clientsRun) {
+    while (world.clientsRunning) {
       await sleep(world.clock, this.#prng.float() * 1_000);
       const lease = await this.#grant();
       if (lease === undefined) continue;
@@ -37,14 +37,12 @@ export class Leasing {
     const { clock, leases, trace } = this.#world;
     const TTL = 2 + this.#prng.below(3);
     const machine = this.#world.anyMachine(this.#prng);
-    const askedMs = clock.monotonicMs();
-    const reply = await this.#caller.call(machine, TIMEOUT_MS, (member) =>
-      member.leaseGrant({ TTL, ID: 0n }),
-    );
-    if (reply.kind !== 'answer') return undefined;
+    const requestedMs = clock.monotonicMs();
+    const reply = await this.#rpc.call(machine, TIMEOUT_MS, (member) => member.leaseGrant({ TTL, ID: 0n }));
+    if (reply.kind !== 'ok') return undefined;
     const { ID: id, TTL: ttl } = reply.response;
     trace.add(this.#name, `lease ${id.toString(16)} granted for ${ttl} s`);
-    leases.granted(id, ttl, askedMs);
+    leases.granted(id, ttl, requestedMs);
     return { id, ttl };
   }
 
@@ -56,12 +54,12 @@ export class Leasing {
     const put = putRequest(`l${this.#prng.below(8)}`, tag, { lease });
     const request = { kind: 'put', put } as const;
     const operation = world.record({ client: this.#name, tag, machine, request });
-    const reply = await this.#caller.call(machine, TIMEOUT_MS, (member) => member.put(put));
-    if (reply.kind === 'answer') {
+    const reply = await this.#rpc.call(machine, TIMEOUT_MS, (member) => member.put(put));
+    if (reply.kind === 'ok') {
       operation.response = reply.response;
-      operation.returned = world.ticket();
-    } else if (reply.kind === 'nobody' || (reply.kind === 'error' && reply.error.code === 'not_found')) {
-      operation.refused = reply.kind;
+      operation.returned = world.nextTimestamp();
+    } else if (reply.kind === 'unreachable' || (reply.kind === 'error' && reply.error.code === 'not_found')) {
+      operation.rejected = reply.kind;
     }
     world.trace.add(this.#name, `${tag} put under lease ${lease.toString(16)}: ${reply.kind}`);
   }
@@ -69,38 +67,38 @@ export class Leasing {
   async #keepAlive({ id, ttl }: { id: bigint; ttl: number }): Promise<void> {
     const { clock, leases, trace } = this.#world;
     const untilMs = clock.monotonicMs() + this.#prng.float() * 15_000;
-    let misses = 0;
-    while (this.#world.clientsRun && clock.monotonicMs() < untilMs && misses < 4) {
+    let failures = 0;
+    while (this.#world.clientsRunning && clock.monotonicMs() < untilMs && failures < 4) {
       await sleep(clock, (ttl * 1_000) / 3);
       const machine = this.#world.anyMachine(this.#prng);
-      const askedMs = clock.monotonicMs();
-      const reply = await this.#caller.call(machine, TIMEOUT_MS, (member) => member.leaseKeepAlive(id));
-      if (reply.kind !== 'answer') {
-        misses++;
+      const requestedMs = clock.monotonicMs();
+      const reply = await this.#rpc.call(machine, TIMEOUT_MS, (member) => member.leaseKeepAlive(id));
+      if (reply.kind !== 'ok') {
+        failures++;
         continue;
       }
-      leases.renewed(id, reply.response, askedMs);
+      leases.renewed(id, reply.response, requestedMs);
       trace.add(this.#name, `lease ${id.toString(16)} kept alive at ${machine.name}: ${reply.response} s`);
       if (reply.response === 0) return;
-      if (this.#prng.chance(0.3)) await this.#inquire(id);
+      if (this.#prng.chance(0.3)) await this.#checkTimeToLive(id);
     }
   }
 
   /** While the lease is renewed, some time must always be left. */
-  async #inquire(id: bigint): Promise<void> {
+  async #checkTimeToLive(id: bigint): Promise<void> {
     const machine = this.#world.anyMachine(this.#prng);
     const request = { ID: id, keys: true };
-    const reply = await this.#caller.call(machine, TIMEOUT_MS, (member) => member.leaseTimeToLive(request));
-    if (reply.kind !== 'answer') return;
+    const reply = await this.#rpc.call(machine, TIMEOUT_MS, (member) => member.leaseTimeToLive(request));
+    if (reply.kind !== 'ok') return;
     const { TTL } = reply.response;
-    this.#world.trace.add(this.#name, `lease ${id.toString(16)} has ${TTL} s left, says ${machine.name}`);
-    this.#world.leases.told(id, TTL);
+    this.#world.trace.add(this.#name, `lease ${id.toString(16)} has ${TTL} s left at ${machine.name}`);
+    this.#world.leases.timeToLive(id, TTL);
   }
 
   async #revoke(id: bigint): Promise<void> {
-    this.#world.leases.revokeAsked(id);
+    this.#world.leases.revokeRequested(id);
     const machine = this.#world.anyMachine(this.#prng);
-    const reply = await this.#caller.call(machine, TIMEOUT_MS, (member) => member.leaseRevoke({ ID: id }));
+    const reply = await this.#rpc.call(machine, TIMEOUT_MS, (member) => member.leaseRevoke({ ID: id }));
     this.#world.trace.add(this.#name, `lease ${id.toString(16)} revoked: ${reply.kind}`);
   }
 }

@@ -14,12 +14,14 @@ const RANGES = [
 ];
 
 /** A client that watches. It resumes at its position on any member, and is slow at times. */
-export class Watching {
+export class WatchClient {
   readonly #world: World;
   readonly #name: string;
   readonly #prng: Prng;
   #check: WatchCheck | undefined;
-  #on: { readonly machine: Machine; readonly process: ProcessClock; readonly watcher: Watcher } | undefined;
+  #stream:
+    | { readonly machine: Machine; readonly process: ProcessClock; readonly watcher: Watcher }
+    | undefined;
 
   constructor(world: World, name: string) {
     this.#world = world;
@@ -27,31 +29,31 @@ export class Watching {
     this.#prng = world.fork();
   }
 
-  /** Runs until the end of the run, including the healing. */
+  /** Runs until the end of the run, including the liveness check. */
   async run(): Promise<void> {
     const world = this.#world;
-    while (world.watchersRun) {
+    while (world.watchersRunning) {
       await sleep(world.clock, 20 + this.#prng.float() * 400);
-      const on = this.#on;
-      if (on?.process.dead === true) this.#on = undefined;
-      if (this.#on === undefined) this.#begin(world.anyMachine(this.#prng));
+      const stream = this.#stream;
+      if (stream?.process.dead === true) this.#stream = undefined;
+      if (this.#stream === undefined) this.#open(world.anyMachine(this.#prng));
       else if (this.#prng.chance(0.1)) this.#cancel();
-      else this.#inquire();
+      else this.#requestProgress();
     }
     this.#cancel();
   }
 
-  /** Whether it has received everything. */
+  /** Whether the client has received every revision. */
   get complete(): boolean {
-    return this.#check !== undefined && this.#on !== undefined && this.#isSynced();
+    return this.#check !== undefined && this.#stream !== undefined && this.#isSynced();
   }
 
   #isSynced(): boolean {
-    const on = this.#on;
-    return on?.watcher.synced === true && on.watcher.position > this.#world.history.model.head;
+    const stream = this.#stream;
+    return stream?.watcher.synced === true && stream.watcher.position > this.#world.history.model.head;
   }
 
-  #begin(machine: Machine): void {
+  #open(machine: Machine): void {
     const { process, member } = machine;
     if (process === undefined || member === undefined || process.paused) return;
     process.enter(() => {
@@ -60,11 +62,11 @@ export class Watching {
       const spec = { ...(this.#range ?? range), startRevision, noPut: false, noDelete: false };
       this.#range ??= range;
       const watcher = member.watch(spec, {
-        deliver: (batch) => this.#told(process, batch),
-        compacted: (revision) => this.#compacted(revision),
+        deliver: (batch) => this.#onEvents(process, batch),
+        compacted: (revision) => this.#onCompacted(revision),
       });
       this.#check ??= new WatchCheck(
-        this.#world.findings,
+        this.#world.violations,
         this.#world.history.model,
         this.#name,
         range,
@@ -74,49 +76,52 @@ export class Watching {
         this.#name,
         `watches [${spec.key}, ${spec.end}) at ${machine.name} from ${startRevision}`,
       );
-      this.#on = { machine, process, watcher };
+      this.#stream = { machine, process, watcher };
     });
   }
 
   #range: { key: string; end: string } | undefined;
 
-  #told(process: ProcessClock, batch: WatchBatch): boolean {
-    if (this.#on !== undefined && this.#on.process !== process) return true;
-    this.#check?.told(batch);
+  #onEvents(process: ProcessClock, batch: WatchBatch): boolean {
+    if (this.#stream !== undefined && this.#stream.process !== process) return true;
+    this.#check?.delivered(batch);
     this.#world.counters.watched++;
     if (!this.#prng.chance(0.05)) return true;
     this.#world.clock.schedule(this.#prng.float() * 300, () => {
-      const on = this.#on;
-      if (on?.process === process) process.enter(() => on.watcher.resume());
+      const stream = this.#stream;
+      if (stream?.process === process) process.enter(() => stream.watcher.resume());
     });
     return false;
   }
 
   /** The earlier history is gone, so the watch continues after it. */
-  #compacted(revision: number): void {
-    this.#world.trace.add(this.#name, `is told that ${revision} is compacted`);
+  #onCompacted(revision: number): void {
+    this.#world.trace.add(this.#name, `watch cancelled: compacted at ${revision}`);
     if (this.#check !== undefined && revision < this.#check.next)
-      this.#world.findings.add('watches have no gaps', `${this.#name} was refused ${this.#check.next}`);
+      this.#world.violations.add(
+        'watches have no gaps',
+        `${this.#name} was cancelled at ${this.#check.next}, which isn't compacted`,
+      );
     if (this.#check !== undefined) this.#check.next = Math.max(this.#check.next, revision);
-    this.#on = undefined;
+    this.#stream = undefined;
   }
 
   #cancel(): void {
-    const on = this.#on;
-    this.#on = undefined;
-    on?.process.enter(() => on.watcher.cancel());
+    const stream = this.#stream;
+    this.#stream = undefined;
+    stream?.process.enter(() => stream.watcher.cancel());
   }
 
   /**
    * Requests a progress notification. If the watcher is synced, everything up to the member's revision must have been
    * delivered.
    */
-  #inquire(): void {
-    const on = this.#on;
-    on?.process.enter(() => {
-      const { machine, watcher } = on;
-      if (this.#on === on && watcher.synced && machine.member !== undefined)
-        this.#check?.synced(machine.member.revision);
+  #requestProgress(): void {
+    const stream = this.#stream;
+    stream?.process.enter(() => {
+      const { machine, watcher } = stream;
+      if (this.#stream === stream && watcher.synced && machine.member !== undefined)
+        this.#check?.progressNotified(machine.member.revision);
     });
   }
 }

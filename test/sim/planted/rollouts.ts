@@ -1,0 +1,59 @@
+import { SlotCoordinator } from '../../../src/fleet/rollout/slot-coordinator.js';
+import { wrap } from '../wrap.js';
+import type { PlantedBug } from './planted-bug.js';
+
+/**
+ * A host releases its rollout slot as soon as it is granted, instead of after the service has been healthy for a while.
+ */
+export const releaseSlotEarly: PlantedBug = {
+  name: 'release a rollout slot early',
+  profile: 'rollouts',
+  seeds: 5,
+  plant: () =>
+    wrap(
+      SlotCoordinator.prototype,
+      'acquire',
+      (acquire) =>
+        async function (this: SlotCoordinator, request) {
+          const admission = await acquire.call(this, request);
+          if (admission.status === 'granted') await this.release(request.rollout, undefined);
+          return admission;
+        },
+    ),
+};
+
+/** A host assumes that its cached keys are those of the rollout's revision. */
+export const renderStaleKeys: PlantedBug = {
+  name: 'render stale keys in a rollout',
+  profile: 'rollouts',
+  seeds: 10,
+  plant: () =>
+    wrap(
+      SlotCoordinator.prototype,
+      'acquire',
+      (acquire) =>
+        function (this: SlotCoordinator, request) {
+          return acquire.call(this, {
+            ...request,
+            watchedSince: 0,
+            observedRevision: Number.MAX_SAFE_INTEGER,
+          });
+        },
+    ),
+};
+
+/** A host doesn't report that its service has rejected the change. */
+export const hideRolloutFailure: PlantedBug = {
+  name: 'hide a failure from the rollout',
+  profile: 'rollouts',
+  seeds: 10,
+  plant: () =>
+    wrap(
+      SlotCoordinator.prototype,
+      'release',
+      (release) =>
+        function (this: SlotCoordinator, rollout) {
+          return release.call(this, rollout, undefined);
+        },
+    ),
+};
