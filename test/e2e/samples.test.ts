@@ -16,7 +16,7 @@ function withoutSkippedChecks(stderr: string): string {
   );
 }
 
-/** What a newcomer does first: the samples, from an empty store. */
+/** A new user's first steps: running the samples against an empty store. */
 describe('the samples', () => {
   let directory: string;
   let daemon: Daemon;
@@ -24,7 +24,7 @@ describe('the samples', () => {
   let haproxy: string;
   beforeAll(async () => {
     directory = scratch();
-    // Whoever tries confetd in the checkout adds files of his own.
+    // Copy only the samples, because users who try confetd in the checkout add their own files.
     for (const name of SAMPLES) cpSync(join(ROOT, name), join(directory, name), { recursive: true });
     daemon = await Daemon.start({ cwd: directory, args: ['--demo', '--confdir', '.'] });
     nginx = join(directory, 'out/nginx.conf');
@@ -44,13 +44,13 @@ describe('the samples', () => {
     }
   };
 
-  test('both files appear from an empty store, and nginx and haproxy accept them', async () => {
+  test('both files are rendered from an empty store, and nginx and haproxy accept them', async () => {
     expect(await waitForFile(nginx, (text) => text.includes('no such service'))).not.toContain('upstream');
     await waitForFile(haproxy, (text) => text.includes('frontend confetd'));
     await accepted();
   });
 
-  test('a put by stock etcdctl is in the file, and what reads it accepts that too', async () => {
+  test('a put with the real etcdctl reaches both files, and nginx and haproxy accept them', async () => {
     const etcdctl = peer('etcdctl');
     const put = async (key: string, value: string): Promise<void> => {
       const { code, stderr } = etcdctl
@@ -73,7 +73,7 @@ describe('the samples', () => {
     await accepted();
   });
 
-  test('put --wait answers with the files that changed and how long it took', async () => {
+  test('put --wait prints the files that changed and how long it took', async () => {
     const { code, stdout, stderr } = await daemon.confetctl(
       'put',
       '--wait',
@@ -83,13 +83,13 @@ describe('the samples', () => {
     expect([code, withoutSkippedChecks(stderr)]).toEqual([0, '']);
     expect(stdout).toMatch(/out\/nginx\.conf\s+rev 5\s+[\d.]+ m?s/);
     expect(stdout).toMatch(/out\/haproxy\.cfg\s+rev 5\s+[\d.]+ m?s/);
-    // It has waited: no polling here.
+    // No polling is needed after --wait.
     expect(readFileSync(nginx, 'utf8')).toContain('server 127.0.0.1:8003; # c');
     const elsewhere = await daemon.confetctl('put', '--wait', '/elsewhere', 'x');
     expect(elsewhere.stdout).toContain('no file changed');
   });
 
-  test('a bad registration is skipped, with a warning that names its key, and the others go on', async () => {
+  test('an invalid registration is skipped with a warning that names its key, and the others are still rendered', async () => {
     const warning = 'skipped "/services/web/d": its value must be IP:PORT';
     const status = async (): Promise<string> =>
       (await daemon.confetctl('render', 'status', '-w', 'fields')).stdout;
@@ -114,7 +114,7 @@ describe('the samples', () => {
   test.for([
     ['nginx', 'nginx.conf.tmpl', /nginx\.conf:\d+: unknown directive "bogus"\n +\d+ \| bogus on;/],
     ['haproxy', 'haproxy.cfg.hbs', /haproxy\.cfg.*unknown keyword 'bogus'/s],
-  ] as const)('if %s refuses the new file, the old one stays', async ([program, name, error], { skip }) => {
+  ] as const)('if %s rejects the new file, the old one is kept', async ([program, name, error], { skip }) => {
     skip(peer(program) === undefined);
     const dest = program === 'nginx' ? nginx : haproxy;
     const template = join(directory, 'templates', name);
@@ -129,7 +129,7 @@ describe('the samples', () => {
     await eventually(async () => expect((await daemon.confetctl('render', 'wait')).code).toBe(0));
   });
 
-  test('render status tells what is applied; a restart finds all in sync and writes nothing', async () => {
+  test('render status shows the files as up to date, and a restart writes nothing', async () => {
     const inSync = async (): Promise<void> => {
       const { stdout } = await daemon.confetctl('render', 'status', '-w', 'json');
       expect(stdout.match(/"state":"in_sync"/g)).toHaveLength(2);
@@ -143,7 +143,7 @@ describe('the samples', () => {
     expect(statSync(nginx).mtimeMs).toBe(written);
   });
 
-  test('emptied again, both files are accepted again', async () => {
+  test('both files are still valid after all keys are deleted', async () => {
     expect((await daemon.confetctl('del', '--prefix', '/services')).stdout).toBe('4\n');
     await waitForFile(nginx, (text) => !text.includes('upstream'));
     await waitForFile(haproxy, (text) => !text.includes('backend web'));
@@ -151,7 +151,7 @@ describe('the samples', () => {
     expect(existsSync(join(directory, 'data/member/wal'))).toBe(true);
   });
 
-  test('confetctl finds no daemon: it says where it looked', async () => {
+  test('confetctl names the endpoint if it can’t reach the daemon', async () => {
     const { code, stderr } = await confetctl([
       '--endpoints',
       '127.0.0.1:1',

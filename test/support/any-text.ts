@@ -8,8 +8,8 @@ const codePoint = fc.oneof(
 );
 
 /**
- * Text of any code points. For such strings, fast-check builds a table of a million entries, which takes seconds and slows
- * down every later garbage collection.
+ * Strings of arbitrary code points. fast-check's own arbitrary for them builds a table of a million entries, which
+ * takes seconds and slows down every later garbage collection.
  */
 export const anyText = (maxLength = 10): fc.Arbitrary<string> =>
   fc.array(codePoint, { maxLength }).map((points) => String.fromCodePoint(...points));

@@ -26,12 +26,15 @@ export const SUITES: readonly Suite[] = NIGHTLY ? ['trixie', 'bookworm'] : ['tri
 /** Installed on every host, besides Debian's minimal system. nginx and HAProxy run with Debian's own configuration. */
 const PACKAGES = 'systemd,systemd-sysv,dbus,adduser,procps,iproute2,curl,nginx,haproxy,etcd-client';
 
-/** For a test or hook that may be the first to boot a host, and so has to make the base tree and build the package. */
+/**
+ * The timeout of a test or hook that may be the first to boot a host, and so has to build the base tree and the
+ * package.
+ */
 export const FIRST_BOOT_TIMEOUT_MS = 900_000;
 
 const COMMAND_TIMEOUT_MS = 120_000;
 
-/** False, with a printed reason, if hosts can't be booted here. With TEST_REQUIRE_PEERS=1 it throws instead. */
+/** Returns false and prints the reason if hosts can't be booted here. With TEST_REQUIRE_PEERS=1 it throws instead. */
 export function canBootHosts(): boolean {
   if (process.getuid?.() !== 0) return missing('only root can boot hosts') ?? false;
   return peers('debootstrap', 'systemd-nspawn', 'dh');
@@ -66,7 +69,7 @@ function baseTree(suite: Suite): Promise<string> {
   return cached(join(peersDirectory(), 'hosts', `${suite}-${digest([script])}`), script);
 }
 
-/** The package of this checkout and its dist/, which is built again only after a change. */
+/** Returns the Debian package of this checkout and its dist/. It is rebuilt only after a change. */
 async function debianPackage(): Promise<string> {
   const inputs = 'bin conf.d packaging services templates package.json package-lock.json'.split(' ');
   const sources = await succeed('git', ['ls-files', '-co', '--exclude-standard', ...inputs]);
@@ -80,7 +83,10 @@ async function debianPackage(): Promise<string> {
   return join(directory, readdirSync(directory).find((name) => name.endsWith('.deb')) ?? '');
 }
 
-/** A process that keeps namespaces alive until its standard input is closed, which the death of this process does too. */
+/**
+ * A process that keeps namespaces alive until its standard input is closed, which also happens if the test process
+ * dies.
+ */
 class Namespaces {
   readonly #process: ChildProcessWithoutNullStreams;
   readonly #exited: Promise<unknown>;
@@ -241,7 +247,9 @@ export class BootedHost {
     await this.sh(`mkdir -p '${dirname(path)}'; cat >'${path}'`, text);
   }
 
-  /** Resolves when the new systemd answers. `systemctl is-system-running --wait` waits for the end of the boot. */
+  /**
+   * Resolves when the new systemd responds. Use `systemctl is-system-running --wait` to wait for the end of the boot.
+   */
   async reboot(): Promise<void> {
     const previous = this.#systemdPid() ?? 0;
     // For systemd, SIGRTMIN+5 means "reboot".
@@ -254,7 +262,7 @@ export class BootedHost {
     return this.#namespaces.close();
   }
 
-  /** The ID that the host's process 1 has outside of the host. */
+  /** The PID of the host's process 1, as seen from outside the host. */
   #systemdPid(): number | undefined {
     try {
       return readFileSync(join(this.#cgroup, 'payload/init.scope/cgroup.procs'), 'utf8')

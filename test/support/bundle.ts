@@ -14,7 +14,7 @@ const NO_SOURCES = {
   sourceRoot: '',
 };
 
-/** A file of dist/, which holds several modules of src/. */
+/** A file in dist/, which bundles several modules of src/. */
 export class BundledFile {
   readonly #path: string;
   readonly #map: SourceMap;
@@ -23,18 +23,18 @@ export class BundledFile {
   constructor(path: string) {
     this.#path = path;
     const map = `${path}.map`;
-    // A file that holds only the bundler's own code has none.
+    // A file that contains only the bundler's runtime has no source map.
     this.#map = new SourceMap(existsSync(map) ? JSON.parse(readFileSync(map, 'utf8')) : NO_SOURCES);
     const text = readFileSync(this.#path, 'utf8');
     this.#lineStarts = [0, ...[...text.matchAll(/\n/g)].map(({ index }) => index + 1)];
   }
 
-  /** The modules in it, as paths in src/. */
+  /** The bundled modules, as paths relative to src/. */
   get modules(): readonly string[] {
     return this.#map.payload.sources.map((source) => this.#inSrc(source));
   }
 
-  /** The module that the code at this offset is from; undefined for the bundler's own code. */
+  /** Returns the source module of the code at this offset, or undefined for the bundler's runtime. */
   moduleAt(offset: number): string | undefined {
     const line = this.#lineStarts.findLastIndex((start) => start <= offset);
     const entry = this.#map.findEntry(line, offset - (this.#lineStarts[line] ?? 0));

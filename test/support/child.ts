@@ -1,10 +1,10 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 
-/** How long a test waits for an event by default. It bounds what hangs, not what is slow: the machine may be busy. */
+/** The default timeout for waiting on an event. It is generous, to catch hangs without failing on a busy machine. */
 export const WAIT_MS = 30_000;
 
 export interface Exit {
-  /** Null where a signal ended it. */
+  /** Null if a signal terminated the process. */
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
 }
@@ -17,7 +17,7 @@ export interface Result extends Exit {
 export interface ChildOptions {
   readonly cwd?: string;
   readonly env?: Readonly<Record<string, string>>;
-  /** Given to standard input, which is closed after it. */
+  /** Written to standard input, which is then closed. */
   readonly input?: string;
   /** Leaves standard input open, for {@link Child.write}. */
   readonly open?: boolean;
@@ -25,7 +25,7 @@ export interface ChildOptions {
 
 const alive = new Set<Child>();
 
-/** Ends whatever the tests of a file forgot, or could not end because they failed. */
+/** Kills the child processes that the tests of a file left running, for example because they failed. */
 export async function killChildren(): Promise<void> {
   await Promise.all([...alive].map((child) => child.end('SIGKILL')));
 }
@@ -33,7 +33,7 @@ process.on('exit', () => {
   for (const child of alive) child.signal('SIGKILL');
 });
 
-/** A real process: what it has printed so far, and how it ended. Ended with the test file at the latest. */
+/** A child process with captured output. It is killed at the end of the test file if it is still running. */
 export class Child {
   readonly exited: Promise<Exit>;
   readonly #process: ChildProcess;
@@ -70,7 +70,7 @@ export class Child {
         reject(error);
       });
       this.#process.once('exit', (code, signal) => {
-        // A grandchild may keep the pipes open: what it prints later is nobody's.
+        // A grandchild may keep the pipes open. Its later output is discarded.
         setTimeout(() => this.#process.stdout?.destroy(), 2_000).unref();
         setTimeout(() => this.#process.stderr?.destroy(), 2_000).unref();
         this.#process.once('close', () => {
@@ -98,7 +98,7 @@ export class Child {
     return this.#stderr;
   }
 
-  /** Both streams, for messages of failed tests. */
+  /** Standard output followed by standard error, for failure messages. */
   get output(): string {
     return `${this.#stdout}${this.#stderr}`;
   }
@@ -116,7 +116,7 @@ export class Child {
     return this.exited;
   }
 
-  /** Resolves with the match once either stream holds it; rejects when the process ends first, or after the bound. */
+  /** Resolves with the match once either stream contains it. Rejects on timeout, or if the process exits first. */
   async printed(what: string | RegExp, timeoutMs = WAIT_MS): Promise<string> {
     const findMatch = (): string | undefined => {
       for (const text of [this.#stdout, this.#stderr]) {
@@ -130,7 +130,7 @@ export class Child {
     return findMatch() ?? '';
   }
 
-  /** As {@link printed}, for any condition on what was printed. */
+  /** Like {@link printed}, but waits for any condition on the output. */
   until(condition: () => boolean, what: string, timeoutMs = WAIT_MS): Promise<void> {
     return new Promise((resolve, reject) => {
       const done = (finish: () => void): void => {
@@ -155,7 +155,7 @@ export class Child {
   }
 }
 
-/** Runs a program to its end. Killed, and the promise rejected, after `timeoutMs`. */
+/** Runs a program to completion. After `timeoutMs`, kills it and rejects. */
 export async function run(
   program: string,
   args: readonly string[],

@@ -19,17 +19,17 @@ export interface MemberSpec {
   readonly peerUrl: string;
   readonly cwd: string;
   readonly dataDir: string;
-  /** `--initial-cluster` as it is now. */
+  /** Returns the current value for `--initial-cluster`. */
   readonly initialCluster: () => string;
   readonly flags: () => readonly string[];
 }
 
-/** One member's process, its ports and its directory. */
+/** A cluster member's process, ports and data directory. */
 export class ClusterMember {
   readonly name: string;
   readonly clientPort: number;
   readonly peerPort: number;
-  /** As it is advertised. */
+  /** The advertised peer URL, which may be that of a proxy. */
   readonly peerUrl: string;
   readonly cwd: string;
   readonly dataDir: string;
@@ -56,12 +56,12 @@ export class ClusterMember {
     return `127.0.0.1:${this.clientPort}`;
   }
 
-  /** The last one started, if any. */
+  /** The most recently started process, if any. */
   get process(): Child | undefined {
     return this.#child;
   }
 
-  /** 0: none. */
+  /** 0 if the member was never started. */
   get pid(): number {
     return this.#child?.pid ?? 0;
   }
@@ -70,10 +70,10 @@ export class ClusterMember {
     return this.#child?.running === true;
   }
 
-  /** Without waiting. A member that has data ignores the state and the cluster that it is given. */
+  /** Spawns the process without waiting for it. A member that has data ignores `state` and `--initial-cluster`. */
   start(state: 'new' | 'existing'): Child {
     if (this.running) throw new Error(`${this.name} runs already`);
-    // What it was first told it is told each time, as by a service's unit file.
+    // Every start gets the same --initial-cluster as the first, as it would from a unit file.
     if (this.#initialCluster === '') this.#initialCluster = this.#spec.initialCluster();
     const listen = (port: number): string => `http://127.0.0.1:${port}`;
     const client = listen(this.clientPort);
@@ -92,23 +92,23 @@ export class ClusterMember {
     return this.#child;
   }
 
-  /** kill -9. Data and ports stay. */
+  /** Sends SIGKILL. The member keeps its data and ports. */
   kill(): Promise<Exit> {
     return this.#running().end('SIGKILL');
   }
 
-  /** SIGTERM, and waits for the end. */
+  /** Sends SIGTERM and waits for the process to exit. */
   stop(): Promise<Exit> {
     return this.#running().end('SIGTERM');
   }
 
-  /** After {@link kill} or {@link stop}; resolves once it knows a leader. */
+  /** Starts the member again after {@link kill} or {@link stop}, and resolves once it knows a leader. */
   async restart(): Promise<void> {
     this.start('existing');
     await this.ready();
   }
 
-  /** SIGSTOP: it neither runs nor is gone. */
+  /** Suspends the process with SIGSTOP. Its connections stay open. */
   pause(): void {
     this.#running().signal('SIGSTOP');
   }
@@ -117,7 +117,7 @@ export class ClusterMember {
     this.#running().signal('SIGCONT');
   }
 
-  /** Resolves once it knows a leader; rejects with what it printed when it ends first, or after the bound. */
+  /** Resolves once the member knows a leader. Rejects with its output on timeout, or if it exits first. */
   async ready(timeoutMs = 30_000): Promise<void> {
     const child = this.#running();
     await Promise.race([
@@ -137,14 +137,14 @@ export class ClusterMember {
     return this.call(MaintenanceService.status, StatusRequest.create(), timeoutMs);
   }
 
-  /** Its answer, over a channel of its own; rejects with the refusal. */
+  /** Makes a unary gRPC call to this member, and rejects if the call fails. */
   async call<Q, R>(method: MethodDefinition<Q, R>, request: Q, timeoutMs = 10_000): Promise<R> {
     const result = await this.tryCall(method, request, timeoutMs);
     if ('response' in result) return result.response;
     throw new Error(`${method.path} of ${this.name}: ${result.code} ${result.details}`);
   }
 
-  /** As {@link ask}, but a refusal is an answer. */
+  /** Like {@link call}, but returns a gRPC error instead of rejecting. */
   tryCall<Q, R>(method: MethodDefinition<Q, R>, request: Q, timeoutMs = 10_000): Promise<UnaryResult<R>> {
     return unary(this.#client, method, request, timeoutMs);
   }

@@ -6,10 +6,12 @@ import { claimPort, eventually, scratch } from './daemon.js';
 import { PeerNetwork } from './peer-network.js';
 import { peer } from './peers.js';
 
-/** Whose clusters the tests run: `TEST_E2E_PEER=etcd` shows that what they ask for is no more than etcd does. */
+/** The implementation under test. `TEST_E2E_PEER=etcd` verifies that the tests expect no more than etcd provides. */
 export const CLUSTER_KIND: ClusterKind = process.env.TEST_E2E_PEER === 'etcd' ? 'etcd' : 'confetd';
 
-/** Of a test with a cluster: for machines on which others work too. On a quiet one none takes ten seconds. */
+/**
+ * The timeout of a test that runs a cluster. It allows for a busy machine: on an idle one, no test takes ten seconds.
+ */
 export const CLUSTER_TEST_TIMEOUT_MS = 90_000;
 
 export interface ClusterOptions {
@@ -18,22 +20,22 @@ export interface ClusterOptions {
   /** etcd's defaults are 100 and 1,000. */
   readonly heartbeatMs?: number;
   readonly electionMs?: number;
-  /** Puts {@link Cluster.wires} between the members. */
+  /** Routes peer traffic through {@link Cluster.network}, so that tests can inject network faults. */
   readonly proxied?: boolean;
   readonly token?: string;
-  /** Our members also render; unless asked for, they don't. */
+  /** Enables the renderer on confetd members. Off by default. */
   readonly renders?: boolean;
-  /** Further flags of a member; they go last, so they win. */
+  /** Extra flags for a member. They come last, so they override the defaults. */
   readonly args?: (name: string) => readonly string[];
-  /** Where a member's data goes; a new directory unless given. */
+  /** A member's data directory; by default a new temporary one. */
   readonly dataDir?: (name: string) => string | undefined;
 }
 
-/** Members as processes of their own on loopback: ours, or stock etcd's. */
+/** A cluster of confetd or etcd processes on the loopback interface. */
 export class Cluster {
   readonly kind: ClusterKind;
   readonly electionMs: number;
-  /** Between the members, where asked for. */
+  /** Carries the peer traffic if {@link ClusterOptions.proxied} is set. */
   readonly network: PeerNetwork;
   readonly #options: ClusterOptions;
   readonly #members: ClusterMember[] = [];
@@ -70,17 +72,17 @@ export class Cluster {
     return found;
   }
 
-  /** Comma-separated, as etcdctl wants them. */
+  /** The client endpoints, comma-separated for `--endpoints`. */
   get endpoints(): string {
     return this.#members.map(({ endpoint }) => endpoint).join(',');
   }
 
-  /** `--initial-cluster` as it is now. */
+  /** The value of `--initial-cluster` for the current members. */
   get initialCluster(): string {
     return this.#members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',');
   }
 
-  /** Resolves once all these members (unless given: those that run) know the same one of them as leader. */
+  /** Waits until all given members (by default, the running ones) agree on a leader among them, and returns it. */
   async waitForStableLeader(among?: readonly ClusterMember[], timeoutMs = 30_000): Promise<ClusterMember> {
     return eventually(
       async () => {
@@ -98,7 +100,7 @@ export class Cluster {
     );
   }
 
-  /** Who leads, as a majority of all members sees it. Waits for one. */
+  /** Waits until a majority of all members agrees on a leader, and returns it. */
   async leader(timeoutMs = 30_000): Promise<ClusterMember> {
     return eventually(
       async () => {
@@ -122,14 +124,14 @@ export class Cluster {
     );
   }
 
-  /** All but this one. */
+  /** Returns all members except the given one. */
   others(member: ClusterMember): readonly ClusterMember[] {
     return this.#members.filter((other) => other !== member);
   }
 
   /**
-   * Asks `by` to add a member with this name; its first start, with an empty directory, is the caller's. Asks again while the
-   * cluster is "unhealthy": until all have been connected for 5 s.
+   * Adds a member through `via`; the caller starts it. Retries while the cluster is "unhealthy", which it is until all
+   * members have been connected for 5 s.
    */
   async add(name: string, via: ClusterMember, isLearner = false): Promise<ClusterMember> {
     const member = await this.createMember(name);
@@ -148,19 +150,19 @@ export class Cluster {
     return member;
   }
 
-  /** Asks `by` to remove it. Its process and directory stay as they are. */
+  /** Removes a member through `via`, leaving its process and data directory alone. */
   async remove(member: ClusterMember, via: ClusterMember): Promise<void> {
     const ID = await this.idOf(member, via);
     await via.call(ClusterService.memberRemove, { ID });
     this.forget(member);
   }
 
-  /** It is a member no more. */
+  /** Drops a member from this object's list, without changing the cluster's membership. */
   forget(member: ClusterMember): void {
     this.#members.splice(this.#members.indexOf(member), 1);
   }
 
-  /** As the members' list has it: by its peer URL, which it has before its name. */
+  /** Looks up a member's ID by its peer URL, because an unstarted member has no name in the member list. */
   async idOf(member: ClusterMember, via: ClusterMember): Promise<bigint> {
     const { members } = await via.call(ClusterService.memberList, { linearizable: true });
     const found = members.find((entry: Member) => entry.peerURLs.includes(member.peerUrl));
@@ -168,26 +170,26 @@ export class Cluster {
     return found.ID;
   }
 
-  /** Stock etcdctl with these members' endpoints (unless given: all), run to its end. */
+  /** Runs the real etcdctl against the given members (by default, all). */
   etcdctl(args: readonly string[], among: readonly ClusterMember[] = this.#members): Promise<Result> {
     const endpoints = among.map(({ endpoint }) => endpoint).join(',');
     return run(peer('etcdctl') ?? 'etcdctl', ['--endpoints', endpoints, ...args]);
   }
 
-  /** The last of what each printed: for messages of failed tests. */
+  /** The tail of each member's output, for failure messages. */
   get output(): string {
     return this.#members
       .map(({ name, process }) => `--- ${name}\n${process?.output.slice(-3_000) ?? '(not started)'}`)
       .join('\n');
   }
 
-  /** Kills what runs. */
+  /** Kills all running members. */
   async close(): Promise<void> {
     await Promise.all(this.#members.map((member) => member.close()));
     await this.network.close();
   }
 
-  /** A member with ports and a directory, which nobody knows yet. */
+  /** Allocates ports and a directory for a new member, without starting it or changing the cluster's membership. */
   async createMember(name: string): Promise<ClusterMember> {
     const [clientPort, peerPort] = [await claimPort(), await claimPort()];
     const proxied = this.#options.proxied === true;

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { runConfetd, scratch, spawnConfetd, waitForFile, writeFiles } from './daemon.js';
 
-/** What someone who has replaced the word `confd` meets. */
+/** Creates a typical confd configuration directory, with one resource that renders the keys under /app. */
 export function confdir(resource = '', extra: Readonly<Record<string, string>> = {}): string {
   const directory = scratch();
   writeFiles(directory, {
@@ -39,5 +39,5 @@ export function daemonIn(
   return Object.assign(child, { renders });
 }
 
-/** What a daemon logs when it holds a file because its source may have lost the keys. */
+/** The log message for a file that is blocked because its source may have lost the keys. */
 export const KEYS_LOST = /weren't seen being deleted.*app\.out is kept .*--accept-source/;

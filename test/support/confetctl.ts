@@ -44,7 +44,7 @@ export class RunningCommand {
     return this.#stderr;
   }
 
-  /** Resolves once standard output holds the text. */
+  /** Resolves once standard output contains the text. */
   async printed(text: string): Promise<void> {
     await this.#until(() => this.stdout.includes(text));
   }
@@ -158,7 +158,7 @@ export async function program(
   };
 }
 
-/** Runs a real program that doesn't exit by itself until `mark` is in its output; resolves with what came before it. */
+/** Runs a long-lived program until `mark` appears in its output, and resolves with the output before it. */
 export async function printedBefore(
   mark: RegExp,
   path: string,

@@ -3,7 +3,7 @@ import { keyValueAt } from '../../src/store/mvcc/read/single-key.js';
 import type { Store } from '../../src/store/mvcc/store.js';
 import type { KeyValue } from '../../src/store/mvcc/types.js';
 
-/** The current pair of a key. */
+/** Returns the key-value pair of a key at the store's current revision. */
 export function currentPair({ tables, revision }: Store, key: ByteString): KeyValue | undefined {
   return keyValueAt(tables, key, revision, revision);
 }

@@ -11,19 +11,19 @@ export const CONFETCTL = join(ROOT, 'bin/confetctl.cjs');
 
 const directories: string[] = [];
 
-/** A directory that is gone after the test file. */
+/** Creates a temporary directory, which is removed after the test file. */
 export function scratch(): string {
   const directory = mkdtempSync(join(tmpdir(), 'confetd-test-'));
   directories.push(directory);
   return directory;
 }
 
-/** Removes what {@link scratch} has made. */
+/** Removes the directories that {@link scratch} created. */
 export function removeScratch(): void {
   for (const directory of directories.splice(0)) rmSync(directory, { recursive: true, force: true });
 }
 
-/** Writes files below a directory, making the directories they are in. */
+/** Writes files under a directory, creating parent directories as needed. */
 export function writeFiles(directory: string, files: Readonly<Record<string, string>>): void {
   for (const [name, text] of Object.entries(files)) {
     const path = join(directory, name);
@@ -32,12 +32,12 @@ export function writeFiles(directory: string, files: Readonly<Record<string, str
   }
 }
 
-// Below the range from which the kernel takes ports for outgoing connections, and each worker its own.
+// Each worker has its own range of ports, below the kernel's ephemeral range.
 const PORTS_PER_WORKER = 2_500;
 const BASE_PORT = 12_000 + Number(process.env.VITEST_POOL_ID ?? '1') * PORTS_PER_WORKER;
 let claimed = Math.floor(Math.random() * PORTS_PER_WORKER);
 
-/** A TCP port on loopback that nothing listens on, and that no other test of this worker is given soon. */
+/** Returns a free TCP port on loopback. Ports are handed out round-robin, so it won't be reused soon. */
 export async function claimPort(): Promise<number> {
   for (let attempt = 0; attempt < 200; attempt++) {
     const port = BASE_PORT + (claimed++ % PORTS_PER_WORKER);
@@ -56,17 +56,17 @@ export async function claimPort(): Promise<number> {
 }
 
 export interface DaemonOptions {
-  /** Go last, so they win over the defaults. */
+  /** Extra flags. They come last, so they override the defaults. */
   readonly args?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  /** Where it runs, and where its data goes; a new directory unless given. */
+  /** The working directory, which also contains the data directory; by default a new temporary one. */
   readonly cwd?: string;
   readonly dataDir?: string;
-  /** Told to clients and members instead of where it really listens: makes identities that don't depend on ports. */
+  /** URLs to advertise instead of the listen URLs, so that the member and cluster IDs don't depend on the ports. */
   readonly advertise?: { readonly client: string; readonly peer: string };
 }
 
-/** One confetd with a member, on free ports, as its own process. */
+/** A single-member confetd process on free ports. */
 export class Daemon {
   readonly clientPort: number;
   readonly peerPort: number;
@@ -83,14 +83,14 @@ export class Daemon {
     this.#child = this.#spawn();
   }
 
-  /** Resolves once it serves and is healthy. */
+  /** Starts a daemon and waits until it is healthy. */
   static async start(options: DaemonOptions = {}): Promise<Daemon> {
     const daemon = await Daemon.spawn(options);
     await daemon.healthy();
     return daemon;
   }
 
-  /** Without waiting: for daemons that are meant to refuse. */
+  /** Starts a daemon without waiting for it, for tests that expect the start to fail. */
   static async spawn(options: DaemonOptions = {}): Promise<Daemon> {
     return new Daemon([await claimPort(), await claimPort()], options.cwd ?? scratch(), options);
   }
@@ -108,7 +108,7 @@ export class Daemon {
     return this.#child;
   }
 
-  /** Resolves once /health says so; rejects with what was printed when the process ends first, or after the bound. */
+  /** Resolves once /health reports success. Rejects with the output on timeout, or if the process exits first. */
   async healthy(timeoutMs = 60_000): Promise<void> {
     const child = this.#child;
     await eventually(
@@ -121,25 +121,25 @@ export class Daemon {
     );
   }
 
-  /** kill -9. Data and ports stay. */
+  /** Sends SIGKILL. The daemon keeps its data and ports. */
   kill(): Promise<Exit> {
     return this.#child.end('SIGKILL');
   }
 
-  /** In good order. */
+  /** Shuts the daemon down gracefully with SIGTERM. */
   stop(): Promise<Exit> {
     return this.#child.end('SIGTERM');
   }
 
-  /** After {@link kill} or {@link stop}: the same directory and ports. */
+  /** Starts the daemon again after {@link kill} or {@link stop}, with the same directory and ports. */
   async restart(): Promise<void> {
     this.#child = this.#spawn();
     await this.healthy();
   }
 
   /**
-   * Runs confetctl in the process of the test, which takes a tenth of the time of a process of its own. The program
-   * itself is {@link confetctl}.
+   * Runs confetctl inside the test process, which is ten times faster than spawning it. To run the real executable, use
+   * the function {@link confetctl}.
    */
   async confetctl(...args: readonly string[]): Promise<Result> {
     const { confetctl: runHere } = await import('./confetctl.js');
@@ -164,7 +164,7 @@ export class Daemon {
   }
 }
 
-/** A confetd of any kind. */
+/** Spawns confetd with exactly these arguments. */
 export function spawnConfetd(args: readonly string[], options: ChildOptions = {}): Child {
   return new Child(process.execPath, [built(CONFETD), ...args], options);
 }
@@ -192,7 +192,7 @@ function built(program: string): string {
   return program;
 }
 
-/** Thrown inside {@link eventually}: trying again is in vain. */
+/** Makes {@link eventually} fail at once instead of retrying. */
 class PermanentError extends Error {}
 
 export interface WaitOptions {
@@ -201,8 +201,8 @@ export interface WaitOptions {
 }
 
 /**
- * Tries until it doesn't throw: for states that only polling shows, such as another program's file or port. Pauses longer
- * after attempts that take long, or they would use the processor time that others need to get there.
+ * Retries `attempt` until it doesn't throw, for state that can only be polled, such as another program's file or port.
+ * The delay grows with the duration of an attempt, so that polling doesn't starve the process under test of CPU.
  */
 export async function eventually<T>(attempt: () => T | Promise<T>, options: WaitOptions = {}): Promise<T> {
   const { timeoutMs = WAIT_MS, what = () => '' } = options;
@@ -220,7 +220,7 @@ export async function eventually<T>(attempt: () => T | Promise<T>, options: Wait
   }
 }
 
-/** Resolves with the file's text once it fits. */
+/** Polls a file until its content satisfies the predicate, and returns that content. */
 export function waitForFile(
   path: string,
   predicate: (text: string) => boolean,

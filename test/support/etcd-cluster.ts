@@ -9,12 +9,12 @@ import { peer } from './peers.js';
 
 const url = (port: number): string => `http://127.0.0.1:${port}`;
 
-/** Members talk to each other through proxies, which know who speaks: so one can be cut off from the others. */
+/** A proxy in front of a member's peer port. It identifies senders by `X-Server-From`, so it can partition members. */
 class PeerProxy {
   readonly #server: Server;
   readonly #target: number;
   readonly #links = new Set<{ readonly from: string; readonly sockets: readonly Socket[] }>();
-  /** Whose connections are refused: member IDs in hex, `*` for everybody's. */
+  /** The hexadecimal IDs of the members whose connections are dropped, or `*` for all. */
   blocked: ReadonlySet<string> = new Set();
 
   private constructor(target: number) {
@@ -71,7 +71,7 @@ function destroyAll(sockets: readonly Socket[]): void {
   for (const socket of sockets) socket.destroy();
 }
 
-/** One member of an {@link EtcdCluster}, as its own process. */
+/** One member process of an {@link EtcdCluster}. */
 export class EtcdMember {
   readonly endpoint: string;
   readonly #argv: readonly string[];
@@ -89,7 +89,7 @@ export class EtcdMember {
     this.#child = spawn(this.#program, this.#argv, { stdio: 'ignore' });
   }
 
-  /** kill -9; its data stays. */
+  /** Sends SIGKILL. The member keeps its data. */
   async kill(): Promise<void> {
     const child = this.#child;
     this.#child = undefined;
@@ -98,7 +98,7 @@ export class EtcdMember {
     await once(child, 'exit');
   }
 
-  /** It hangs: its connections stay open, and nothing answers. */
+  /** Simulates a hang: the member's connections stay open, but it doesn't respond. */
   freeze(): void {
     this.#child?.kill('SIGSTOP');
   }
@@ -119,7 +119,7 @@ export class EtcdMember {
   }
 }
 
-/** A real etcd of several members on loopback. Elections take less than a second. */
+/** A real multi-member etcd cluster on loopback. Elections take less than a second. */
 export class EtcdCluster {
   readonly members: readonly EtcdMember[];
   readonly #proxies: readonly PeerProxy[];
@@ -161,7 +161,7 @@ export class EtcdCluster {
     return this.members.map(({ endpoint }) => endpoint);
   }
 
-  /** By its endpoint. */
+  /** Finds a member by its client endpoint. */
   member(endpoint: string | undefined): EtcdMember {
     const member = this.members.find((item) => item.endpoint === endpoint);
     if (member === undefined) throw new Error(`no member serves ${endpoint}`);
@@ -172,7 +172,7 @@ export class EtcdCluster {
     await Promise.all(this.members.map((member) => member.healthy()));
   }
 
-  /** No message passes between this member and the others; clients reach all of them. */
+  /** Partitions a member from its peers. Clients can still reach all members. */
   isolate(member: EtcdMember): void {
     const at = this.members.indexOf(member);
     const id = this.#ids[at] ?? '';
@@ -192,7 +192,7 @@ export class EtcdCluster {
   }
 }
 
-/** In hex, as members name each other. */
+/** Returns a member's ID in hexadecimal, as in `X-Server-From`. */
 async function memberId({ endpoint }: EtcdMember): Promise<string> {
   const response = await fetch(`http://${endpoint}/v3/maintenance/status`, { method: 'POST', body: '{}' });
   const [, id = '0'] = /"member_id":"(\d+)"/.exec(await response.text()) ?? [];

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { peer } from './peers.js';
 
-/** A real etcd of one member, for tests that compare with it or read from it. */
+/** A real single-member etcd, for tests that compare with it or read from it. */
 export interface RealEtcd {
   /** `127.0.0.1:PORT` */
   readonly endpoint: string;
@@ -15,7 +15,7 @@ export interface RealEtcd {
   kill(): Promise<void>;
   /** Starts it again after {@link kill}; with `wipe`, as a new cluster on the same port. */
   restart(wipe?: { token: string }): Promise<void>;
-  /** Ends it and removes its data. */
+  /** Kills it and removes its data. */
   stop(): Promise<void>;
 }
 
@@ -31,14 +31,14 @@ export async function freePort(): Promise<number> {
   return address.port;
 }
 
-/** Starts a real etcd and waits until it serves. Its extra arguments go last. */
+/** Starts a real etcd and waits until it is healthy. The extra arguments override the defaults. */
 export function startEtcd(...extra: readonly string[]): Promise<RealEtcd> {
   const program = peer('etcd');
   if (program === undefined) throw new Error('etcd is not installed: skip this test with peer()');
   return startEtcdProgram(program, ...extra);
 }
 
-/** The same for one of several installed versions. */
+/** Like {@link startEtcd}, with a specific etcd executable. */
 export async function startEtcdProgram(program: string, ...extra: readonly string[]): Promise<RealEtcd> {
   const directory = await mkdtemp(join(tmpdir(), 'confetd-etcd-'));
   const dataDir = join(directory, 'data');

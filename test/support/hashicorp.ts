@@ -11,7 +11,7 @@ export interface DevServer {
   stop(): Promise<unknown>;
 }
 
-/** With ACLs that deny by default. */
+/** Starts Consul with ACLs that deny by default. */
 export async function startConsul(program: string): Promise<DevServer> {
   const [http, server, lan] = [await claimPort(), await claimPort(), await claimPort()];
   const settings = [
@@ -22,10 +22,10 @@ export async function startConsul(program: string): Promise<DevServer> {
   return await start(program, args, http, 'x-consul-token', 'acl/token/self');
 }
 
-/** With KV version 2 at `secret/`. */
+/** Starts Vault with a KV version 2 engine at `secret/`. */
 export async function startVault(program: string): Promise<DevServer> {
   const port = await claimPort();
-  // Vault takes the next port for its cluster.
+  // Vault uses the next port for cluster traffic.
   await claimPort();
   const args = [
     'server',

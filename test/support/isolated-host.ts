@@ -8,7 +8,7 @@ import { scratch, writeFiles } from './daemon.js';
 export const CAN_ISOLATE =
   process.getuid?.() === 0 && spawnSync('unshare', ['--mount', '--net', 'true']).status === 0;
 
-/** A network and accounts of its own, in namespaces: tests can add addresses and users without changing this machine. */
+/** Network and mount namespaces in which tests can add addresses and users without changing this machine. */
 export class IsolatedHost {
   readonly #holder: Child;
 
@@ -30,7 +30,7 @@ export class IsolatedHost {
     return new IsolatedHost(holder);
   }
 
-  /** Names its network namespace, as in `ip link set DEVICE netns PID`. */
+  /** A PID that identifies the network namespace, as in `ip link set DEVICE netns PID`. */
   get pid(): number {
     return this.#holder.pid;
   }

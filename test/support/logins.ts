@@ -6,7 +6,7 @@ import { Passwords } from '../../src/store/auth/passwords.js';
 import { SimpleTokens } from '../../src/store/auth/simple-tokens.js';
 import type { Logins } from '../../src/store/auth/tokens.js';
 
-/** Hashes that look like bcrypt's and take no time. */
+/** A fast fake of bcrypt, whose hashes have the same format. */
 export class QuickBcrypt implements Bcrypt {
   /** Number of passwords that were checked. */
   checked = 0;

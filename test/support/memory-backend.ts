@@ -17,11 +17,11 @@ import { EMPTY_VALUE } from '../../src/store/mvcc/record.js';
 const CHUNK_BYTES = 64 * 1024;
 
 export interface MemoryBackendOptions {
-  /** How long a write takes. Nothing of it is there before; a process that ends meanwhile has lost it. */
+  /** Awaited before each write is applied, to simulate latency. A crash during the wait loses the whole write. */
   readonly writing?: () => Promise<void>;
 }
 
-/** The state in memory, for simulation and tests. It outlives the stores opened on it, as a disk does. */
+/** An in-memory backend for simulations and tests. Like a disk, it outlives the stores that are opened on it. */
 export class MemoryBackend implements Backend {
   readonly #tables = new Map<TableName, OrderedMap<Buffer>>(TABLES.map((name) => [name, orderedMap()]));
   readonly #writing: () => Promise<void>;
@@ -81,7 +81,7 @@ export class MemoryBackend implements Backend {
 
   async close(): Promise<void> {}
 
-  /** The state that a {@link copy} holds. */
+  /** Creates a backend from the bytes of a {@link copy}. */
   static async import(
     chunks: AsyncIterable<Buffer>,
     options: MemoryBackendOptions = {},
@@ -130,7 +130,7 @@ export class MemoryBackend implements Backend {
   }
 }
 
-/** LMDB refuses to write an empty key. */
+/** LMDB rejects empty keys, so this backend does too. */
 function checkRowKey(table: TableName, key: string): void {
   assert(key.length > 0, `an empty key in table ${table}`);
 }

@@ -8,7 +8,7 @@ export interface Sample {
 
 export interface Metrics {
   readonly samples: readonly Sample[];
-  /** By the name of the metric: `counter`, `gauge`, `histogram` or `summary`. */
+  /** The type of each metric, by name: `counter`, `gauge`, `histogram` or `summary`. */
   readonly types: ReadonlyMap<string, string>;
 }
 

@@ -5,8 +5,8 @@ import { type Result, run } from './child.js';
 import { writeFiles } from './daemon.js';
 
 /**
- * A new machine: its own /etc, /tmp and /var/log, and a loopback interface on which all ports are free. It ends with the
- * script. Takes a directory, which becomes /mnt, and the checkout.
+ * Sets up a sandbox with its own /etc, /tmp, /var/log and loopback interface, which lasts until the test's script
+ * exits. The arguments are the directory to mount at /mnt and the checkout.
  */
 const MACHINE = `set -eu
 ip link set lo up
@@ -29,7 +29,7 @@ export function canEnterMachine(): boolean {
   return false;
 }
 
-/** Runs a bash script on a new machine, where `directory` is /mnt; what is in its bin can be called. */
+/** Runs a bash script in the sandbox. `directory` is mounted at /mnt, and its `bin` is in PATH. */
 export async function onNewMachine(
   directory: string,
   script: string,

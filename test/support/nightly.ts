@@ -1,8 +1,8 @@
-/** Nightly runs take more time, compare with a real etcd and try new seeds; any other run can be repeated as it was. */
+/** Nightly runs take longer, compare with a real etcd and use new seeds. All other runs are reproducible. */
 export const NIGHTLY = process.env.TEST_NIGHTLY === '1';
 
-/** How often a test repeats something: other runs than the nightly ones do a quarter of it. */
+/** Scales a number of iterations: all of them in nightly runs, otherwise a quarter. */
 export const repeats = (count: number): number => (NIGHTLY ? count : Math.ceil(count / 4));
 
-/** For tests with random input, which print it: TEST_SEED repeats a run. */
+/** The seed of randomized tests, which print it. Set TEST_SEED to reproduce a run. */
 export const SEED = Number(process.env.TEST_SEED ?? (NIGHTLY ? Date.now() % 100_000 : 1));

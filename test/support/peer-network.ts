@@ -3,8 +3,8 @@ import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 
 /**
- * A link is one way: what `from` sends to `to`. `held`: nothing arrives, nobody is told, and what was sent comes late, as
- * when packets are lost until they aren't. `reset`: connections break, and new ones too.
+ * The state of one direction of a link. `stalled` silently delays all data until the link is healed, like packet loss
+ * that TCP later repairs. `reset` resets existing and new connections.
  */
 export type LinkState = 'open' | 'stalled' | 'reset';
 
@@ -14,8 +14,8 @@ export interface ProxyTarget {
 }
 
 /**
- * The wires between members: one listener in front of each member's peer port, which it advertises instead of its own.
- * Who dials is found by the process that owns the other end (Linux).
+ * Injects network faults between members. It runs a TCP proxy in front of each member's peer port, whose address the
+ * member advertises. The dialing member is identified by the process that owns the socket, which works only on Linux.
  */
 export class PeerNetwork {
   readonly #links = new Map<string, LinkState>();
@@ -24,13 +24,13 @@ export class PeerNetwork {
   readonly #memberName: (pid: number) => string | undefined;
   readonly #pids: () => readonly number[];
 
-  /** `processes`: the members' names by their process IDs, as they are now. */
+  /** `processes` returns the current names of the members by PID. */
   constructor(processes: () => ReadonlyMap<number, string>) {
     this.#pids = () => [...processes().keys()];
     this.#memberName = (pid) => processes().get(pid);
   }
 
-  /** A listener in front of a member; its port. */
+  /** Starts a proxy in front of a member, and returns its port. */
   async listen(target: ProxyTarget): Promise<number> {
     const server = createServer({ pauseOnConnect: true, allowHalfOpen: false }, (socket) =>
       this.#accept(socket, target),
@@ -43,13 +43,13 @@ export class PeerNetwork {
     return address.port;
   }
 
-  /** One way only. */
+  /** Sets the state of one direction of a link. */
   set(from: string, to: string, state: LinkState): void {
     this.#links.set(`${from}>${to}`, state);
     for (const connection of [...this.#connections]) connection.update();
   }
 
-  /** Both ways. */
+  /** Breaks both directions of a link. */
   cut(first: string, second: string, state: Exclude<LinkState, 'open'>): void {
     this.set(first, second, state);
     this.set(second, first, state);
@@ -67,7 +67,7 @@ export class PeerNetwork {
 
   #accept(socket: Socket, target: ProxyTarget): void {
     const pid = findOwner(socket.remotePort ?? 0, socket.localPort ?? 0, this.#pids());
-    // Gone already, or not a member: nobody's wire leads here.
+    // The dialer has already exited, or isn't a member.
     const dialer = pid === undefined ? undefined : this.#memberName(pid);
     if (dialer === undefined) {
       socket.on('error', () => {});
@@ -92,7 +92,7 @@ interface Links {
   readonly closed: () => void;
 }
 
-/** One connection of a dialer to a target. It is made once both ways are open, as a TCP handshake is. */
+/** A proxied connection. Like a TCP handshake, it is established only when both directions are open. */
 class Connection {
   readonly #client: Socket;
   readonly #port: number;
@@ -112,7 +112,7 @@ class Connection {
     });
   }
 
-  /** At what its links are now. */
+  /** Applies the current link states. */
   update(): void {
     const [outbound, inbound] = [this.#links.outbound(), this.#links.inbound()];
     if (outbound === 'reset' || inbound === 'reset') {
@@ -150,7 +150,9 @@ class Connection {
   }
 }
 
-/** One way of a connection: bytes and their end, unless it is held. Its memory is bounded by two sockets' buffers. */
+/**
+ * Forwards one direction of a connection unless it is stalled. Backpressure bounds its memory to the socket buffers.
+ */
 class Pipe {
   readonly #from: Socket;
   readonly #to: Socket;
@@ -179,16 +181,16 @@ class Pipe {
 
   update(): void {
     if (this.#isStalled()) this.#from.pause();
-    // The end comes behind the bytes: what is written is flushed first.
+    // Flush pending data before closing.
     else if (this.#ended) this.#to.destroySoon();
     else if (!this.#full) this.#from.resume();
   }
 }
 
-/** Which of the processes holds the connection from `localPort` to `remotePort` of loopback; undefined: none of them. */
+/** Finds which of the processes owns the loopback connection from `localPort` to `remotePort`, if any. */
 function findOwner(localPort: number, remotePort: number, pids: readonly number[]): number | undefined {
   const address = (port: number): string => `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')}`;
-  // A program may have opened it as IPv6: the kernel then lists it in the other table.
+  // The kernel lists sockets that were opened as IPv6 in a separate table.
   const mapped = (port: number): string => `0000000000000000FFFF0000${address(port)}`;
   const inode =
     findInode('/proc/net/tcp', address(localPort), address(remotePort)) ??

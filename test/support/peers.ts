@@ -68,7 +68,7 @@ function find(name: PeerName): string | undefined {
   return findIn([builtDirectory()], name) ?? installed(name);
 }
 
-/** Not one that `npm run peers` has built, even if CI has added that directory to PATH. */
+/** Finds a system-wide installation, ignoring the builds of `npm run peers` even if CI has added them to PATH. */
 function installed(name: PeerName | 'confd' | 'consul' | 'vault'): string | undefined {
   const postgresql = existsSync(POSTGRESQL_VERSIONS) ? readdirSync(POSTGRESQL_VERSIONS) : [];
   const directories = [
@@ -152,7 +152,7 @@ export function pythonWith(module: 'etcd' | 'etcd3'): string | undefined {
   return missing(`python-${module} is not installed (apt-get install python3-${module})`);
 }
 
-/** Builds clients of etcd; undefined, with a printed reason, where there is none. */
+/** The Go compiler, for building etcd clients; undefined, with a printed reason, if it isn't installed. */
 export function goCompiler(): string | undefined {
   return spawnSync('go', ['version']).status === 0 ? 'go' : missing('go is not installed');
 }
@@ -168,12 +168,12 @@ export function benchPeer(directory: string, program: string): string | undefine
   return findIn([join(peersDirectory(), directory)], program);
 }
 
-/** Whether all of them are there; each one that isn't is printed (or throws, see {@link peer}). */
+/** Returns whether all the programs are installed, and reports each missing one as {@link peer} does. */
 export function peers(...names: readonly PeerName[]): boolean {
   return names.map((name) => peer(name)).every((path) => path !== undefined);
 }
 
-/** As in `3.6.17`; undefined where there is no etcd. */
+/** The version of the reference etcd, such as `3.6.17`; undefined if etcd isn't installed. */
 export function etcdVersion(): string | undefined {
   const path = find('etcd');
   if (path === undefined) return undefined;

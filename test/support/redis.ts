@@ -11,16 +11,16 @@ export interface Redis {
   readonly node: string;
   put(key: string, value: string): Promise<void>;
   delete(key: string): Promise<void>;
-  /** kill -9; the port stays. */
+  /** Sends SIGKILL. The port stays reserved. */
   kill(): Promise<void>;
-  /** After {@link kill}, empty. */
+  /** Starts an empty server on the same port after {@link kill}. */
   restart(): Promise<void>;
   stop(): Promise<void>;
-  /** Any command. */
+  /** Sends any Redis command. */
   command(...words: readonly string[]): Promise<unknown>;
 }
 
-/** Debian's redis-server, in memory alone, with keyspace notifications unless `args` say otherwise. */
+/** Starts redis-server without persistence, and with keyspace notifications unless `args` override that. */
 export async function startRedis(...args: readonly string[]): Promise<Redis> {
   const port = await claimPort();
   const directory = scratch();

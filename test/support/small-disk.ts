@@ -3,7 +3,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { scratch } from './daemon.js';
 
-/** A directory of its own size, so that it can be full; undefined, with a printed reason, where none can be made. */
+/** Mounts a small tmpfs that a test can fill up. Returns undefined and prints the reason if mounting fails. */
 export function smallDisk(megabytes: number): string | undefined {
   const directory = join(scratch(), 'disk');
   mkdirSync(directory);

@@ -1,12 +1,12 @@
 import { stripVTControlCharacters } from 'node:util';
 
-/** Draws what terminals have shown as an SVG, whose animation needs only CSS. It ends with all text on the screen. */
+/** Renders a terminal session as an SVG that is animated with CSS alone. The last frame shows all text. */
 
 export const PROMPT = '$ ';
 
-/** Text that appears at once, or a command that is typed behind its prompt. */
+/** Output that appears at once, or a command that is typed after its prompt. */
 export interface Step {
-  /** The index of its terminal. */
+  /** The index of the terminal that shows it. */
   readonly pane: number;
   readonly lines: readonly string[];
   readonly isTyped?: boolean;
@@ -19,7 +19,7 @@ const MARGIN = 14;
 const TITLE = 26;
 const TYPING_SECONDS = 0.03;
 const PAUSE_SECONDS = 0.7;
-/** After the output of a command, to read it. */
+/** The pause after a command's output, so that viewers can read it. */
 const READING_SECONDS = 3;
 
 const STYLE = `
@@ -37,18 +37,18 @@ text { font: ${FONT_SIZE}px ui-monospace, SFMono-Regular, Menlo, Consolas, "Deja
 const escaped = (text: string): string =>
   text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
 
-/** A line with its colours, which are given as `ESC [ NUMBER m`. */
+/** Draws a line, with the colors of its `ESC [ NUMBER m` sequences. */
 function drawLine(line: string, x: number, y: number): string {
   const columns = stripVTControlCharacters(line).length;
   const parts = line.split('\u001b[').map((part, at) => {
     const [, style = '', text = part] = (at > 0 && /^(\d+)m(.*)$/.exec(part)) || [];
-    // 22 and 39 end what was begun.
+    // 22 and 39 reset the weight and the color.
     return ['', '22', '39'].includes(style) || text === ''
       ? escaped(text)
       : `<tspan class="s${style}">${escaped(text)}</tspan>`;
   });
   if (stripVTControlCharacters(line).trim() === '') return '';
-  // The same width in every font.
+  // textLength makes the width independent of the font.
   return `<text x="${x}" y="${y}" textLength="${(columns * COLUMN).toFixed(1)}">${parts.join('')}</text>\n`;
 }
 
@@ -76,7 +76,7 @@ export function terminalSvg(label: string, titles: readonly string[], steps: rea
     const duration = typed * TYPING_SECONDS;
     if (isTyped) seconds += duration + PAUSE_SECONDS;
     else if (steps[at + 1]?.isTyped) seconds += READING_SECONDS;
-    // Moves away from the text, one column after another.
+    // A rectangle that uncovers the text column by column, to simulate typing.
     const cover = isTyped
       ? `<rect class="cover" x="${MARGIN + PROMPT.length * COLUMN}" y="${y - ROW + 4}" width="${(typed * COLUMN).toFixed(1)}" height="${ROW}" style="animation-delay:${begin}s;animation-duration:${duration.toFixed(2)}s;animation-timing-function:steps(${typed})"/>\n`
       : '';

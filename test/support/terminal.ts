@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
 import { Child, type ChildOptions } from './child.js';
 
-/** util-linux's, which every Debian has. */
+/** script(1) from util-linux, which every Debian system has. */
 const SCRIPT = '/usr/bin/script';
 export const hasTerminals = existsSync(SCRIPT);
 
@@ -12,8 +12,9 @@ export interface TerminalSize {
 }
 
 /**
- * A line for /bin/sh on a terminal of its own. The child is the terminal: its end closes it. All that was shown is in its
- * standard output, after the process ID of the program that the line ends with.
+ * Runs a /bin/sh command line on a new pseudo-terminal, which closes when the returned child exits. The child's
+ * standard output is the PID of the shell (or of the program that it execs), followed by everything the terminal
+ * showed.
  */
 export function onTerminal(
   line: string,
@@ -29,12 +30,12 @@ export async function pidOf(terminal: Child): Promise<number> {
 
 const CLEAR = '\r\u001b[2K';
 
-/** The lines that stay on the screen, with their colours. */
+/** Returns the lines that remain on the screen after erasures, with their colors. */
 export function remainingLines(output: string): string[] {
   return output.split(/\r?\n/).map((line) => line.split(CLEAR).at(-1) ?? '');
 }
 
-/** The text that stays on the screen, without colours. */
+/** Returns the text that remains on the screen after erasures, without colors. */
 export function remaining(output: string): string {
   return stripVTControlCharacters(remainingLines(output).join('\n'));
 }

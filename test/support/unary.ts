@@ -1,6 +1,6 @@
 import { Client, credentials, status as grpcStatus, Metadata, type MethodDefinition } from '@grpc/grpc-js';
 
-/** A gRPC code of a refusal or of what went wrong on the way. */
+/** The gRPC status of a call that the server rejected or that failed in transit. */
 export interface UnaryFailure {
   readonly code: number;
   readonly details: string;
@@ -8,7 +8,7 @@ export interface UnaryFailure {
 
 export type UnaryResult<R> = { readonly response: R } | UnaryFailure;
 
-/** A channel that tries again soon: its server comes and goes. */
+/** Creates a channel with a short reconnect backoff, because tests restart its server. */
 export function channelTo(endpoint: string): Client {
   return new Client(endpoint, credentials.createInsecure(), {
     'grpc.enable_channelz': 0,
@@ -21,7 +21,7 @@ export function channelTo(endpoint: string): Client {
   });
 }
 
-/** One call with a deadline of its own; never rejects. */
+/** Makes a unary call with a deadline. Returns errors instead of rejecting. */
 export function unary<Q, R>(
   client: Client,
   { path, requestSerialize, responseDeserialize }: MethodDefinition<Q, R>,

@@ -4,18 +4,18 @@ import { MemberHistory } from './member-history.js';
 import { verify } from './verify.js';
 import { Workload } from './workload.js';
 
-/** etcd ends itself by the signal that it was sent. */
+/** After a graceful shutdown, etcd re-raises the signal that it received. */
 const IN_GOOD_ORDER = CLUSTER_KIND === 'etcd' ? { code: null, signal: 'SIGTERM' } : { code: 0, signal: null };
 
-describe('members that end', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
+describe('member crashes and restarts', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   let cluster: Cluster;
   afterEach(() => cluster?.close());
 
-  test('kill -9 of the leader under load: the others go on, and it comes back with what it missed', async () => {
+  test('kill -9 of the leader under load: the others keep serving, and it catches up after a restart', async () => {
     cluster = await Cluster.start();
     const workload = await new Workload(cluster).start();
     const leader = await cluster.leader();
-    // Whoever watches through a survivor sees everything, once and in order.
+    // A watch on a surviving member must deliver every event once and in order.
     const live = await Promise.all(cluster.others(leader).map((member) => MemberHistory.open(member)));
     await leader.kill();
     await workload.writes(300);
@@ -26,7 +26,7 @@ describe('members that end', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
     expect(workload.longestGapMs).toBeLessThan(5_000);
   });
 
-  test('kill -9 of all three under load: all comes back', async () => {
+  test('kill -9 of all three members under load loses no acknowledged write', async () => {
     cluster = await Cluster.start();
     const workload = await new Workload(cluster).start();
     await workload.writes(300);
@@ -38,18 +38,18 @@ describe('members that end', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
     await verify('kill -9 of all three', cluster, workload);
   });
 
-  test('a rolling restart by SIGTERM: leadership is handed over before, writes hardly pause', async () => {
+  test('a rolling restart with SIGTERM transfers leadership first, so writes barely pause', async () => {
     cluster = await Cluster.start({ heartbeatMs: 100, electionMs: 1_000 });
     const workload = await new Workload(cluster).start();
     const leader = await cluster.leader();
-    // The leader not last: a cluster that elects because its leader is gone would wait an election timeout.
+    // Stop the leader in the middle. Without a leadership transfer, writes would pause for an election timeout.
     for (const member of [
       ...cluster.others(leader).slice(1),
       leader,
       ...cluster.others(leader).slice(0, 1),
     ]) {
       expect(await member.stop()).toEqual(IN_GOOD_ORDER);
-      // It doesn't wait for the other members to close their connections.
+      // Shutdown doesn't wait for the other members to close their connections.
       expect(member.process?.output).not.toContain('did not end in time');
       await workload.writes(100);
       await member.restart();

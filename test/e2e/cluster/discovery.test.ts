@@ -19,7 +19,7 @@ const ETCD: Program = {
   start: (args) => new Child(etcd ?? 'etcd', args, { cwd: scratch() }),
 };
 
-/** A running service with one member; its client URL. */
+/** Starts a single-member discovery service, and returns its client URL. */
 async function serve(program: Program): Promise<string> {
   if (program === CONFETD) return (await Daemon.start({ args: ['--no-render'] })).url;
   const [client, peer] = [`http://127.0.0.1:${await claimPort()}`, `http://127.0.0.1:${await claimPort()}`];
@@ -56,7 +56,7 @@ describe.each([
 ])('discovery', (service, program) => {
   const isSkipped = etcd === undefined && [service, program].includes(ETCD);
   test.skipIf(isSkipped)(
-    `three members of ${program.name} find each other through ${service.name}; a fourth is refused`,
+    `three members of ${program.name} find each other through ${service.name}; a fourth is rejected`,
     async () => {
       const token = `${await serve(service)}/v2/keys/discovery/6c007a14875d53d9`;
       await fetch(`${token}/_config/size`, { method: 'PUT', body: new URLSearchParams({ value: '3' }) });
@@ -73,7 +73,7 @@ describe.each([
           what: () => members.map(({ process }) => process.output.slice(-2_000)).join('\n'),
         },
       );
-      // Without --discovery-fallback exit, a stock etcd becomes a proxy: it has to understand the members' lists.
+      // Without --discovery-fallback exit, etcd falls back to a proxy, which must be able to parse our member list.
       if (etcd !== undefined && program === CONFETD) {
         const proxy = `${(await member(ETCD, 'p', ['-discovery', token])).client}/v2/keys/a`;
         await eventually(

@@ -6,7 +6,7 @@ import { confetctl, eventually } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 
 describe.skipIf(peer('etcdctl') === undefined)(
-  'etcdctl on a cluster: any member will do',
+  'etcdctl works against any member of a cluster',
   { timeout: CLUSTER_TEST_TIMEOUT_MS },
   () => {
     let cluster: Cluster;
@@ -17,7 +17,7 @@ describe.skipIf(peer('etcdctl') === undefined)(
     beforeAll(async () => {
       cluster = await Cluster.start();
       await find();
-      // They tell each other their names once they have a leader.
+      // Members publish their names only once there is a leader.
       await eventually(async () => expect(await ctl(leader, 'member', 'list')).not.toContain('unstarted'), {
         timeoutMs: 20_000,
       });
@@ -32,7 +32,7 @@ describe.skipIf(peer('etcdctl') === undefined)(
       [one, two] = cluster.others(leader) as [ClusterMember, ClusterMember];
     }
 
-    /** Standard output, where it must succeed. */
+    /** Runs etcdctl and returns its standard output. Throws if it fails. */
     async function ctl(by: ClusterMember, ...args: readonly string[]): Promise<string> {
       return succeeded(await cluster.etcdctl(args, [by]), args);
     }
@@ -49,7 +49,7 @@ describe.skipIf(peer('etcdctl') === undefined)(
       return child;
     }
 
-    test('what is put through one is read through all, at once', async () => {
+    test('a put through one member is immediately readable through all', async () => {
       for (const by of cluster.members) {
         expect(await ctl(by, 'put', 'shared', by.name)).toBe('OK\n');
         for (const reader of cluster.members)
@@ -57,7 +57,7 @@ describe.skipIf(peer('etcdctl') === undefined)(
       }
     });
 
-    test('member list is the same everywhere, and what confetctl prints', async () => {
+    test('member list is identical on all members, and in confetctl', async () => {
       const lists = await Promise.all(cluster.members.map((by) => ctl(by, 'member', 'list')));
       expect(new Set(lists).size).toBe(1);
       const lines = lists[0]?.trimEnd().split('\n') ?? [];
@@ -83,7 +83,7 @@ describe.skipIf(peer('etcdctl') === undefined)(
       ]) {
         const states = await eventually(async () => {
           const text = succeeded(await run(), ['endpoint', 'status', '--cluster']);
-          // IDs are beyond what JSON.parse keeps exact.
+          // JSON.parse would round the 64-bit IDs.
           const all = JSON.parse(text.replaceAll(/"(leader|member_id|cluster_id)":(\d+)/g, '"$1":"$2"'));
           if (new Set(all.map(({ Status }: State) => Status.header.revision)).size !== 1)
             throw new Error('not yet');
@@ -111,7 +111,7 @@ describe.skipIf(peer('etcdctl') === undefined)(
       expect(new Set(hashes.map((line) => line.split(', ')[1])).size).toBe(1);
     });
 
-    test('a lease granted through one is renewed, told and revoked through the others', async () => {
+    test('a lease granted through one member can be renewed, inspected and revoked through the others', async () => {
       const id =
         /^lease ([0-9a-f]+) granted with TTL\(60s\)/.exec(await ctl(one, 'lease', 'grant', '60'))?.[1] ?? '';
       await ctl(two, 'put', 'leased', 'x', '--lease', id);
@@ -131,7 +131,7 @@ describe.skipIf(peer('etcdctl') === undefined)(
       }
     });
 
-    test('a watch through a follower tells what is put through the others', async () => {
+    test('a watch on a follower delivers writes made through the other members', async () => {
       const watch = start(one, 'watch', '--prefix', 'watched/');
       await eventually(async () => {
         await ctl(two, 'put', 'watched/a', '1');
@@ -143,7 +143,7 @@ describe.skipIf(peer('etcdctl') === undefined)(
       await watch.printed('DELETE\nwatched/b\n');
     });
 
-    test('a lock held through one member is waited for through another', async () => {
+    test('a lock held through one member blocks a client of another', async () => {
       const first = start(one, 'lock', 'mutex');
       await first.printed(/^mutex\/[0-9a-f]+\n/);
       const second = start(two, 'lock', 'mutex');
@@ -158,7 +158,7 @@ describe.skipIf(peer('etcdctl') === undefined)(
       await second.printed(/^mutex\/[0-9a-f]+\n/);
     });
 
-    test('a compaction through a follower is everybody’s', async () => {
+    test('a compaction through a follower applies to all members', async () => {
       const { header } = JSON.parse(await ctl(one, 'put', 'compacted', '1', '-w', 'json'));
       await ctl(one, 'put', 'compacted', '2');
       expect(await ctl(one, 'compact', String(header.revision + 1))).toContain('compacted revision');
@@ -174,7 +174,7 @@ describe.skipIf(peer('etcdctl') === undefined)(
       }
     });
 
-    test('move-leader: to whom it was told, in the next term, and only by the leader', async () => {
+    test('move-leader transfers leadership to the target in the next term, and only the leader accepts it', async () => {
       const id = async (member: ClusterMember): Promise<string> =>
         (await cluster.idOf(member, member)).toString(16);
       const refused = await cluster.etcdctl(['move-leader', await id(two)], [one]);
@@ -199,17 +199,17 @@ describe.skipIf(peer('etcdctl') === undefined)(
         () => ctl(one, 'member', 'add', 'm4', '--learner', '--peer-urls', learner.peerUrl),
         { timeoutMs: 20_000 },
       );
-      // Padded with blanks where an ID begins with zeros.
+      // An ID with leading zeros is padded with spaces.
       const id = /^Member +([0-9a-f]+) added (?:as learner )?to cluster/.exec(added)?.[1] ?? '';
       learner.start('existing');
       await learner.ready();
-      // Its name comes a moment after it: it tells it to the cluster once it has a leader.
+      // The learner publishes its name only once it knows a leader.
       const line = `${id}, started, m4, ${learner.peerUrl}, http://${learner.endpoint}, true\n`;
       await eventually(async () => expect(await ctl(two, 'member', 'list')).toContain(line));
       const read = await cluster.etcdctl(['get', 'shared'], [learner]);
       expect([read.code, read.stderr]).toEqual([1, expect.stringContaining('rpc not supported for learner')]);
       expect(await ctl(learner, 'get', 'shared', '--consistency', 's')).toContain('shared\n');
-      // Refused until it is in sync.
+      // Promotion is rejected until the learner has caught up.
       expect(await eventually(() => ctl(one, 'member', 'promote', id))).toMatch(
         new RegExp(`^Member +${id} promoted in cluster`),
       );

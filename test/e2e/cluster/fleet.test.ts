@@ -6,7 +6,7 @@ import { eventually, scratch, writeFiles } from '../../support/daemon.js';
 const directories = new Map<string, string>();
 let cluster: Cluster;
 
-/** Only m3 refuses the value `odd`. */
+/** Creates a host's configuration directory. Only the check on m3 rejects the value `odd`. */
 function confdirOf(name: string): string {
   const directory = scratch();
   directories.set(name, directory);
@@ -35,7 +35,7 @@ const ask = (...words: readonly string[]) =>
   confetctl(['--endpoints', cluster.members[0]?.endpoint ?? '', ...words]);
 
 test(
-  'every host knows what all hosts have applied',
+  'any host can report which revision every host has applied',
   async () => {
     await eventually(
       async () => expect((await ask('fleet', 'status')).stdout.match(/^ok .* m\d/gm)).toHaveLength(3),
@@ -45,7 +45,7 @@ test(
       exitCode: 0,
       stdout: 'OK\nm1  applied\nm2  applied\nm3  applied\n',
     });
-    // Other keys and the reports themselves concern no file.
+    // Unrelated keys and the reports themselves affect no file.
     await ask('put', '/other', '1');
     expect(await ask('fleet', 'wait')).toMatchObject({ exitCode: 0 });
 
@@ -64,7 +64,7 @@ test(
 );
 
 test(
-  'a host that is gone stays in the list until it is removed',
+  'an offline host stays in the list until it is removed',
   async () => {
     await cluster.member('m2').stop();
     expect((await ask('fleet', 'status')).stdout).toMatch(/^OFFLINE m2 {2}not running, or cut off/m);

@@ -21,7 +21,7 @@ describe.skipIf(disk === undefined)('a full disk of the leader', { timeout: CLUS
     execFileSync('umount', ['-l', mounted]);
   });
 
-  test('it steps down, the others go on; with room again it comes back', async () => {
+  test('the leader steps down, the others keep serving, and it rejoins once there is space', async () => {
     cluster = await Cluster.start({
       dataDir: (name) => (name === 'm1' ? join(mounted, 'data') : undefined),
     });
@@ -33,7 +33,7 @@ describe.skipIf(disk === undefined)('a full disk of the leader', { timeout: CLUS
     expect(await cluster.waitForStableLeader()).toBe(full);
     const workload = await new Workload(cluster).start();
     fillUp(mounted);
-    // Large ones, so that it needs room soon.
+    // Large values make it run out of space quickly.
     const channel = channelTo(full.endpoint);
     for (let number = 0; number < 1_000 && (await leads(full)); number++) {
       await unary(channel, KVService.put, put(`/large/${number % 10}`, 'x'.repeat(300_000)), 2_000);
@@ -46,7 +46,7 @@ describe.skipIf(disk === undefined)('a full disk of the leader', { timeout: CLUS
     await workload.writes(200);
 
     rmSync(join(mounted, 'filler'));
-    // What a failed write of the log left behind can't be known: then it has ended.
+    // The member exits if a WAL write fails, because the state of the file is then unknown.
     if (!full.running) await full.restart();
     await cluster.waitForStableLeader();
     await workload.writes(100);
@@ -55,7 +55,7 @@ describe.skipIf(disk === undefined)('a full disk of the leader', { timeout: CLUS
   });
 });
 
-/** It runs, and says so itself. */
+/** Returns whether the member responds and reports itself as the leader. */
 async function leads(member: ClusterMember): Promise<boolean> {
   const answered = await member.tryCall(MaintenanceService.status, StatusRequest.create(), 2_000);
   return 'response' in answered && answered.response.leader === answered.response.header?.memberId;
@@ -66,6 +66,6 @@ function fillUp(directory: string): void {
   try {
     for (;;) appendFileSync(join(directory, 'filler'), megabyte);
   } catch {
-    // Full: that was the point.
+    // The disk is full, as intended.
   }
 }

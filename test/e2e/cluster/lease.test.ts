@@ -12,11 +12,11 @@ import { eventually } from '../../support/daemon.js';
 
 const TTL = 2;
 
-describe('a lease whose leader dies', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
+describe('a lease across a leader failure', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   let cluster: Cluster;
   afterEach(() => cluster?.close());
 
-  test('doesn’t end early, is renewed through any survivor, and then ends with its keys', async () => {
+  test('doesn’t expire early, can be renewed through any survivor, and finally expires with its keys', async () => {
     cluster = await Cluster.start();
     const leader = await cluster.leader();
     const [one, two] = cluster.others(leader) as [ClusterMember, ClusterMember];
@@ -29,7 +29,7 @@ describe('a lease whose leader dies', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () =
     await cluster.waitForStableLeader();
 
     const read = (): Promise<RangeResponse> => two.call(KVService.range, range('leased'));
-    // A new leader gives every lease its whole time again: it can't know when it was renewed.
+    // A new leader resets every lease to its full TTL, because it doesn't know when the lease was last renewed.
     expect((await read()).kvs.length).toBe(1);
     for (let times = 0; times < 3; times++) {
       expect((await rpc.keepAlive(ID)).TTL).toBe(TTL);
@@ -44,7 +44,7 @@ describe('a lease whose leader dies', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () =
         throw new Error('it is there still');
       }
     });
-    // From the last renewal's answer: what the client may rely on.
+    // The client may rely on a full TTL from the response to its last renewal.
     expect(performance.now() - renewed).toBeGreaterThanOrEqual(TTL * 1_000 - 100);
     expect(present - renewed).toBeLessThan(TTL * 1_000 + 4_000);
     expect((await rpc.keepAlive(ID)).TTL).toBe(0);

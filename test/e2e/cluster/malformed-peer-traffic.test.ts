@@ -9,7 +9,7 @@ import { Workload } from './workload.js';
 
 const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 
-/** An HTTP/2 frame's header, and its payload. */
+/** Encodes an HTTP/2 frame. */
 function frame(type: number, flags: number, stream: number, payload: Buffer): Buffer {
   const head = Buffer.alloc(9);
   head.writeUIntBE(payload.length, 0, 3);
@@ -23,7 +23,7 @@ function noise(random: Prng, length: number): Buffer {
   return Buffer.from(Array.from({ length }, () => random.below(256)));
 }
 
-/** What a port that others can reach hears sooner or later. */
+/** The kinds of malformed input that any reachable port eventually receives. */
 function garbage(random: Prng): Buffer[] {
   const settings = frame(4, 0, 0, Buffer.alloc(0));
   // :method POST, :scheme http, :path, content-type: literals without indexing.
@@ -62,7 +62,7 @@ function garbage(random: Prng): Buffer[] {
     Buffer.concat([PREFACE, settings, frame(0, 0, 77, message)]),
     ...['Messages', 'InstallSnapshot', 'Call', 'Nonsense'].flatMap((method) => [
       Buffer.concat([PREFACE, settings, call(`/peerpb.Peer/${method}`), frame(0, 0, 1, grpc(300, message))]),
-      // A message that says it is 4 GiB long.
+      // A message whose length prefix claims 4 GiB.
       Buffer.concat([
         PREFACE,
         settings,
@@ -70,16 +70,16 @@ function garbage(random: Prng): Buffer[] {
         frame(0, 0, 1, grpc(2 ** 32 - 1, message)),
       ]),
     ]),
-    // A TLS handshake's beginning.
+    // The start of a TLS handshake.
     Buffer.concat([Buffer.from([0x16, 0x03, 0x01, 0x02, 0x00]), noise(random, 512)]),
   ];
 }
 
-describe('a client of the peer port that speaks garbage', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
+describe('malformed traffic on the peer port', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   let cluster: Cluster;
   afterEach(() => cluster?.close());
 
-  test('harms nobody: the same leader, the same term, no member ended', async () => {
+  test('causes no election and no crash', async () => {
     cluster = await Cluster.start();
     const workload = await new Workload(cluster).start();
     const leader = await cluster.leader();
@@ -99,7 +99,7 @@ describe('a client of the peer port that speaks garbage', { timeout: CLUSTER_TES
   });
 });
 
-/** Says it and hangs up once something was answered, or nothing for a while. */
+/** Sends the bytes, and waits until the server closes the connection or it has been idle for 300 ms. */
 async function speak(member: ClusterMember, bytes: Buffer): Promise<void> {
   const socket = connect(member.peerPort, '127.0.0.1');
   socket.on('error', () => {});

@@ -18,7 +18,7 @@ import { SPEC } from '../../unit/render/engine/simulated-service.js';
 
 const HOSTS = 50;
 const FILES = 200;
-/** An eighth of what the store takes from 100 clients: see docs/benchmarks.md. */
+/** An eighth of the store's throughput with 100 clients: see docs/benchmarks.md. */
 const PUTS_PER_S = 2_000;
 const AT_ONCE = 100;
 const PARALLEL = 3;
@@ -44,7 +44,7 @@ afterAll(async () => {
 });
 
 // Renders 20,000 files.
-test(`${HOSTS} hosts with ${FILES} files each: their reports cost less than 5 % of the puts that they follow`, async () => {
+test(`${HOSTS} hosts with ${FILES} files each: status reports add less than 5 % to the puts that cause them`, async () => {
   const clock = new VirtualClock();
   let [writes, open] = [0, 0];
   const request = async <Result>(answer: Promise<Result>): Promise<Result> => {
@@ -61,7 +61,7 @@ test(`${HOSTS} hosts with ${FILES} files each: their reports cost less than 5 % 
       return request(store.put(key, value, lease, modRevision));
     },
   };
-  /** Requests take no time by this clock. */
+  /** Advances the virtual clock, but not while a request is in flight. */
   const pass = async (ms: number): Promise<void> => {
     for (let restMs = ms; restMs > 0; restMs -= STEP_MS) {
       await clock.advance(Math.min(restMs, STEP_MS));
@@ -96,7 +96,7 @@ test(`${HOSTS} hosts with ${FILES} files each: their reports cost less than 5 % 
   expect(writes).toBeGreaterThanOrEqual(3 * HOSTS);
   writes = 0;
 
-  // Each host learns of its own keys, as from a watch.
+  // Each host receives only its own keys, as it would from a watch.
   const put = async (name: string, file: string): Promise<void> => {
     const { header } = await client.put({
       key: Buffer.from(`/${name}/${file}`),
@@ -135,7 +135,7 @@ test(`${HOSTS} hosts with ${FILES} files each: their reports cost less than 5 % 
   await closed;
 }, 600_000);
 
-test(`one of ${HOSTS} hosts refuses a change: at most ${PARALLEL} others change after it`, async () => {
+test(`when one of ${HOSTS} hosts rejects a change, at most ${PARALLEL} others apply it afterwards`, async () => {
   const told: string[] = [];
   const clock = new NodeClock();
   const rigs = await Promise.all(

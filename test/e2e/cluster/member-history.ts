@@ -4,13 +4,13 @@ import { bytes, Rpc, type WatchStream } from '../../compat/etcd/rpc.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
 import type { Value } from '../../support/linearizability/history.js';
 
-/** A change as a watch tells it. */
+/** A change as reported by a watch. */
 export interface Change {
   readonly key: string;
   readonly value: Value;
 }
 
-/** One watch of all keys from the beginning on, over one stream: what a member says that happened. */
+/** A member's history, collected by a single watch on all keys from revision 1. */
 export class MemberHistory {
   readonly #name: string;
   readonly #rpc: Rpc;
@@ -36,8 +36,8 @@ export class MemberHistory {
   }
 
   /**
-   * Revisions 2 to `newest`, waited for; ends the watch. Each revision is there once and in order, for nothing here writes
-   * two keys at once.
+   * Waits for revisions 2 to `newest`, returns them and closes the watch. Each revision must have exactly one event,
+   * because no workload writes two keys in one transaction.
    */
   async upTo(newest: number): Promise<Change[]> {
     try {

@@ -8,11 +8,11 @@ import { peer } from '../../support/peers.js';
 import { verify } from './verify.js';
 import { Workload } from './workload.js';
 
-describe('members that come and go', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
+describe('membership changes', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   let cluster: Cluster;
   afterEach(() => cluster?.close());
 
-  test('a dead leader replaced by an empty member; with its old data it can’t come back', async () => {
+  test('a dead leader is replaced by a new member, and can’t rejoin with its old data', async () => {
     cluster = await Cluster.start();
     const workload = await new Workload(cluster).start();
     const dead = await cluster.leader();
@@ -36,14 +36,14 @@ describe('members that come and go', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () =>
 
     const back = dead.start('existing');
     await back.exited;
-    // etcd says so at a level below what it is asked to print here.
+    // etcd logs this below the log level that the tests set.
     if (cluster.kind === 'confetd') expect(back.output).toMatch(/removed/i);
     expect(back.output).not.toContain('Node.js v');
     expect(await cluster.waitForStableLeader()).toBeDefined();
   });
 
   test.skipIf(CLUSTER_KIND === 'etcd')(
-    'a learner may come before the dead leader goes, and then takes its place (etcd refuses it)',
+    'a learner can be added before the dead leader is removed, and then replaces it (etcd rejects this)',
     async () => {
       cluster = await Cluster.start();
       const workload = await new Workload(cluster).start();
@@ -64,7 +64,7 @@ describe('members that come and go', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () =>
     },
   );
 
-  test('a member restarts with any flags for a new cluster, and one joins with any token', async () => {
+  test('a member ignores bootstrap flags when it restarts, and a new one joins with any token', async () => {
     let flags: readonly string[] = [];
     cluster = await Cluster.start({ args: () => flags });
     const leader = await cluster.leader();
@@ -80,14 +80,14 @@ describe('members that come and go', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () =>
     await cluster.waitForStableLeader();
   });
 
-  test('a wiped member that is started as new is refused: it might vote twice', async () => {
+  test('a wiped member that is started as new is rejected, because it might vote twice', async () => {
     cluster = await Cluster.start();
     const [wiped] = cluster.others(await cluster.leader()) as [ClusterMember, ClusterMember];
     await refused(wiped, 'new', /has already been bootstrapped/);
   });
 
   test.skipIf(CLUSTER_KIND === 'etcd')(
-    'so is one that is started as existing (etcd lets it vote again)',
+    'a wiped member that is started as existing is rejected too (etcd lets it vote again)',
     async () => {
       cluster = await Cluster.start();
       const [wiped] = cluster.others(await cluster.leader()) as [ClusterMember, ClusterMember];
@@ -95,7 +95,7 @@ describe('members that come and go', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () =>
     },
   );
 
-  /** With a sentence and a failure, and without harm to the others. */
+  /** Wipes and restarts a member, and expects it to exit with the message without disturbing the others. */
   async function refused(member: ClusterMember, state: 'new' | 'existing', sentence: RegExp): Promise<void> {
     await member.kill();
     rmSync(member.dataDir, { recursive: true });

@@ -8,12 +8,12 @@ import { NIGHTLY } from '../../support/nightly.js';
 import { verify } from './verify.js';
 import { Workload } from './workload.js';
 
-describe.skipIf(process.platform !== 'linux')('cut links', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
+describe.skipIf(process.platform !== 'linux')('network partitions', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   let cluster: Cluster;
   afterEach(() => cluster?.close());
 
   test.each(NIGHTLY ? (['stalled', 'reset'] as const) : (['stalled'] as const))(
-    'the leader from one follower, %s: the leader stays, and its term (Raft thesis, 9.6)',
+    'between the leader and one follower, %s: leader and term don’t change (Raft thesis, 9.6)',
     async (how) => {
       cluster = await Cluster.start({ proxied: true });
       const workload = await new Workload(cluster).start();
@@ -21,7 +21,7 @@ describe.skipIf(process.platform !== 'linux')('cut links', { timeout: CLUSTER_TE
       const { raftTerm } = await leader.status();
       const [follower] = cluster.others(leader) as [ClusterMember, ClusterMember];
       cluster.network.cut(leader.name, follower.name, how);
-      // Long enough for it to miss its leader, and to ask the other one for its vote.
+      // Wait until the follower has lost its leader, and so asks the other follower for a pre-vote.
       await eventually(async () => {
         if ((await follower.status()).leader !== 0n) throw new Error('it has a leader still');
       });
@@ -43,7 +43,7 @@ describe.skipIf(process.platform !== 'linux')('cut links', { timeout: CLUSTER_TE
   ] as const;
 
   test.each(NIGHTLY ? CUTS : CUTS.slice(0, 2))(
-    'the leader from both followers, %s: it steps down, reads nothing stale; they elect another',
+    'between the leader and both followers, %s: it steps down without stale reads, and they elect another',
     async (what, fromIt, toIt) => {
       cluster = await Cluster.start({ proxied: true });
       const workload = await new Workload(cluster).start();
@@ -55,7 +55,7 @@ describe.skipIf(process.platform !== 'linux')('cut links', { timeout: CLUSTER_TE
       }
       const leader = await cluster.waitForStableLeader(cluster.others(old));
       await leader.call(KVService.put, put('/cut', 'after'));
-      // Refused, or answered after it is heard again: never with what it has.
+      // These reads must fail, or complete after the partition heals. They must never return the stale value.
       const asked = Promise.allSettled(
         Array.from({ length: 10 }, () => old.call(KVService.range, range('/cut'), 3_000)),
       );

@@ -3,8 +3,8 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { PeerNetwork } from '../../support/peer-network.js';
 
-/** This process dials as `a`; `b` answers each byte with the next one. */
-describe.skipIf(process.platform !== 'linux')('wires between members', () => {
+/** This process dials as member `a`. Member `b` echoes each byte, incremented by one. */
+describe.skipIf(process.platform !== 'linux')('PeerNetwork', () => {
   let network: PeerNetwork;
   let server: Server;
   let port: number;
@@ -40,12 +40,12 @@ describe.skipIf(process.platform !== 'linux')('wires between members', () => {
     return String(bytes);
   }
 
-  /** Also by an error, which `once` would throw. */
+  /** Resolves when the socket closes. Unlike `once`, it doesn't reject on an error. */
   function closed(socket: Socket): Promise<unknown> {
     return new Promise((done) => socket.once('close', done));
   }
 
-  /** There is no event for what doesn't come. */
+  /** Returns whether no data arrives within 100 ms. */
   async function silent(socket: Socket): Promise<boolean> {
     return Promise.race([
       once(socket, 'data').then(() => false),
@@ -53,7 +53,7 @@ describe.skipIf(process.platform !== 'linux')('wires between members', () => {
     ]);
   }
 
-  test('open: bytes and the end arrive, both ways', async () => {
+  test('an open link forwards data in both directions', async () => {
     const socket = await dial();
     socket.write('a');
     expect(await answer(socket)).toBe('b');
@@ -67,7 +67,7 @@ describe.skipIf(process.platform !== 'linux')('wires between members', () => {
     ['a', 'b'],
     ['b', 'a'],
   ] as const)(
-    'held from %s to %s: nothing comes, nobody is told, and healed it comes late',
+    'a link stalled from %s to %s silently delays data until it is healed',
     async (from, to) => {
       const socket = await dial();
       socket.write('a');
@@ -82,7 +82,7 @@ describe.skipIf(process.platform !== 'linux')('wires between members', () => {
     },
   );
 
-  test('held: a new connection waits too', async () => {
+  test('a stalled link delays new connections too', async () => {
     network.set('b', 'a', 'stalled');
     const socket = await dial();
     socket.write('a');
@@ -92,7 +92,7 @@ describe.skipIf(process.platform !== 'linux')('wires between members', () => {
     expect(await late).toBe('b');
   });
 
-  test('reset: connections break, new ones too, until it is healed', async () => {
+  test('a reset link breaks existing and new connections until it is healed', async () => {
     const socket = await dial();
     socket.write('a');
     await answer(socket);
@@ -107,7 +107,7 @@ describe.skipIf(process.platform !== 'linux')('wires between members', () => {
     expect(await answer(third)).toBe('f');
   });
 
-  test('whoever is no member gets nowhere', async () => {
+  test('closes connections from processes that aren’t members', async () => {
     const strangers = new PeerNetwork(() => new Map([[1, 'a']]));
     const nowhere = await strangers.listen({ name: 'b', port });
     const socket = connect(nowhere, '127.0.0.1');

@@ -26,7 +26,7 @@ import { claimPort, confetctl, Daemon, eventually, scratch, spawnConfetd } from 
 const LEARNER_URL = 'http://127.0.0.1:1';
 const WARNING = 'the peer port does not require a certificate';
 
-/** The first response of each method of the peer port to a caller with this hello. */
+/** Calls each method of the peer port with this hello, and returns the first responses. */
 async function knock({ peerUrl }: ClusterMember, given: Partial<Hello>) {
   const hello = Hello.fromPartial({ instance: 1n, protocol: 1, logVersion: 100, ...given });
   const ports = { clock: new NodeClock(), log: silentLog, tls: undefined, limits: DEFAULT_PEER_LIMITS };
@@ -60,7 +60,7 @@ const clusterIdOf = async (member: ClusterMember) => (await member.status()).hea
 const membersOf = async (member: ClusterMember) =>
   (await member.call(ClusterService.memberList, { linearizable: true })).members;
 
-/** The lines of a member's log with this message. */
+/** Returns the entries in a member's log that contain this message. */
 function logged({ process }: ClusterMember, message: string): Record<string, unknown>[] {
   const lines = process?.output.split('\n').filter((line) => line.includes(message)) ?? [];
   return lines.map((line) => JSON.parse(line) as Record<string, unknown>);
@@ -76,7 +76,7 @@ async function enableAuth({ endpoint }: ClusterMember): Promise<void> {
   }
 }
 
-describe('a lone member', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
+describe('a single-member cluster', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   let cluster: Cluster;
   let lone: ClusterMember;
   beforeAll(async () => {
@@ -85,7 +85,7 @@ describe('a lone member', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   });
   afterAll(() => cluster?.close());
 
-  test('answers nobody on its peer port', async () => {
+  test('rejects all requests on its peer port', async () => {
     const { described, refusals } = await knock(lone, { clusterId: await clusterIdOf(lone), memberId: 7n });
     expect(described).toMatchObject({ refusal: Refusal.ALONE, kind: undefined });
     expect(refusals).toEqual(new Set(['ALONE']));
@@ -94,7 +94,7 @@ describe('a lone member', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
     expect(await membersOf(lone)).toHaveLength(1);
   });
 
-  test('is found by a proxy', async () => {
+  test('can be discovered by a proxy', async () => {
     const proxy = await Daemon.start({
       args: ['--proxy', 'on', '--initial-cluster', cluster.initialCluster, '--no-render'],
     });
@@ -102,7 +102,7 @@ describe('a lone member', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
     await proxy.stop();
   });
 
-  test('warns of users without peer certificates only once it has a peer, and logs who added that', async () => {
+  test('warns about authentication without peer certificates only once it has a peer, and logs who added the peer', async () => {
     await enableAuth(lone);
     expect(logged(lone, WARNING)).toEqual([]);
     const second = await cluster.createMember('m2');
@@ -129,7 +129,7 @@ describe('a cluster', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   });
   afterAll(() => cluster?.close());
 
-  test('refuses unknown IDs, ID 0, and a stranger with the ID of a member', async () => {
+  test('rejects unknown IDs, ID 0, and an impostor with the ID of a member', async () => {
     const leader = await cluster.leader();
     const clusterId = await clusterIdOf(leader);
     for (const id of [7n, 0n]) {
@@ -145,7 +145,7 @@ describe('a cluster', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
     expect(await membersOf(leader)).toHaveLength(3);
   });
 
-  test('tells the ID of a member that has not started only to a caller with its URL', async () => {
+  test('discloses the ID of an unstarted member only to a caller with its peer URL', async () => {
     const leader = await cluster.leader();
     await eventually(async () => expect((await membersOf(leader)).map(({ name }) => name)).not.toContain(''));
     const { member } = await leader.call(ClusterService.memberAdd, {
@@ -165,7 +165,7 @@ describe('a cluster', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
       await eventually(() => expect(logged(each, 'a member was removed')).toEqual([removal]));
   });
 
-  test('takes back a member after all members that it knew were replaced', async () => {
+  test('lets a member rejoin after all the peers that it knew were replaced', async () => {
     const [behind, second, third] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
     await behind.stop();
     for (const name of ['m4', 'm5']) {
@@ -187,7 +187,7 @@ describe('a cluster', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
 describe('with the certificates of `certs init`', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   afterEach(killChildren);
 
-  test('the peer port refuses those of the administrator, of a user and of a host as a client', async () => {
+  test('the peer port rejects the client certificates of the administrator, a user and a host', async () => {
     const directory = join(scratch(), 'certs');
     await confetctl(['certs', 'init', 'a=127.0.0.1', '--dir', directory]);
     await confetctl(['certs', 'user', 'alice', '--dir', directory]);

@@ -16,7 +16,7 @@ describe.skipIf(CLUSTER_KIND === 'etcd')(
     let cluster: Cluster;
     afterEach(() => cluster?.close());
 
-    test('a user reaches nothing but his keys, whatever API and member he uses', async () => {
+    test('a user can access only permitted keys, through every API and member', async () => {
       cluster = await Cluster.start();
       const [first] = cluster.members;
       const tokens = await prepare(first?.endpoint ?? '');
@@ -29,7 +29,7 @@ describe.skipIf(CLUSTER_KIND === 'etcd')(
       );
       for (const { endpoint, name } of cluster.members) {
         const rpc = new Rpc(endpoint);
-        // gRPC: right away on each member, although the users were made on another one.
+        // gRPC. Permissions apply at once on every member, although the users were created through the first.
         expect(await rpc.outcome(KVService.put, put('/web/a', name), web)).toHaveProperty('response');
         expect(await rpc.outcome(KVService.range, range('/web/a'), web)).toHaveProperty('response');
         expect(await rpc.outcome(KVService.range, range('/db'), web)).toEqual(DENIED);
@@ -40,7 +40,7 @@ describe.skipIf(CLUSTER_KIND === 'etcd')(
         );
         expect(await rpc.outcome(LeaseService.leaseRevoke, { ID: 9n }, web)).toEqual(DENIED);
         const lock = { name: bytes('/db'), lease: 0n };
-        // As in etcd, with another code.
+        // As in etcd, the lock service returns a different code.
         expect(await rpc.outcome(LockService.lock, lock, web)).toMatchObject({ details: DENIED.details });
         const watchStream = rpc.watchStream(web);
         expect(await watchStream.created({ key: bytes('/web/a'), rangeEnd: bytes('\0') })).toMatchObject({
@@ -81,7 +81,7 @@ describe.skipIf(CLUSTER_KIND === 'etcd')(
       home.close();
     });
 
-    test('hosts go on when it is enabled: members render, others keep their files and say what they need', async () => {
+    test('after it is enabled, members keep rendering, and other hosts keep their files and log what they need', async () => {
       const directories = new Map(['m1', 'other'].map((name) => [name, scratch()]));
       const files = new Map<string, string>();
       for (const [name, directory] of directories) {

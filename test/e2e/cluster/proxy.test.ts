@@ -66,7 +66,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
       });
     }
 
-    /** Collects the values of /app through etcd's v2 API, one long poll after the other. */
+    /** Collects the values under /app by long-polling etcd's v2 API. */
     async function poll(seen: Set<string>, stop: AbortSignal): Promise<void> {
       for (let index = 1; !stop.aborted; ) {
         try {
@@ -79,7 +79,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
           seen.add(node.value);
           index = node.modifiedIndex + 1;
         } catch {
-          // Its member was killed, or none is available at the moment.
+          // The member behind the proxy was killed, or none is available at the moment.
           await new Promise((wake) => setTimeout(wake, 50));
         }
       }
@@ -130,7 +130,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
       2 * CLUSTER_TEST_TIMEOUT_MS,
     );
 
-    test('the renderer of this host answers through the same port', async () => {
+    test('serves the render API of its own host on the same port', async () => {
       const waited = await confetctl([
         ...['--endpoints', `127.0.0.1:${port}`, 'put', '--wait', '/app/v99', 'last'],
       ]);
@@ -147,7 +147,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
     });
 
     test(
-      'without any member it refuses at once, keeps the files, and recovers by itself, also after a restart',
+      'with all members down, it fails fast, keeps the files and recovers by itself, even after a restart',
       async () => {
         await Promise.all(cluster.members.map((member) => member.kill()));
         await eventually(async () => expect((await get('/version')).status).toBe(503));
@@ -157,7 +157,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
         expect(Date.now() - beganMs).toBeLessThan(4_000);
         expect(readFileSync(out, 'utf8')).toContain('last');
 
-        // It remembers the members: these flags lead nowhere.
+        // The proxy must use the members that it has saved, because this address is unreachable.
         await proxy.end('SIGTERM');
         proxy = start('x=http://127.0.0.1:1');
         await eventually(async () => expect((await get('/version')).status).toBe(503), { timeoutMs: 20_000 });
@@ -172,7 +172,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
 );
 
 test(
-  'whoever comes after the last initial member of a discovery token becomes a proxy, and stays one',
+  'a daemon that discovers a full cluster becomes a proxy, and stays one after a restart',
   async () => {
     const service = await Daemon.start({ args: ['--no-render'] });
     const token = `${service.url}/v2/keys/discovery/t`;
@@ -185,7 +185,7 @@ test(
     expect((await late.confetctl('put', 'a', 'b')).code).toBe(0);
     expect((await member.confetctl('get', 'a')).stdout).toBe('a\nb\n');
 
-    // The service is no longer needed, and neither is the flag.
+    // The discovery service is no longer needed, and neither is the flag.
     await service.stop();
     await late.stop();
     await late.restart();
@@ -198,7 +198,7 @@ test(
 );
 
 test(
-  'a proxy that has lost its members doesn’t ask the default peer URL, where any account may listen',
+  'a proxy that has lost its members doesn’t query the default peer URL, where any account may listen',
   async () => {
     const [real, planted] = await Promise.all([
       Daemon.start({ args: ['--no-render'] }),

@@ -9,7 +9,7 @@ import { Workload } from './workload.js';
 
 const FAULTS = Number(process.env.TEST_FAULTS ?? '5');
 
-/** Makes something go wrong; answers what makes it right again. */
+/** Injects a fault, and returns a function that heals it. */
 type Fault = (cluster: Cluster, victim: ClusterMember, random: Prng) => Promise<() => Promise<void> | void>;
 
 const KINDS: Readonly<Record<string, Fault>> = {
@@ -64,17 +64,17 @@ const KINDS: Readonly<Record<string, Fault>> = {
   'move the leader': async (cluster, victim) => {
     const leader = await cluster.leader();
     const targetID = await cluster.idOf(victim, leader);
-    // Refused if it is the leader, or if another fault's election comes between.
+    // This may fail if the target is already the leader, or if an earlier fault causes an election.
     await leader.tryCall(MaintenanceService.moveLeader, { targetID });
     return () => undefined;
   },
 };
 
-describe.skipIf(process.platform !== 'linux')('faults in a row under load', () => {
+describe.skipIf(process.platform !== 'linux')('a sequence of random faults under load', () => {
   let cluster: Cluster;
   afterEach(() => cluster?.close());
 
-  test(`${FAULTS} at random: nothing acknowledged is lost, nothing read is stale (TEST_SEED=${SEED})`, {
+  test(`${FAULTS} faults lose no acknowledged write and cause no stale read (TEST_SEED=${SEED})`, {
     timeout: CLUSTER_TEST_TIMEOUT_MS + FAULTS * 15_000,
   }, async () => {
     const random = new Prng(SEED);
@@ -103,7 +103,7 @@ describe.skipIf(process.platform !== 'linux')('faults in a row under load', () =
   });
 });
 
-/** A moment to be killed at: the one thing here that has no event. */
+/** A plain delay is intended here: it randomizes the moment of the kill. */
 function passed(ms: number): Promise<void> {
   return new Promise((wake) => setTimeout(wake, ms));
 }

@@ -6,7 +6,7 @@ import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cl
 import type { ClusterMember } from '../../support/cluster-member.js';
 import { scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 
-/** A host's own conf.d and where its file goes. */
+/** Creates a host's configuration directory, and returns it with the destination of its file. */
 function host(): { confdir: string; file: string } {
   const directory = scratch();
   const file = join(directory, 'out/hosts.conf');
@@ -24,7 +24,7 @@ describe.skipIf(CLUSTER_KIND === 'etcd')(
     let cluster: Cluster;
     afterEach(() => cluster?.close());
 
-    test('a put through one changes all three hosts’ files, also without the first leader, which catches up', async () => {
+    test('a put updates the files on all three hosts, also after the leader fails, and the old leader catches up', async () => {
       const hosts = new Map(['m1', 'm2', 'm3'].map((name) => [name, host()]));
       cluster = await Cluster.start({
         renders: true,

@@ -8,14 +8,14 @@ import { verify } from './verify.js';
 import { Workload } from './workload.js';
 
 const KEPT = 500;
-/** etcd's log keeps 5,000 whatever it is told; ours what the flag says. */
+/** etcd always retains 5,000 log entries; confetd retains as many as --snapshot-count says. */
 const BEHIND = CLUSTER_KIND === 'etcd' ? 7_000 : 3_000;
 
-describe('a follower behind by more than the log keeps', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
+describe('a follower that lags behind the compacted log', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   let cluster: Cluster;
   afterEach(() => cluster?.close());
 
-  test('catches up by snapshot while writes go on, also when killed meanwhile', async () => {
+  test('catches up from a snapshot under load, even if it is killed during the transfer', async () => {
     cluster = await Cluster.start({ args: () => ['--snapshot-count', String(KEPT)] });
     const leader = await cluster.leader();
     const [follower] = cluster.others(leader) as [ClusterMember, ClusterMember];
@@ -23,7 +23,7 @@ describe('a follower behind by more than the log keeps', { timeout: CLUSTER_TEST
     await fill(leader, BEHIND);
     const workload = await new Workload(cluster).start();
     follower.start('existing');
-    // Somewhere on its way: there is no event for it from outside.
+    // Kill it at some point during the catch-up, which can't be observed from outside.
     await new Promise((wake) => setTimeout(wake, 300));
     await follower.kill();
     await workload.writes(100);

@@ -11,11 +11,11 @@ import { eventually, spawnConfetctl } from '../../support/daemon.js';
 import { smallDisk } from '../../support/small-disk.js';
 
 const TTL = 3;
-/** A stall that no lease would survive if it counted. */
+/** Longer than the TTL, so every lease would expire if the stall counted against it. */
 const STALL_MS = (TTL + 2) * 1_000;
 const disk = smallDisk(200);
 
-describe('a stall of the store costs no server its registration', {
+describe('registrations survive a stall of the store', {
   timeout: CLUSTER_TEST_TIMEOUT_MS,
 }, () => {
   let cluster: Cluster | undefined;
@@ -27,7 +27,7 @@ describe('a stall of the store costs no server its registration', {
     if (disk !== undefined) execFileSync('umount', ['-l', disk]);
   });
 
-  /** A server that runs keeps the very same key; one that dies during the stall loses it afterwards. */
+  /** Expects a live server to keep its key unchanged, and one that dies during the stall to lose its key afterwards. */
   async function survives(
     options: ClusterOptions,
     stall: (stalled: Cluster) => Promise<void>,
@@ -68,7 +68,7 @@ describe('a stall of the store costs no server its registration', {
       }).toThrow('ENOSPC');
       const write = (key: string) =>
         stalled.member('m1').call(KVService.put, put(key, 'x'.repeat(1e6)), STALL_MS);
-      // Ends with the first write that has waited for the length of a stall.
+      // Write until one request blocks for the whole duration of a stall.
       await expect(async () => {
         for (let number = 0; number < 200; number++) await write(`k${number}`);
       }).rejects.toThrow();

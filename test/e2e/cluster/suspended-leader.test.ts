@@ -10,7 +10,7 @@ describe('SIGSTOP of the leader', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   let cluster: Cluster;
   afterEach(() => cluster?.close());
 
-  test('woken again it serves no stale linearizable read, and nothing acknowledged is lost (etcd #20418)', async () => {
+  test('after resuming, it serves no stale linearizable read, and no acknowledged write is lost (etcd #20418)', async () => {
     cluster = await Cluster.start();
     const workload = await new Workload(cluster).start();
     const old = await cluster.leader();
@@ -24,17 +24,17 @@ describe('SIGSTOP of the leader', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
     expect(leader).not.toBe(old);
     await leader.call(KVService.put, put('/pause', 'after'));
     await workload.writes(200);
-    // They wait in its socket, and are the first that it sees: before any message of the others.
+    // These requests queue in the socket, so the old leader sees them before any message from its peers.
     const asked = Array.from({ length: 50 }, read);
     const writes = Array.from({ length: 5 }, (_, at) =>
       unary(channel, KVService.put, put(`/pause/${at}`, 'late'), 5_000),
     );
-    // A connected channel has written them after a turn or two.
+    // Give the connected channel a few iterations of the event loop to write them.
     await new Promise((wake) => setTimeout(wake, 50));
     old.resume();
     const answers = await Promise.all(asked);
     expect(answers.filter((answer) => answer !== 'after' && !answer.startsWith('failed'))).toEqual([]);
-    // What it was asked to write while it slept it may refuse; what it acknowledges is there.
+    // Writes sent during the suspension may fail, but acknowledged ones must be stored.
     for (const [at, answer] of (await Promise.all(writes)).entries()) {
       if (!('response' in answer)) continue;
       const { kvs } = await leader.call(KVService.range, range(`/pause/${at}`));

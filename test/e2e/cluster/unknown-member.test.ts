@@ -4,7 +4,7 @@ import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cl
 import type { ClusterMember } from '../../support/cluster-member.js';
 
 describe.skipIf(CLUSTER_KIND === 'etcd')(
-  'members that don’t belong',
+  'a process that isn’t a member exits with an error',
   { timeout: CLUSTER_TEST_TIMEOUT_MS },
   () => {
     let cluster: Cluster;
@@ -16,7 +16,7 @@ describe.skipIf(CLUSTER_KIND === 'etcd')(
     });
     afterAll(() => cluster?.close());
 
-    /** It ends with a failure and the sentence; the three have the leader and the term that they had. */
+    /** Expects the process to exit with the message, and the cluster to keep its leader and term. */
     async function refused(
       state: 'new' | 'existing',
       given: readonly string[],
@@ -39,12 +39,12 @@ describe.skipIf(CLUSTER_KIND === 'etcd')(
     const named = (...members: readonly ClusterMember[]): string =>
       members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',');
 
-    test('--initial-cluster doesn’t name it', async () => {
+    test('if --initial-cluster doesn’t list it', async () => {
       const without = named(...cluster.others(stranger));
       await refused('new', ['--initial-cluster', without], /--initial-cluster/);
     });
 
-    test('it was never added', async () => {
+    test('if it was never added', async () => {
       await refused('existing', [], /member add|not a member|--initial-cluster/);
     });
   },

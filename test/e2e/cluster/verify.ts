@@ -14,8 +14,9 @@ import { type Change, MemberHistory } from './member-history.js';
 import type { Workload } from './workload.js';
 
 /**
- * After a workload: its history is linearizable; every member that runs has every acknowledged write at the revision that
- * was answered, and all have the same history and hash, also as `live` watches were told it. Prints what it was worth.
+ * Verifies a finished workload, and prints its statistics. The history must be linearizable, every running member must
+ * have each acknowledged write at the acknowledged revision, and all members and `live` watches must agree on the
+ * history and its hash.
  */
 export async function verify(
   title: string,
@@ -48,7 +49,7 @@ export async function verify(
   tell(title, cluster, workload);
 }
 
-/** What a test of a fault prints. */
+/** Prints the statistics of a workload. */
 function tell(
   title: string,
   { kind, electionMs }: Cluster,
@@ -60,7 +61,7 @@ function tell(
   );
 }
 
-/** Of a linearizable read, once every member has it. */
+/** Gets the current revision with a linearizable read, and waits until every member has applied it. */
 async function newestRevision(members: readonly ClusterMember[]): Promise<number> {
   const revision = async (member: ClusterMember, serializable: boolean): Promise<number> => {
     const request = RangeRequest.fromPartial({ key: bytes('x'), serializable });

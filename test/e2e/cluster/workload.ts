@@ -13,10 +13,10 @@ import { History, type PendingCall } from '../../support/linearizability/history
 import { NIGHTLY } from '../../support/nightly.js';
 import { channelTo, type UnaryResult, unary } from '../../support/unary.js';
 
-/** A change that a client was told of: it must be in every member's history, forever. */
+/** A write that was acknowledged to a client, and so must be in every member's history. */
 export interface Acknowledged {
   readonly key: string;
-  /** Null: it was deleted. */
+  /** Null for a deletion. */
   readonly value: Value;
   readonly revision: number;
 }
@@ -24,12 +24,12 @@ export interface Acknowledged {
 export interface WorkloadOptions {
   readonly clients?: number;
   readonly keys?: number;
-  /** Of all keys. */
+  /** The prefix of all keys. */
   readonly prefix?: string;
   readonly seed?: number;
 }
 
-/** Neither happened nor will: there was no connection, or the server said so before it proposed anything. */
+/** Codes that the server returns before it proposes anything, so the request has definitely had no effect. */
 const CERTAIN_REFUSALS: readonly number[] = [
   grpcStatus.FAILED_PRECONDITION,
   grpcStatus.INVALID_ARGUMENT,
@@ -37,16 +37,19 @@ const CERTAIN_REFUSALS: readonly number[] = [
   grpcStatus.UNIMPLEMENTED,
 ];
 
-/** A pause of each client while no test waits for writes: they should overlap with what happens, not use all processors. */
+/**
+ * Each client's think time while no test is waiting for writes. Load should overlap with faults without saturating the
+ * CPU.
+ */
 const THINK_MS = NIGHTLY ? 0 : 10;
 
-/** A pause after a failure: whoever is refused at once shouldn't ask a thousand times a second. */
+/** The delay after a failure, so that a client that fails fast doesn't spin. */
 const AFTER_FAILURE_MS = 10;
 
 /**
- * Clients that put, read, delete and swap a few keys, and record what they asked and heard.
- * Each stays with one member until that one fails it, then turns to the next. One more client, with little patience, puts
- * a key of its own: it finds the first moment at which writes go through again.
+ * Concurrent clients that put, get, delete and compare-and-swap a few keys, and record their requests and responses.
+ * Each client uses one member until a request fails, then moves to the next. An extra client with a short timeout
+ * writes its own key, to measure how soon writes succeed again.
  */
 export class Workload {
   readonly history = new History(() => performance.now());
@@ -59,7 +62,7 @@ export class Workload {
   #began = 0;
   #lastWrite = 0;
   #longestGapMs = 0;
-  /** Waiting for so many acknowledged writes. */
+  /** Callers of {@link writes}, each with the number of acknowledged writes that it waits for. */
   readonly #waiting = new Set<{ readonly count: number; readonly wake: () => void }>();
   #number = 0;
   unknown = 0;
@@ -69,7 +72,7 @@ export class Workload {
     this.#options = { clients: 9, keys: 12, prefix: 'k', seed: 1, ...options };
   }
 
-  /** Resolves once writes go through. */
+  /** Starts the clients, and resolves once writes succeed. */
   async start(): Promise<this> {
     const { clients, seed } = this.#options;
     this.#began = performance.now();
@@ -79,12 +82,12 @@ export class Workload {
     );
     this.#clients.push(this.#probe());
     await this.writes(clients * 5);
-    // What it took to connect is not what is measured.
+    // Exclude the time to connect from the measurement.
     this.#longestGapMs = 0;
     return this;
   }
 
-  /** Resolves after so many further acknowledged writes. */
+  /** Resolves after `count` more writes have been acknowledged. */
   writes(count: number, timeoutMs = 30_000): Promise<void> {
     const until = this.acknowledged.length + count;
     return new Promise((resolve, reject) => {
@@ -109,12 +112,12 @@ export class Workload {
     });
   }
 
-  /** The longest time without a successful write of anybody, up to now. */
+  /** The longest interval so far in which no client's write succeeded. */
   get longestGapMs(): number {
     return Math.max(this.#longestGapMs, this.#stopped ? 0 : performance.now() - this.#lastWrite);
   }
 
-  /** Resolves when the calls under way have ended. */
+  /** Stops the clients, and resolves when all calls in flight have finished. */
   async stop(): Promise<void> {
     this.#longestGapMs = this.longestGapMs;
     this.#stopped = true;
@@ -126,7 +129,7 @@ export class Workload {
     const { keys, prefix } = this.#options;
     const patience = this.#cluster.electionMs * 2;
     let at = index;
-    // What it believes a key to hold: swaps should sometimes succeed.
+    // The last value read for each key, so that some compare-and-swaps succeed.
     const believed = new Map<string, Value>();
     while (!this.#stopped) {
       const key = `${prefix}${random.below(keys)}`;
@@ -168,7 +171,7 @@ export class Workload {
     return { kind: 'delete' };
   }
 
-  /** Undefined: it failed. */
+  /** Performs an action and records it in the history. Returns undefined if it failed. */
   async #call(
     client: string,
     at: number,
@@ -218,11 +221,11 @@ export class Workload {
 
 interface Done {
   readonly answer: Output;
-  /** What it changed, if it did. */
+  /** The resulting write, if the action changed the key. */
   readonly written: Acknowledged | undefined;
 }
 
-/** One action as etcd's calls have it. */
+/** Performs an action through etcd's KV API. */
 async function perform(
   channel: Client,
   key: string,

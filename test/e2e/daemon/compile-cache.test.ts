@@ -6,7 +6,7 @@ import { scratch } from '../../support/daemon.js';
 import { NIGHTLY } from '../../support/nightly.js';
 
 const OTHERS = (process.env.TEST_NODES ?? '').split(delimiter).filter(Boolean);
-/** The oldest version has its own way to keep code: bin/compile-cache-node20.cjs. */
+/** The oldest supported version has its own compile cache: bin/compile-cache-node20.cjs. */
 const NODES = [process.execPath, ...(NIGHTLY ? OTHERS : OTHERS.slice(0, 1))];
 const CONFETCTL = join(import.meta.dirname, '../../../bin/confetctl.cjs');
 
@@ -21,7 +21,7 @@ async function version(cache: string, node = process.execPath): Promise<void> {
   });
 }
 
-/** The files below the cache: path → content. */
+/** Returns the content of each file in the cache, by path. */
 function files(cache: string): ReadonlyMap<string, Buffer> {
   const paths = readdirSync(cache, { recursive: true, encoding: 'utf8' }).map((name) => join(cache, name));
   return new Map(
@@ -30,7 +30,7 @@ function files(cache: string): ReadonlyMap<string, Buffer> {
 }
 
 test.each(NODES)(
-  'compiled code is kept, and replaced if it is damaged or of another file: %s',
+  'compiled code is cached, and replaced if it is corrupt or belongs to another file: %s',
   async (node) => {
     const cache = scratch();
     await version(cache, node);
@@ -56,12 +56,12 @@ test.each(NODES)(
   },
 );
 
-test('versions of Node.js that take turns don’t run each other’s code', async () => {
+test('Node.js versions that share the cache don’t run each other’s code', async () => {
   const cache = scratch();
   for (const node of [...NODES, ...NODES]) await version(cache, node);
 });
 
-test('several processes keep their code at once', async () => {
+test('several processes can fill the cache concurrently', async () => {
   const cache = scratch();
   await Promise.all(Array.from({ length: 4 }, () => version(cache)));
   const kept = files(cache);
@@ -84,6 +84,6 @@ test('nothing is read from a directory that others can write to', async () => {
   expect(files(cache).size).toBeGreaterThan(5);
 });
 
-test('without a place for it, commands run as usual', async () => {
+test('commands work without a usable cache directory', async () => {
   await version('/dev/null/none');
 });

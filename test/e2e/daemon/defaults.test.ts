@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { confetctl, scratch, spawnConfetd } from '../../support/daemon.js';
 
-/** Whether the ports that everybody's etcd has are ours to take. */
+/** Returns whether the port is free. */
 async function free(port: number): Promise<boolean> {
   const server = createServer();
   const listening = new Promise<boolean>((resolve) => {
@@ -16,7 +16,7 @@ async function free(port: number): Promise<boolean> {
   return taken;
 }
 
-test('without any flag: etcd’s ports, identities and data directory', async (context) => {
+test('without flags, uses etcd’s default ports, IDs and data directory', async (context) => {
   if (!((await free(2379)) && (await free(2380)))) {
     process.stderr.write('skipped: port 2379 or 2380 is in use\n');
     context.skip();

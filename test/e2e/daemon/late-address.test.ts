@@ -15,10 +15,10 @@ function start(...args: string[]): Child {
   return new Child('unshare', ['--net', 'sh', '-c', script, '-', ...command], { cwd: scratch() });
 }
 
-describe.skipIf(!hasNamespaces)('an address that comes late', { timeout: 2 * WAIT_MS }, () => {
+describe.skipIf(!hasNamespaces)('a listen address that isn’t assigned yet', { timeout: 2 * WAIT_MS }, () => {
   afterEach(killChildren);
 
-  test('is waited for, by the listeners for peers, clients and metrics', async () => {
+  test('is awaited by the peer, client and metrics listeners', async () => {
     const daemon = start(
       ...['--listen-peer-urls', 'http://10.0.0.1:2380', '--metrics-addr', '10.0.0.3:9100'],
       ...['--listen-client-urls', 'http://10.0.0.2:2379', '--advertise-client-urls', 'http://10.0.0.2:2379'],
@@ -44,7 +44,7 @@ describe.skipIf(!hasNamespaces)('an address that comes late', { timeout: 2 * WAI
     await daemon.printed('Starting metrics server', WAIT_MS);
   });
 
-  test('is waited for by a proxy, also as a host name, until SIGTERM', async () => {
+  test('is awaited by a proxy, also as a host name, until SIGTERM', async () => {
     const daemon = start(
       ...['--proxy', 'on', '--initial-cluster', 'a=http://127.0.0.1:2380'],
       ...['--listen-client-urls', 'http://late.invalid:2379'],

@@ -5,7 +5,7 @@ import { run } from '../../support/child.js';
 import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
 import { fencesOf } from '../docs/resource-page.js';
 
-/** The command in docs/operations.md, for a log in a file instead of the journal. */
+/** Runs the search command from docs/operations.md on a log file instead of the journal. */
 async function search(log: string): Promise<string> {
   const fence = fencesOf(readFileSync('docs/operations.md', 'utf8')).find(({ info }) => info === 'log');
   const command = (fence?.text ?? '').replace('journalctl -u confetd -o cat', `cat ${log}`);
@@ -13,7 +13,7 @@ async function search(log: string): Promise<string> {
 }
 
 test.each(['json', 'text'])(
-  'the log says which key has removed a server from nginx, when, and who did it (%s)',
+  'the log shows which key removed a server from nginx, when, and by whom (%s)',
   async (format) => {
     const directory = scratch();
     const [log, dest] = [join(directory, 'log'), join(directory, 'nginx.conf')];
@@ -45,7 +45,7 @@ test.each(['json', 'text'])(
     expect(Date.parse(at)).toBeGreaterThanOrEqual(before);
     expect(Date.parse(at)).toBeLessThanOrEqual(after);
     const lines = readFileSync(log, 'utf8').trimEnd().split('\n');
-    // The change has no other line, and every line has the same format.
+    // The change is logged only once, and all lines have the same format.
     expect(lines.filter((line) => line.includes('/services/web/3 by root'))).toHaveLength(1);
     for (const line of lines)
       expect(line).toMatch(

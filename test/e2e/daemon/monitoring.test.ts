@@ -12,7 +12,7 @@ interface Group {
   readonly rules: readonly { readonly expr: string }[];
 }
 
-/** As Prometheus reports it. */
+/** A rule group in a response of the Prometheus API. */
 interface RuleGroup {
   readonly rules: readonly { readonly health: string }[];
 }
@@ -25,7 +25,7 @@ const RULES = 'packaging/alerts.yml';
 const DASHBOARD = 'packaging/grafana-dashboard.json';
 const PAGE = 'docs/monitoring.md';
 
-/** As in the dashboard's file. */
+/** A query of a panel in the dashboard's JSON. */
 interface Target {
   readonly expr: string;
   readonly legendFormat?: string;
@@ -66,7 +66,7 @@ function dashboardQueries(): readonly DashboardQuery[] {
   ];
 }
 
-describe.skipIf(peer('promtool') === undefined)('the rules for Prometheus', () => {
+describe.skipIf(peer('promtool') === undefined)('the Prometheus alerting rules', () => {
   test.each([
     ['check', RULES],
     ['test', 'test/support/fixtures/alerts.yml'],
@@ -78,7 +78,7 @@ describe.skipIf(peer('promtool') === undefined)('the rules for Prometheus', () =
   });
 });
 
-describe('a daemon in trouble', () => {
+describe('a daemon with failing resources', () => {
   let daemon: Daemon;
   let metrics: Metrics;
   let service: Child;
@@ -125,7 +125,7 @@ pid_file = "${directory}/pid"
     await daemon?.stop();
   });
 
-  test('has each metric of the rules', () => {
+  test('exports every metric that the rules use', () => {
     const { groups } = parse(readFileSync(RULES, 'utf8'));
     const expressions: string[] = groups.flatMap(({ rules }: Group) => rules.map(({ expr }) => expr));
     const names = new Set(expressions.flatMap((expr) => expr.match(/\b(?:confetd|etcd|process)_\w+/g) ?? []));
@@ -133,7 +133,7 @@ pid_file = "${directory}/pid"
     expect([...names].filter((name) => samplesOf(metrics, name).length === 0)).toEqual([]);
   });
 
-  test('shows what is wrong with which file', async () => {
+  test('reports which resource has which problem', async () => {
     await eventually(
       async () => {
         const now = await scrape(daemon.endpoint);
@@ -152,7 +152,7 @@ pid_file = "${directory}/pid"
   });
 
   test.skipIf(peer('prometheus') === undefined)(
-    'gives Prometheus, configured as in docs/monitoring.md, what the alerts and the dashboard ask for',
+    'provides all series for the alerts and the dashboard, with Prometheus configured as in docs/monitoring.md',
     async () => {
       const directory = scratch();
       const settings = fencesOf(readFileSync(PAGE, 'utf8')).find(({ info }) => info === 'prometheus.yml');

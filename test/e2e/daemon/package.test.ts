@@ -5,7 +5,7 @@ import { Child, type Result, run } from '../../support/child.js';
 import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.js';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
-/** Not in a clean checkout; the package must build what it needs. */
+/** Absent from a clean checkout. Packing must build whatever it needs. */
 const MADE = ['.git', 'node_modules', 'dist', 'out'];
 
 /** CI adds the oldest and the newest versions of Node that confetd supports. */
@@ -18,7 +18,7 @@ async function npm(args: readonly string[], cwd: string): Promise<Result> {
   return result;
 }
 
-describe('the package made from a clean checkout', () => {
+describe('the npm package built from a clean checkout', () => {
   let installed: string;
   beforeAll(async () => {
     const checkout = join(scratch(), 'confetd');
@@ -31,7 +31,7 @@ describe('the package made from a clean checkout', () => {
     expect(readdirSync(join(prefix, 'bin')).sort()).toEqual(['confetctl', 'confetd']);
   }, 600_000);
 
-  test('holds the program and nothing of its tests, benchmarks or simulator', () => {
+  test('contains the program, but no tests, benchmarks or simulator', () => {
     const names = readdirSync(installed, { recursive: true, encoding: 'utf8' }).filter(
       (name) => !name.startsWith('node_modules'),
     );
@@ -39,12 +39,12 @@ describe('the package made from a clean checkout', () => {
     expect(names.filter((name) => /(^|\/)(\.[^/]+|test|bench|sim|src)(\/|$)|\.map$/.test(name))).toEqual([]);
   });
 
-  test('finds the recipes of services', async () => {
+  test('finds its service recipes', async () => {
     const { stdout } = await run(process.execPath, [join(installed, 'bin/confetctl.cjs'), 'service', 'list']);
     expect(stdout).toMatch(/^nginx /m);
   });
 
-  test.each(NODES)('starts, takes a key and renders a file on %s', async (node) => {
+  test.each(NODES)('starts, stores a key and renders a file on %s', async (node) => {
     const directory = scratch();
     writeFiles(directory, {
       'conf.d/web.toml': '[template]\nsrc = "web.hbs"\ndest = "web.conf"\nkeys = ["/web"]\n',

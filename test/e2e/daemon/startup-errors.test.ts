@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Daemon, runConfetd, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
 
-/** What a daemon that must not run says: one sentence with the file, line or flag, and exit code 1. */
-describe('a daemon refuses', () => {
+/** A daemon that can't start prints one message that names the file, line or flag, and exits with an error. */
+describe('a daemon fails to start with', () => {
   let first: Daemon;
   beforeAll(async () => {
     first = await Daemon.start({ args: ['--no-render'] });
@@ -20,7 +20,7 @@ describe('a daemon refuses', () => {
     return sentence ?? '';
   };
 
-  test('a data directory that another daemon uses, which goes on', async () => {
+  test('a data directory that is in use, without disturbing its owner', async () => {
     const second = await Daemon.spawn({ dataDir: first.dataDir, args: ['--no-render'] });
     const sentence = await refused(second);
     expect(sentence).toContain(first.dataDir);
@@ -28,7 +28,7 @@ describe('a daemon refuses', () => {
     expect((await first.confetctl('get', 'kept')).stdout).toBe('kept\nx\n');
   });
 
-  test('a client port in use: named, with the line to type', async () => {
+  test('a client port in use, and suggests a command line', async () => {
     const second = await Daemon.spawn({
       args: ['--no-render', '--listen-client-urls', first.url, '--advertise-client-urls', first.url],
     });
@@ -36,7 +36,7 @@ describe('a daemon refuses', () => {
     expect(sentence).toContain(first.endpoint);
     const line = /confetd (--.*)$/m.exec(second.process.stderr)?.[1] ?? '';
     expect(line).toContain('--listen-client-urls');
-    // What it says to type works.
+    // The suggested command line must work.
     const args = line.split(/\s+/).map((word) => word.replace(/^'|'$/g, ''));
     const typed = spawnConfetd(args);
     await typed.printed('serving clients');
@@ -51,7 +51,7 @@ describe('a daemon refuses', () => {
     await expect(fetch(`${second.url}/health`)).rejects.toThrow();
   });
 
-  test('a log with a damaged record in the middle: the file and the offset', async () => {
+  test('a corrupt record in the middle of the WAL, and names the file and offset', async () => {
     const daemon = await Daemon.start({ args: ['--no-render'] });
     for (let n = 0; n < 20; n++) await daemon.confetctl('put', `k${n}`, `value-number-${n}`);
     await daemon.kill();
@@ -73,7 +73,7 @@ describe('a daemon refuses', () => {
     const offset = Number(/\b(?:byte|offset) (\d+)/.exec(sentence)?.[1]);
     expect(offset).toBeGreaterThan(0);
     expect(Math.abs(offset - at)).toBeLessThan(200);
-    // Mended, nothing is missing: the refusal itself wrote nothing.
+    // After the repair nothing is missing, so the failed start wrote nothing.
     bytes[at] = (bytes[at] ?? 0) ^ 0x20;
     writeFileSync(file, bytes);
     await daemon.restart();
@@ -81,7 +81,7 @@ describe('a daemon refuses', () => {
     await daemon.kill();
   });
 
-  test('--strict with a broken conf.d: file, line and key; without it the sound resource is rendered', async () => {
+  test('--strict and an invalid conf.d, and names file, line and key; without --strict, valid resources are rendered', async () => {
     const directory = scratch();
     writeFiles(directory, {
       'templates/a.hbs': 'sound\n',
@@ -103,7 +103,7 @@ describe('a daemon refuses', () => {
     await lenient.stop();
   });
 
-  test('flags that don’t exist, or contradict: exit code 2', async () => {
+  test('unknown or conflicting flags, and exits with 2', async () => {
     const wrong = [
       [['--no-such-flag'], /no-such-flag/],
       [['--listen-client-urls', 'http://127.0.0.1:1'], /--advertise-client-urls is required/],

@@ -7,7 +7,7 @@ import { hasTerminals, onTerminal, pidOf, remaining } from '../../support/termin
 const BIN = resolve(import.meta.dirname, '../../../bin');
 const CLEAR = '\r\u001b[2K';
 
-/** A program on a terminal of its own. */
+/** Runs a program on a new pseudo-terminal. */
 function shownBy(program: 'confetd' | 'confetctl', args: readonly string[], term = 'xterm'): Child {
   const words = [process.execPath, join(BIN, `${program}.cjs`), ...args].map((word) => `'${word}'`);
   return onTerminal(`TERM=${term} exec ${words.join(' ')}`);
@@ -22,8 +22,8 @@ function directoryOf(command = 'sleep 2'): string {
   return directory;
 }
 
-describe.skipIf(!hasTerminals)('a status line', () => {
-  test('of a one-shot tells which command it runs, is gone at the end, and is not there on a pipe', async () => {
+describe.skipIf(!hasTerminals)('the status line', () => {
+  test('of a one-shot shows the running command, is erased at the end, and is omitted on a pipe', async () => {
     const directory = directoryOf();
     const args = ['--onetime', '--backend', 'env', '--confdir', directory];
     const [shown, piped] = [
@@ -42,14 +42,14 @@ describe.skipIf(!hasTerminals)('a status line', () => {
   test.each([
     ['with --log-format json', ['--log-format', 'json'], 'xterm'],
     ['with TERM=dumb', [], 'dumb'],
-  ])('is not there %s', async (_name, more, term) => {
+  ])('is omitted %s', async (_name, more, term) => {
     const args = ['--onetime', '--backend', 'env', '--confdir', directoryOf('sleep 1'), ...more];
     const shown = shownBy('confetd', args, term);
     expect((await shown.exited).code).toBe(0);
     for (const mark of ['running check', CLEAR]) expect(shown.stdout).not.toContain(mark);
   });
 
-  test('of a one-shot tells which backend it waits for', async () => {
+  test('of a one-shot shows which backend it is waiting for', async () => {
     const node = `http://127.0.0.1:${await claimPort()}`;
     const source = ['--backend', 'etcdv3', '--node', node, '--timeout', '2s'];
     const shown = shownBy('confetd', ['--onetime', ...source, '--confdir', directoryOf()]);
@@ -59,7 +59,7 @@ describe.skipIf(!hasTerminals)('a status line', () => {
     expect(remaining(shown.stdout)).toMatch(/^confetd: .*(ECONNREFUSED|no answer)/m);
   });
 
-  test('of render tells which backend it waits for, and is not there where its output is JSON', async () => {
+  test('of render shows which backend it is waiting for, and is omitted with JSON output', async () => {
     const node = `http://127.0.0.1:${await claimPort()}`;
     const source = ['--backend', 'etcdv3', '--node', node, '--timeout', '2s'];
     const args = ['render', ...source, '--confdir', directoryOf()];
@@ -72,7 +72,7 @@ describe.skipIf(!hasTerminals)('a status line', () => {
     expect(json.stdout).not.toContain('waiting for the backend');
   });
 
-  test('of put --wait names the files that are awaited; of lock, the lock', async () => {
+  test('of put --wait names the pending files, and that of lock names the lock', async () => {
     const directory = directoryOf();
     const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
     const at = ['--endpoints', daemon.endpoint];
@@ -102,7 +102,7 @@ describe.skipIf(!hasTerminals)('a status line', () => {
     await daemon.stop();
   });
 
-  test('of a daemon tells what its start waits for, and lets its lines be read', async () => {
+  test('of a daemon shows what start-up is waiting for, without garbling the log', async () => {
     const directory = directoryOf('true');
     const store = await Daemon.start({ args: ['--no-render'] });
     await store.confetctl('put', '/progress/a', '1');

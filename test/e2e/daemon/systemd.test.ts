@@ -10,7 +10,7 @@ async function notifySocket(path: string): Promise<Child> {
   return socket;
 }
 
-test('systemd is told when the first pass is done, that all is well, and of the end; commands can’t tell it', async () => {
+test('notifies systemd of readiness after the first render, of liveness and of shutdown; commands don’t inherit the socket', async () => {
   const directory = scratch();
   writeFiles(directory, {
     'templates/a.hbs': 'text\n',
@@ -27,8 +27,8 @@ test('systemd is told when the first pass is done, that all is well, and of the 
   await systemd.printed('STOPPING=1\n');
 });
 
-test('a plain store is ready when it serves; without a watchdog nothing more is told', async () => {
-  // In the abstract namespace, as in some containers.
+test('without a renderer, is ready once it serves clients; without a watchdog, sends no keep-alives', async () => {
+  // A socket in the abstract namespace, as in some containers.
   const env = { NOTIFY_SOCKET: `@${scratch()}` };
   const systemd = await notifySocket(env.NOTIFY_SOCKET);
   const daemon = await Daemon.start({ args: ['--no-render'], env });

@@ -15,7 +15,7 @@ const operations = new Page('operations.md');
 const SNAPSHOT = '/var/backups/confetd/2026-12-17.db';
 const TIMEOUT = { timeout: 300_000 };
 
-// The tests share the hosts, and each continues where the previous one has ended.
+// The tests share the hosts, and each continues where the previous one left off.
 describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %s', TIMEOUT, (suite) => {
   let network: Network;
   const booted: Promise<BootedHost>[] = [];
@@ -24,7 +24,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
   let c: BootedHost;
   let d: BootedHost;
 
-  /** A host as in the documentation, with the package and the README's example. */
+  /** Boots a host as in the documentation, with the package and the README's example. */
   async function install(name: string): Promise<BootedHost> {
     const address = `10.0.0.${'abcd'.indexOf(name) + 1}`;
     const booting = BootedHost.boot({ name, suite, link: { network, address } });
@@ -59,7 +59,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
   });
 
   test('three hosts form one cluster with one command each, and a put reaches nginx on all of them', async () => {
-    // This file is made from the store that the installation has started.
+    // This file is rendered from the store that the installation started.
     await b.write('/etc/confetd/templates/a.tmpl', '{{getv "/services/web/a" "none"}}');
     await b.write(
       '/etc/confetd/conf.d/a.toml',
@@ -147,7 +147,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     await expectServed(b, 'third');
   });
 
-  test('a lone member with keys grows into a cluster', async () => {
+  test('a single member with data grows into a cluster', async () => {
     await Promise.all([a.stop(), b.stop(), c.stop()]);
     [a, b] = await Promise.all([install('a'), install('b')]);
     await a.sh('confetctl put /services/web/a 127.0.0.1:8001');
@@ -157,11 +157,11 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     await b.sh('confetd-setup --unprivileged ./b');
     await expectMembers(b, ['a', 'b']);
     await expectServed(b, 'web');
-    // Its --initial-cluster names only itself.
+    // This member's --initial-cluster lists only itself.
     await a.sh('confetd-setup');
   });
 
-  test('with users, the renderer of an unprivileged store is the user with the name of its host', async () => {
+  test('with authentication, the renderer of an unprivileged store logs in as the user named after its host', async () => {
     await eventually(() => a.sh('confetctl role add root'));
     await a.sh(`confetctl user add root:secret; confetctl user grant-role root root
       confetctl role add b; confetctl user add b --no-password; confetctl user grant-role b b

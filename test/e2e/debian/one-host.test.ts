@@ -5,7 +5,7 @@ import { addReadmeExample, expectServed } from './readme-example.js';
 
 const operations = new Page('operations.md');
 
-// The tests share the host, and each continues where the previous one has ended.
+// The tests share the host, and each continues where the previous one left off.
 describe.skipIf(!canBootHosts()).each(SUITES)('the package on one host of %s', (suite) => {
   let host: BootedHost;
   beforeAll(async () => {
@@ -61,7 +61,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on one host of %s', (
 
   test('only root and the group confetd-admin can read or change keys', expectOnlyAdministrators);
 
-  test('a lone member does not listen for peers', async () => {
+  test('a single-member cluster does not listen for peers', async () => {
     const sockets = await host.sh(`ss -Hltnp | grep 'pid=${await show('confetd', 'MainPID')},'`);
     expect(new Set(sockets.match(/(?<=:)\d+(?= )/g))).toEqual(new Set(['2379']));
   });

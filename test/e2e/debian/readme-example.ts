@@ -20,7 +20,7 @@ WantedBy=multi-user.target
   await host.sh('systemctl enable --now hello');
 }
 
-/** Waits until the host's nginx passes the path of a service on to that web server. */
+/** Waits until the host's nginx proxies the path of a service to that web server. */
 export async function expectServed(host: BootedHost, service: string): Promise<void> {
   await expect
     .poll(() => host.sh(`curl -sS http://127.0.0.1/${service}/`), { timeout: 60_000 })

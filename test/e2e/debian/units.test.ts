@@ -69,7 +69,7 @@ describe.skipIf(!canBootHosts())('services under systemd', () => {
     expect(printed).toContain('nginx.service is failed and disabled');
   });
 
-  it('an instance of its own is started in its unit, although the resource doesn’t name that', async () => {
+  it('a separate instance is started in its own unit, although the resource doesn’t name the unit', async () => {
     const main = 'pid nginx.pid;\nerror_log error.log;\nevents {}';
     await host.write('/srv/own/nginx.conf', main);
     await host.write('/etc/systemd/system/own.service', OWN_UNIT);
@@ -83,14 +83,14 @@ describe.skipIf(!canBootHosts())('services under systemd', () => {
     expect(await host.sh('cat /proc/$(cat /srv/own/nginx.pid)/cgroup')).toContain('/own.service');
   });
 
-  it('a rollback doesn’t run into the start limit', async () => {
+  it('a rollback doesn’t hit systemd’s start limit', async () => {
     for (let round = 0; round < 4; round++) {
       expect((await host.run(`confetctl put --wait /app bad-${round}`)).code).toBe(1);
       expect(await host.sh('systemctl is-active app; tail -1 /etc/app.conf')).toBe('active\n# first\n');
     }
   });
 
-  it('neither do more restarts than systemd allows in ten seconds', async () => {
+  it('more restarts than systemd allows in ten seconds don’t hit the limit either', async () => {
     await host.sh('for round in $(seq 7); do confetctl put --wait /app good-$round; done');
     expect(await host.sh('systemctl is-active app; tail -1 /etc/app.conf')).toBe('active\n# good-7\n');
   });

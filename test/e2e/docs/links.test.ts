@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 
 const pages = execFileSync('git', ['ls-files', '*.md'], { encoding: 'utf8' }).trim().split('\n');
 
-/** Without what is shown as code. */
+/** Returns the text of a page without code blocks, and without brackets in inline code. */
 function proseOf(page: string): string {
   return readFileSync(page, 'utf8')
     .replace(/^( *)(`{3,})[^`\n]*\n[\s\S]*?\n\1\2$/gm, '')
@@ -28,7 +28,7 @@ function anchorsOf(page: string): ReadonlySet<string> {
   return anchors;
 }
 
-test.each(pages)('%s: every link leads to a file and a heading', (page) => {
+test.each(pages)('%s: every link points to an existing file and heading', (page) => {
   const broken: string[] = [];
   for (const [, link = ''] of proseOf(page).matchAll(/\]\(([^)\s]+)\)/g)) {
     if (/^\w+:/.test(link)) continue;

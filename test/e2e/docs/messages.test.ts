@@ -12,7 +12,7 @@ test('docs/operations.md lists messages that confetd prints', () => {
     .flatMap(([, cell = '']) => [...cell.matchAll(/`([^`]+)`/g)])
     .map(([, message = '']) => message);
   expect(messages.length).toBeGreaterThan(30);
-  // `…` stands for what differs each time.
+  // `…` stands for the variable part of a message.
   const unknown = messages.filter(
     (message) => !sources.some((source) => message.split(' … ').every((part) => source.includes(part))),
   );

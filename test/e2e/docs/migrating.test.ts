@@ -17,7 +17,7 @@ const markdown = readFileSync('docs/migrating-from-confd.md', 'utf8');
 const directories = directoriesOf(markdown);
 const cases = directories.map((directory) => [directory.title, directory] as const);
 
-/** Runs what the page shows, with `confetd` in confd's place. */
+/** Runs an example from the page, with `confetd` substituted for `confd`. */
 async function follow(
   directory: Directory,
   endpoint = '',
@@ -55,7 +55,7 @@ async function comesOut(directory: Directory, endpoint?: string): Promise<void> 
   expect(readdirSync(join(root, 'out')).toSorted()).toEqual(names.toSorted());
 }
 
-describe('each directory of docs/migrating-from-confd.md renders as confd does', () => {
+describe('each example in docs/migrating-from-confd.md renders as in confd', () => {
   const stored = cases.filter(([, { keys }]) => keys.size > 0);
   test.each(cases.filter(([, { keys }]) => keys.size === 0))('%s', (_, directory) => comesOut(directory));
 
@@ -75,7 +75,7 @@ describe('each directory of docs/migrating-from-confd.md renders as confd does',
     });
   });
 
-  test('there is one of each kind', () => {
+  test('the page has all the expected examples', () => {
     expect(cases.map(([title]) => title)).toEqual([
       'One resource with a check and a reload',
       'Several resources, with a prefix',
@@ -100,8 +100,8 @@ describe('each directory of docs/migrating-from-confd.md renders as confd does',
 const go = spawnSync('go', ['version']).status === 0;
 if (!go) process.stderr.write('skipped: go is not installed (Debian: apt-get install golang-go)\n');
 
-/** The functions are a model of confd's; the language, and what it prints, is Go's own. */
-describe.skipIf(!go)('the page’s files are what Go’s text/template makes of the same keys', () => {
+/** The generator only models confd's functions, but uses Go's real template engine. */
+describe.skipIf(!go)('the outputs on the page match those of Go’s text/template for the same keys', () => {
   const program = join(scratch(), 'generator');
   beforeAll(() => {
     const built = spawnSync('go', ['build', '-o', program, '.'], {
@@ -135,11 +135,11 @@ describe.skipIf(!go)('the page’s files are what Go’s text/template makes of 
   }
 });
 
-describe('what the page says of the command line', () => {
+describe('the page’s description of the command line', () => {
   const rows = [...markdown.matchAll(/^\| `([\w-]+)` \| (?:`([\w-]+)`)? ?\| ([^|]+) \| ([^|]+) \|$/gm)].map(
     ([, flag = '', key = '', theirs = '', ours = '']) => ({ flag, key, theirs, ours }),
   );
-  /** Those that confd doesn't have. */
+  /** Flags that confd doesn't have. */
   const own = [
     'prefix-mode',
     'diff',
@@ -150,13 +150,13 @@ describe('what the page says of the command line', () => {
     'max-output-bytes',
   ];
 
-  test('every flag of confd is there, and no other', () => {
+  test('lists exactly the flags of confd', () => {
     const flags = [...Object.keys(CONFD_FLAGS), 'log-level'].filter((flag) => !own.includes(flag));
     expect(rows.map(({ flag }) => flag).toSorted()).toEqual(flags.toSorted());
   });
 
   test.each(rows.map((row) => [row.flag, row] as const))(
-    '--%s has the default and the key that the page names',
+    '--%s has the documented default and configuration key',
     (flag, row) => {
       const spec = Object.entries(DAEMON_FLAGS).find(([name]) => name === flag)?.[1];
       const said = row.ours.startsWith('the same') ? row.theirs : row.ours;
@@ -173,7 +173,7 @@ describe('what the page says of the command line', () => {
     },
   );
 
-  test('backends that aren’t there are named', () => {
+  test('lists the unsupported backends', () => {
     const [, list = ''] = /^- Backends: (.*?)\. Consul/m.exec(markdown) ?? [];
     expect(
       list
@@ -183,7 +183,7 @@ describe('what the page says of the command line', () => {
     ).toEqual(FOREIGN_BACKENDS.toSorted());
   });
 
-  test('its unit files and its commands are understood', async () => {
+  test('has valid unit files and commands', async () => {
     const commands = fencesOf(markdown).flatMap(({ language, text }) =>
       language === 'ini'
         ? text.split('\n').flatMap((line) => /^ExecStart=\S+ (.*)$/.exec(line)?.[1] ?? [])
@@ -206,7 +206,7 @@ describe('what the page says of the command line', () => {
     }
   });
 
-  test('every link leads somewhere', () => {
+  test('has no broken links', () => {
     for (const [, file = '', anchor] of markdown.matchAll(/\]\(([\w.-]*)(?:#([\w-]+))?\)/g)) {
       const page = file === '' ? markdown : readFileSync(join('docs', file), 'utf8');
       const headings = [...page.matchAll(/^#+ (.*)$/gm)].map(([, text = '']) =>

@@ -2,14 +2,14 @@ import { parse as parseToml } from '@iarna/toml';
 import { parse as parseYaml } from 'yaml';
 import { type Fence, fencesOf } from './resource-page.js';
 
-/** One directory of docs/migrating-from-confd.md: what there is, what is typed, and what comes out. */
+/** One example in docs/migrating-from-confd.md: its input files and keys, its command and its output files. */
 export interface Directory {
   readonly title: string;
-  /** Texts by their paths below {@link HERE}. */
+  /** File contents by path, under {@link HERE}. */
   readonly files: Readonly<Record<string, string>>;
-  /** What the store holds. */
+  /** The contents of the store. */
   readonly keys: ReadonlyMap<string, string>;
-  /** With confd's name in it. */
+  /** The command line, which calls `confd`. */
   readonly command: string;
   readonly exitCode: number;
   readonly outputs: readonly Output[];
@@ -19,11 +19,11 @@ export interface Output {
   readonly path: string;
   readonly text: string;
   readonly mode: number | undefined;
-  /** Made by a template: not left as it was, nor written by a command. */
+  /** The template that renders the file; undefined if the file is left unchanged or written by a command. */
   readonly template: string | undefined;
 }
 
-/** What the page calls the directory that everything lies in. */
+/** The root directory of the examples on the page. */
 export const HERE = '/srv';
 
 interface Template {
@@ -78,8 +78,8 @@ function templatesOf(files: Directory['files']): readonly Template[] {
 }
 
 /**
- * What the template of an output sees, by confd's rules alone: the keys of the backend that lie under prefix and key, without
- * the prefix; and the variables of the command.
+ * Computes the input of an output's template from confd's rules alone: the backend's keys under the resource's prefix
+ * and keys, with the prefix removed, and the environment variables of the command.
  */
 export function worldOf(
   directory: Directory,
@@ -105,7 +105,7 @@ export function worldOf(
   return { keys, env };
 }
 
-/** One slash between parts, none at the end. */
+/** Collapses repeated slashes and removes a trailing one. */
 function clean(key: string): string {
   return key.replace(/\/+/g, '/').replace(/\/$/, '');
 }

@@ -9,7 +9,7 @@ const ROOT = resolve(import.meta.dirname, '../../..');
 const COLUMNS = 80;
 const ROWS = 24;
 
-/** What `npm start` runs, in a directory of its own and without the build, which would disturb other tests. */
+/** Runs `npm start` in a temporary directory. It skips the build, which would disturb other tests. */
 async function start(): Promise<{ screen: Child; port: number; directory: string }> {
   const directory = scratch();
   const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
@@ -37,8 +37,8 @@ async function isServed(port: number): Promise<boolean> {
 
 const gone = (port: number) => eventually(async () => expect(await isServed(port)).toBe(false));
 
-describe.skipIf(!hasTerminals)('npm start, on a terminal of 80 × 24', () => {
-  test('shows a line for each new file, and at the end what to type; that shows what changed', async () => {
+describe.skipIf(!hasTerminals)('npm start on an 80 × 24 terminal', () => {
+  test('lists each new file and suggests a command; running that command shows the diff', async () => {
     const { screen, port, directory } = await start();
     await screen.printed('/services/web/a 127.0.0.1:8001', 30_000);
     const shown = remaining(screen.stdout).replace(/^PID.*\n/, '');
@@ -62,7 +62,7 @@ describe.skipIf(!hasTerminals)('npm start, on a terminal of 80 × 24', () => {
     expect(after).toMatch(/^out\/nginx\.conf {2}written {2}rev 2 .*\n {2}\/services\/web\/a\n {2}@@/m);
     expect(after).not.toMatch(/^ *(---|\+\+\+) /m);
 
-    // Ctrl+C reaches npm and confetd, and npm passes it on.
+    // Ctrl+C signals both npm and confetd, and npm forwards the signal.
     process.kill(-(await pidOf(screen)), 'SIGINT');
     await screen.exited;
     await gone(port);
@@ -71,7 +71,7 @@ describe.skipIf(!hasTerminals)('npm start, on a terminal of 80 × 24', () => {
   test.each([
     ['closing the terminal', async (screen: Child) => screen.signal('SIGKILL')],
     ['ending npm', async (screen: Child) => process.kill(await pidOf(screen), 'SIGTERM')],
-  ])('%s ends the daemon', async (_, end) => {
+  ])('%s stops the daemon', async (_, end) => {
     const { screen, port } = await start();
     await screen.printed('/services/web/a 127.0.0.1:8001', 30_000);
     expect(await isServed(port)).toBe(true);
@@ -82,11 +82,11 @@ describe.skipIf(!hasTerminals)('npm start, on a terminal of 80 × 24', () => {
 });
 
 describe.skipIf(!hasTerminals)('a daemon whose terminal is closed', () => {
-  test('ends in good order, though nothing can be written any more', async () => {
+  test('shuts down gracefully, although it can no longer write output', async () => {
     const directory = scratch();
     const [client, peer] = [await claimPort(), await claimPort()].map((port) => `http://127.0.0.1:${port}`);
     const flags = `--demo --listen-client-urls ${client} --advertise-client-urls ${client} --listen-peer-urls ${peer}`;
-    // The inner shell stays to write down how it ended; the outer one leads the session, and its end is the signal.
+    // The inner shell survives to record the exit code. The outer one is the session leader, whose exit sends SIGHUP.
     const line = `sh -c 'trap : HUP; node ${ROOT}/bin/confetd.cjs ${flags}; echo $? > code'; true`;
     const screen = onTerminal(line, { cwd: directory });
     await screen.printed('/services/web/a 127.0.0.1:8001', 30_000);

@@ -10,14 +10,14 @@ const ROOT = resolve(import.meta.dirname, '../../..');
 const page = readFileSync(join(ROOT, 'README.md'), 'utf8');
 const fences = fencesOf(page);
 
-/** The block that has this in it. */
+/** Returns the only code block that contains this text. */
 function block(what: string): string {
   const [found, ...more] = fences.filter(({ text }) => text.includes(what));
   if (found === undefined || more.length > 0) throw new Error(`not in one block of README.md: ${what}`);
   return found.text;
 }
 
-/** A directory of programs that go first in PATH. */
+/** Creates shell scripts in a new directory, and returns a PATH that starts with it. */
 function programs(directory: string, scripts: Readonly<Record<string, string>>): string {
   const bin = join(directory, 'bin');
   for (const [name, script] of Object.entries(scripts)) {
@@ -29,7 +29,7 @@ function programs(directory: string, scripts: Readonly<Record<string, string>>):
 
 const node = (program: string): string => `exec ${process.execPath} ${ROOT}/bin/${program}.cjs "$@"`;
 
-test('the page is short, and its links lead somewhere', () => {
+test('the page is short and has no broken links', () => {
   expect(page.split('\n').length).toBeLessThanOrEqual(120);
   for (const [, path = ''] of page.matchAll(/(?:\]\(|src(?:set)?=")(?!http)([^)#"]+)/g))
     expect([path, existsSync(join(ROOT, path))]).toEqual([path, true]);
@@ -41,7 +41,7 @@ test('README.zh-CN.md has the same examples, commands and links', () => {
   const examples = (markdown: string) =>
     fencesOf(withoutComments(markdown)).map(({ language, info, text }) => ({ language, info, text }));
   expect(examples(translation)).toEqual(examples(page));
-  // Sentences differ in their order.
+  // The translation may order its sentences differently.
   const named = (markdown: string): readonly string[] =>
     (
       markdown
@@ -53,12 +53,12 @@ test('README.zh-CN.md has the same examples, commands and links', () => {
   expect(named(translation)).toEqual(named(page));
 });
 
-test('the set-up commands come first, and are those of package.json', () => {
+test('the setup commands come first, and match package.json', () => {
   const { scripts, engines } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
   const commands = (fences[0]?.text ?? '').split('\n').map((line) => line.replace(/\s*#.*/, ''));
   expect(commands).toEqual(['npm ci && npm start', 'npm ci && npm test', '']);
   expect(scripts).toMatchObject({ start: expect.any(String), test: expect.any(String) });
-  // What the page asks for is enough for the package.
+  // The Node.js version on the page must satisfy `engines`.
   const number = (version: string): number => {
     const [major = 0, minor = 0] = version.split('.').map(Number);
     return major * 1_000 + minor;
@@ -88,7 +88,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('with a real nginx and HAProxy', () 
   let ports: Record<string, string>;
   let env: Readonly<Record<string, string>>;
 
-  /** The samples have fixed ports, which may be in use here. */
+  /** Substitutes free ports for the fixed ones of the samples, which may be in use. */
   const here = (text: string): string =>
     Object.entries(ports).reduce((all, [port, free]) => all.replaceAll(port, free), text);
   const shell = (commands: string): Promise<Result> =>
@@ -119,8 +119,8 @@ describe.skipIf(!peers('nginx', 'haproxy'))('with a real nginx and HAProxy', () 
     await daemon?.stop();
   });
 
-  test('the commands of "Try it" do what the page says', async () => {
-    // As a terminal's shell, which has jobs and reads one command after the other.
+  test('the commands in "Try it" work as documented', async () => {
+    // Behaves like an interactive shell: it has job control and reads one command at a time.
     const terminal = new Child('/bin/bash', ['-m'], { cwd: directory, env, open: true });
     const type = (text: string): void => terminal.write(here(text));
     const shown = { what: () => terminal.output };
@@ -144,7 +144,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('with a real nginx and HAProxy', () 
     expect((await shell(stop)).code).toBe(0);
   });
 
-  test('the samples say how to start each service; it is reloaded then', async () => {
+  test('the samples document how to start each service, which is reloaded from then on', async () => {
     for (const name of ['nginx', 'haproxy']) {
       const start = /started with: (.+)/.exec(
         readFileSync(join(directory, `conf.d/${name}.toml`), 'utf8'),
@@ -152,12 +152,12 @@ describe.skipIf(!peers('nginx', 'haproxy'))('with a real nginx and HAProxy', () 
       expect((await shell(start ?? 'false')).code).toBe(0);
     }
     expect((await shell('npx confetctl put --wait /services/health/a 127.0.0.1:2379')).code).toBe(0);
-    // HAProxy passes the path on as it is; confetd has this one.
+    // HAProxy forwards the path unchanged, and confetd serves /health.
     const urls = ['http://127.0.0.1:8080/health/health', 'http://127.0.0.1:8081/health/'];
     await eventually(async () => {
       const [nginx, haproxy] = await Promise.all(urls.map((url) => fetch(here(url))));
       expect(await nginx?.text()).toBe('{"health":"true"}');
-      // Answered by confetd, which has no such page; without the server HAProxy says 503.
+      // The 404 comes from confetd. Without the server, HAProxy would return 503.
       expect(haproxy?.status).toBe(404);
     });
     const { stdout } = await daemon.confetctl('render', 'status', '-w', 'json');
@@ -188,7 +188,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('with a real nginx and HAProxy', () 
           ),
       });
     }
-    // The system's nginx, but for its directory and its own file.
+    // Wraps the system's nginx so that it uses the test's directory and configuration file.
     const global = `pid ${host}/nginx.pid; error_log ${host}/error.log;`;
     const PATH = programs(host, {
       nginx: `case "$*" in *-c*) ;; *) set -- -c ${dest} "$@";; esac; exec /usr/sbin/nginx -p ${host} -g '${global}' "$@"`,
@@ -209,7 +209,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('with a real nginx and HAProxy', () 
   });
 });
 
-test('the two ways to run confetd start it', async () => {
+test('both documented ways to run confetd work', async () => {
   const [own = '', remote = ''] = block('--data-dir').trim().split('\n');
   const directory = scratch();
   writeFiles(directory, {
@@ -250,7 +250,7 @@ test('the hook runs its command for a changed key', async () => {
   writeFiles(directory, { 'conf.d/notify.toml': block('[[hook]]') });
   const env = { PATH: programs(directory, { logger: `echo "$1" >> ${directory}/syslog` }) };
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', '.'], env });
-  // A key that is there before the hook has started doesn't trigger it.
+  // A key that was written before the hook started doesn't trigger it.
   let port = 80;
   await eventually(async () => {
     await daemon.confetctl('put', '/services/web/a', `10.0.0.7:${port++}`);
@@ -266,7 +266,7 @@ test('three hosts with certificates form a cluster, which etcdctl and curl can u
       npx: `program=$1; shift; exec ${process.execPath} ${ROOT}/bin/$program.cjs "$@"`,
     }),
   };
-  // Other addresses of this machine, on which the default ports are free.
+  // Use other loopback addresses, on which the default ports are free.
   const network = `127.${1 + Math.floor(Math.random() * 250)}.${Math.floor(Math.random() * 250)}.`;
   const lines = block('certs init').replaceAll('127.0.0.', network).trim().split('\n');
   const [init = '', start = '', check = ''] = lines;

@@ -1,4 +1,4 @@
-/** Makes the terminal recording at the top of README.md: `npm run demo`. */
+/** Generates the terminal recording at the top of README.md: `npm run demo`. */
 import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
@@ -15,7 +15,7 @@ const LABEL =
   'Terminal recording: confetctl puts a key, and confetd adds the server to nginx.conf. A wrong port is skipped, and a mistake in the template is refused by nginx.';
 
 test.skipIf(!hasTerminals || peer('nginx') === undefined)(
-  'the recording in README.md shows what confetd prints today',
+  'the recording in README.md matches confetd’s current output',
   async () => {
     const directory = scratch();
     for (const name of ['conf.d/nginx.toml', 'templates/nginx.conf.tmpl'])
@@ -57,7 +57,7 @@ test.skipIf(!hasTerminals || peer('nginx') === undefined)(
     );
     try {
       await type('npx confetctl put --wait /services/web/a 127.0.0.1:8001', ' return 404');
-      // The recording begins with a server that is there already.
+      // The recording starts with one server already registered.
       steps.length = 0;
       await type('npx confetctl put --wait /services/web/b 127.0.0.1:8002', ' server {');
       await type('npx confetctl put --wait /services/web/c 127.0.0.1:80003', 'such as');

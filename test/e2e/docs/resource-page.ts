@@ -1,19 +1,19 @@
-/** docs/resources.md and docs/migrating-from-confd.md as data: their fences, and the entries of keys. */
+/** Parses the code blocks and key entries of docs/resources.md and docs/migrating-from-confd.md. */
 
 export interface Fence {
-  /** The first word behind the back-ticks, and the rest of that line. */
+  /** The first word after the opening backticks. `info` is the rest of that line. */
   readonly language: string;
   readonly info: string;
-  /** With a line break at its end, unless it is empty. */
+  /** Ends with a line break, unless it is empty. */
   readonly text: string;
-  /** Of the page, from 1. */
+  /** The 1-based line number in the page. */
   readonly line: number;
 }
 
-/** One key of one table, as its entry states it. */
+/** The documentation of one key of one table. */
 export interface Entry {
   readonly key: string;
-  /** `root` for the top of a file. */
+  /** `root` for top-level keys. */
   readonly table: string;
   readonly type: string;
   readonly unsaid: string;
@@ -41,7 +41,7 @@ export function fencesOf(markdown: string): readonly Fence[] {
   return fences;
 }
 
-/** A heading of the key in back-ticks, and below it `TABLES · TYPE · DEFAULT`. */
+/** Parses the entries: a heading with the key in backticks, followed by a line `TABLES · TYPE · DEFAULT`. */
 export function entriesOf(markdown: string): readonly Entry[] {
   const lines = markdown.split('\n');
   return lines.flatMap((line, at) => {

@@ -18,7 +18,7 @@ const entries = entriesOf(markdown);
 
 /** The directory that the pages use for `--confdir`; the tests use a temporary one. */
 const HERE = '/srv';
-/** The three lines that the short examples go below. */
+/** The three lines that the short examples omit. */
 const HEAD = '[template]\nsrc = "app.tmpl"\ndest = "/srv/out/app.conf"\n';
 
 function tomlOf({ info, text }: Fence): string {
@@ -34,7 +34,7 @@ async function loaded(
   return { generation: await load(directory, { env: {}, cwd: directory }), directory };
 }
 
-/** As the log has them, in the page's directory. */
+/** Formats problems as the log does, with the paths that the page uses. */
 function linesOf(problems: readonly Problem[], directory: string): string {
   const level = { error: 'ERROR', warning: 'WARNING' } as const;
   return problems
@@ -43,13 +43,13 @@ function linesOf(problems: readonly Problem[], directory: string): string {
     .replaceAll(directory, HERE);
 }
 
-/** The blocks of one kind. The number is the line in their page. */
+/** Returns the code blocks of one kind, each with its line number. */
 const found = (language: string, kind: RegExp): readonly (readonly [number, Fence])[] =>
   fences
     .filter((fence) => fence.language === language && kind.test(fence.info))
     .map((fence) => [fence.line, fence]);
 
-/** The fence after this one. */
+/** Returns the next code block. */
 function next(fence: Fence): Fence {
   const after = fences[fences.indexOf(fence) + 1];
   if (after === undefined) throw new Error(`nothing follows the block of line ${fence.line}`);
@@ -58,7 +58,7 @@ function next(fence: Fence): Fence {
 
 describe('examples', () => {
   test.each(found('toml', /^(\[template\])?$/))(
-    'the one of line %i loads without a problem',
+    'line %i loads without problems',
     async (_, fence) => {
       const { generation, directory } = await loaded(tomlOf(fence));
       expect(linesOf(generation.problems, directory)).toBe('');
@@ -68,14 +68,14 @@ describe('examples', () => {
     },
   );
 
-  test.each(found('toml', /\bwrong$/))('line %i: the loader says what the page says', async (_, fence) => {
+  test.each(found('toml', /\bwrong$/))('line %i: the loader reports the documented problems', async (_, fence) => {
     const { generation, directory } = await loaded(tomlOf(fence));
     expect(next(fence)).toMatchObject({ language: 'text', info: '' });
     expect(linesOf(generation.problems, directory)).toBe(next(fence).text);
     expect(generation.problems.length).toBeGreaterThan(0);
   });
 
-  test.each(found('toml', /\bfails\b/))('line %i: confetd does what the page says', async (_, fence) => {
+  test.each(found('toml', /\bfails\b/))('line %i: confetd fails as documented', async (_, fence) => {
     const directory = scratch();
     const files: Record<string, string> = {};
     let after = next(fence);
@@ -93,14 +93,14 @@ describe('examples', () => {
     const { code, stderr } = await runConfetd([...args, '--confdir', directory], { cwd: directory });
     const said = messagesOf(stderr).replaceAll(directory, HERE);
     const untouched = readFileSync(join(directory, 'out/app.conf'), 'utf8') === 'before\n';
-    // Of several files any may be told of first.
+    // Messages about different files may come in any order.
     const sorted = (text: string): string => text.split('\n').toSorted().join('\n').trim();
     expect(`exit ${code}, ${untouched ? 'untouched' : 'replaced'}\n${sorted(said)}`).toBe(
       `${expected.info}\n${sorted(expected.text)}`,
     );
   });
 
-  test('every block is an example of one of these kinds, or belongs to one', () => {
+  test('every code block is an example of one of these kinds, or part of one', () => {
     const kinds =
       /^(toml( \[template\])?( wrong| fails( --strict)?)?|toml confd\.toml|text.*|(tmpl|handlebars) templates\/\S+|sh)$/;
     for (const { language, info, line } of fences)
@@ -110,14 +110,14 @@ describe('examples', () => {
   });
 });
 
-/** The warnings and errors of a log, without who says them and when. */
+/** Extracts the warnings and errors from a log, without timestamps and process names. */
 function messagesOf(log: string): string {
   let shown = false;
   return log
     .split('\n')
     .flatMap((line) => {
       const [, level, message] = /^\S+ \S+ confetd\[\d+\]: ([A-Z]+) (.*)$/.exec(line) ?? [];
-      // Further lines belong to the message above.
+      // Continuation lines belong to the previous message.
       if (level !== undefined) shown = level === 'WARNING' || level === 'ERROR';
       if (!shown || line === '') return [];
       return [level === undefined ? line : `${level} ${message}`];
@@ -126,7 +126,7 @@ function messagesOf(log: string): string {
     .join('');
 }
 
-/** What each table must have, where it stands, and what must follow it. */
+/** For each table: its header, its required keys, and any text that must follow it. */
 const TABLES: Readonly<
   Record<string, { head: string; needs: Readonly<Record<string, string>>; tail: string }>
 > = {
@@ -146,7 +146,7 @@ const TABLES: Readonly<
   },
 };
 
-/** A file with one table that has these keys, and what it needs besides. */
+/** Returns a minimal valid file with one table, plus these keys. */
 function fileWith(table: string, keys: Readonly<Record<string, string>> = {}): string {
   const { head = '', needs = {}, tail = '' } = TABLES[table] ?? {};
   const lines = Object.entries({ ...needs, ...keys }).map(([key, value]) => `${key} = ${value}\n`);
@@ -158,7 +158,7 @@ async function problemsOf(table: string, keys: Readonly<Record<string, string>>)
   return linesOf(generation.problems, directory);
 }
 
-/** The keys that the loader says it knows. */
+/** Extracts the known keys of a table from the loader's error for an unknown one. */
 async function knownKeys(table: string): Promise<readonly string[]> {
   const said = await problemsOf(table, { nobody_has_this_key: '1' });
   const [, list = ''] = /unknown key nobody_has_this_key: known keys are (.*)$/m.exec(said) ?? [];
@@ -167,14 +167,14 @@ async function knownKeys(table: string): Promise<readonly string[]> {
 
 describe('keys', () => {
   test.each(Object.keys(TABLES))(
-    'those of %s are all on the page, and there are no others',
+    'the page documents exactly the keys of %s',
     async (table) => {
       const documented = entries.filter((entry) => entry.table === table).map(({ key }) => key);
       expect(documented.toSorted()).toEqual([...(await knownKeys(table))].toSorted());
     },
   );
 
-  /** What the loader says to a value that fits no type. */
+  /** The loader's error for a value of the wrong type, by documented type. */
   const EXPECTED: Readonly<Record<string, RegExp>> = {
     text: /expected text in quotes/,
     'text or table': /expected text in quotes/,
@@ -190,7 +190,7 @@ describe('keys', () => {
   };
 
   test.each(entries.map((entry) => [entry.table, entry.key, entry] as const))(
-    '%s: %s is of the type that the page says',
+    '%s: %s has the documented type',
     async (table, key, { type }) => {
       const said = await problemsOf(table, { [key]: '1979-05-27' });
       const choices = type.match(/`"\w+"`/g)?.map((choice) => choice.slice(1, -1));
@@ -200,7 +200,7 @@ describe('keys', () => {
   );
 });
 
-/** What a resource has where nothing is said, by the names of the page. */
+/** Reads each documented key's value from a loaded resource. */
 const FIELDS: Readonly<Record<string, (resource: Resource) => unknown>> = {
   keys: ({ prefix, subtrees }) => (subtrees.join() === prefix ? undefined : subtrees),
   prefix: ({ prefix }) => prefix,
@@ -237,7 +237,7 @@ const FIELDS: Readonly<Record<string, (resource: Resource) => unknown>> = {
   for_each: ({ forEach }) => forEach,
 };
 
-/** As the page writes a default. */
+/** Formats a default as the page does. */
 function written(value: unknown): string {
   if (value === undefined) return 'unset';
   if (typeof value === 'object' && value !== null && 'ms' in value)
@@ -251,7 +251,7 @@ async function onlyResource(toml: string): Promise<Resource> {
   return resource;
 }
 
-test('the table at the top has every key that has an entry', () => {
+test('the overview table lists every key that has an entry', () => {
   const rows = [...markdown.matchAll(/^\| \[`(\w+)`\]\(#(\w+)\) \| \S/gm)].map(([, key, link]) => [
     key,
     link,
@@ -269,14 +269,14 @@ describe('defaults', () => {
   );
 
   test.each(plain.map((entry) => [entry.table, entry.key, entry] as const))(
-    '%s: what the page says of %s is so',
+    '%s: %s has the documented default',
     async (table, key, { unsaid }) => {
       const resource = await onlyResource(fileWith(table));
       expect(unsaid).toBe(written(FIELDS[key]?.(resource)));
     },
   );
 
-  test('what is required is missed', async () => {
+  test('required keys are reported when they are missing', async () => {
     const required = entries.filter(({ unsaid }) => unsaid === 'required');
     expect(required.map(({ table, key }) => `${table}.${key}`)).toEqual([
       'template.src',
@@ -291,7 +291,7 @@ describe('defaults', () => {
     for (const { key } of required) expect(said).toMatch(new RegExp(`${key} is missing|has no ${key}`));
   });
 
-  test('those that hang on something else', async () => {
+  test('defaults that depend on other settings', async () => {
     const rest = entries.filter((entry) => !plain.includes(entry) && entry.unsaid !== 'required');
     expect(rest.map(({ table, key, unsaid }) => [`${table}.${key}`, unsaid])).toEqual([
       ['root.template', 'none'],
@@ -352,7 +352,7 @@ describe('[exec]', () => {
     return { fields, problems };
   }
 
-  test('its keys, their types and their defaults', () => {
+  test('has the documented keys, types and defaults', () => {
     const { reloadSignal, killSignal, killTimeoutMs, splayMs } = EXEC_DEFAULTS;
     const exec = rows.slice(0, 5);
     expect(exec).toEqual([
@@ -369,7 +369,7 @@ describe('[exec]', () => {
     );
   });
 
-  test('the example is a good one', () => {
+  test('the example is valid', () => {
     const [[, fence] = []] = found('toml', /^confd\.toml$/);
     const { fields, problems } = fieldsOf(fence?.text ?? '');
     expect(readExec(fields)).toMatchObject({ reloadSignal: 'SIGHUP', killTimeoutMs: 10_000 });
@@ -377,8 +377,8 @@ describe('[exec]', () => {
   });
 });
 
-/** The page says `[[group]]` where it means it, and so on. */
-test('an entry names only tables that there are', () => {
+/** Catches typos in the table names of entries. */
+test('entries name only existing tables', () => {
   const tables = new Set(entries.map(({ table }: Entry) => table));
   expect([...tables].toSorted()).toEqual(Object.keys(TABLES).toSorted());
 });

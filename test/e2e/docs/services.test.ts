@@ -1,4 +1,4 @@
-/** Writes the tables of docs/services.md from the recipes of the package: `npm run docs`. */
+/** Generates the tables of docs/services.md from the shipped recipes: `npm run docs`. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -13,7 +13,7 @@ import type { ProofQuery } from '../../../src/render/service/types.js';
 const PAGE = join(import.meta.dirname, '../../../docs/services.md');
 const [BEGIN, END] = ['<!-- Written by `npm run docs` from here … -->\n', '<!-- … to here. -->\n'];
 
-/** What the settings that all recipes have in common are for. */
+/** Descriptions of the settings that all recipes share. */
 const COMMON: Readonly<Record<string, string>> = {
   config: 'The main file.',
   pid_file: 'The file that contains the PID of the main process.',
@@ -97,7 +97,7 @@ function line(cells: readonly string[]): string {
   return `| ${cells.map((cell) => cell.replaceAll('|', '\\|').replace(/\s+/g, ' ')).join(' | ')} |\n`;
 }
 
-it('docs/services.md describes the recipes as they are; otherwise run `npm run docs`', async () => {
+it('docs/services.md is up to date with the recipes; otherwise run `npm run docs`', async () => {
   const page = readFileSync(PAGE, 'utf8');
   const [before, rest] = page.split(BEGIN);
   const [, after] = (rest ?? '').split(END);

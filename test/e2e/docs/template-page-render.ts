@@ -12,7 +12,7 @@ import { type Language, readPage } from './template-page.js';
 export const markdown = readFileSync('docs/templates.md', 'utf8');
 export const page = readPage(markdown);
 
-/** The text of the fence that begins with these words. */
+/** Returns the text of the code block with this info string. */
 function fenced(info: string): string {
   const fence = page.fences.find((candidate) => candidate.info === info);
   if (fence === undefined) throw new Error(`the page has no block ${info}`);
@@ -24,7 +24,7 @@ const host = parse(fenced('yaml host.yaml')) as {
   readonly time: string;
   readonly hostname: string;
   readonly environment: Record<string, string>;
-  /** A text is why the lookup fails. */
+  /** A string is the error with which the lookup fails. */
   readonly addresses: Record<string, readonly string[] | string>;
   readonly interfaces: Record<string, readonly string[]>;
   readonly services: Record<string, LookupResults['service']>;
@@ -37,7 +37,7 @@ function keysOf(yaml: string): Record<string, string> {
   return Object.fromEntries(flat);
 }
 
-/** The page's host in place of this one. */
+/** Resolves lookups from the page's fictional host instead of this machine. */
 class PageHost implements Resolver {
   async resolve<T extends Lookup['type']>(lookup: Lookup & { type: T }): Promise<LookupResults[T]> {
     return this.#answer(lookup) as LookupResults[T];
@@ -69,7 +69,7 @@ class PageHost implements Resolver {
   }
 }
 
-/** The page's own templates, by their names under templates/. */
+/** The templates on the page, by path. */
 export const files = Object.fromEntries(
   page.fences
     .map(({ info, lines }) => [info.split(' ')[1] ?? '', `${lines.join('\n')}\n`] as const)
@@ -92,7 +92,7 @@ export async function render(
   return (await renderWithLookups(template, context, new PageHost(), limits)).text;
 }
 
-/** `text missing_key = "zero"` behind a fence: the resource's keys. */
+/** Builds the render setup for an info string such as `text missing_key = "zero"`, which sets a key of the resource. */
 export function worldOf(info: string): RenderSetup {
   const setup = { keys, env: host.environment };
   const [, key, value] = /^text (\w+) = "(.*)"$/.exec(info) ?? [];

@@ -1,6 +1,6 @@
-/** What docs/templates.md says, for the test that holds it to its word. */
+/** Parses docs/templates.md for the tests that verify it. */
 
-/** Text between fences: what stands behind the opening one, and the lines. */
+/** A fenced code block, with its info string. */
 export interface Fence {
   readonly info: string;
   readonly line: number;
@@ -9,17 +9,17 @@ export interface Fence {
 
 export type Language = 'hbs' | 'go';
 
-/** One template and what it becomes, in one language or in both. */
+/** A template, in one or both languages, and its expected result. */
 export interface Example {
   readonly line: number;
-  /** Of the fence that it stands in: `text KEY = VALUE` sets keys of the resource. */
+  /** The info string of its code block. `text KEY = VALUE` sets a key of the resource. */
   readonly info: string;
   readonly sources: readonly { readonly language: Language; readonly text: string }[];
-  /** The whole output, or the end of an error's sentence. */
+  /** The whole output, or the end of the error message. */
   readonly outcome: { readonly type: 'out' | 'err'; readonly text: string };
 }
 
-/** A function's name and how many arguments it takes, as its heading says. */
+/** A function's name and arity, according to its heading. */
 export interface Signature {
   readonly name: string;
   readonly min: number;
@@ -36,13 +36,13 @@ export interface Entry {
 
 export interface Page {
   readonly entries: readonly Entry[];
-  /** Of all the page, those of the entries too. */
+  /** All examples on the page, including those of the entries. */
   readonly examples: readonly Example[];
   readonly fences: readonly Fence[];
   readonly headings: readonly string[];
 }
 
-/** Columns of `hbs  `, `go   `, `both `, `out  ` and `err  `. */
+/** The width of the tags `hbs  `, `go   `, `both `, `out  ` and `err  `. */
 const TAG_WIDTH = 5;
 const TAG = /^(hbs|go|both|out|err)( |$)/;
 
@@ -78,7 +78,7 @@ export function readPage(markdown: string): Page {
   return { entries, examples, fences, headings };
 }
 
-/** `hbs`, `go` or `both` begin an example, `out` or `err` end it; lines without a tag go on with what stands above. */
+/** `hbs`, `go` or `both` starts an example, and `out` or `err` ends it. Untagged lines continue the previous one. */
 function readExamples({ info, line: first, lines }: Fence): Example[] {
   const examples: Example[] = [];
   let sources: { language: Language; text: string }[] = [];
@@ -111,7 +111,9 @@ function readExamples({ info, line: first, lines }: Fence): Example[] {
   return examples;
 }
 
-/** `getv KEY [DEFAULT]`: a word is an argument, one in brackets may lack, one with dots may come any number of times. */
+/**
+ * Parses a heading such as `getv KEY [DEFAULT]`. Brackets mark an optional argument, and an ellipsis a variadic one.
+ */
 export function signatures(heading: string): Signature[] {
   return heading.split(', ').map((text) => {
     const [name = '', ...parameters] = text.split(' ');
@@ -126,7 +128,7 @@ export function signatures(heading: string): Signature[] {
   });
 }
 
-/** The block or action that a heading such as `{{#each LIST}}` is about. */
+/** Returns the blocks or actions that a heading such as `{{#each LIST}}` documents. */
 export function blockNames(heading: string): { readonly language: Language; readonly name: string }[] {
   return [...heading.matchAll(/\{\{(#?)(\w+)/g)].map(([, hash, name = '']) => ({
     language: hash === '#' ? ('hbs' as const) : ('go' as const),

@@ -11,12 +11,12 @@ import { peer } from '../../support/peers.js';
 import type { Language } from './template-page.js';
 import { files, keys, markdown, page, render, worldOf } from './template-page-render.js';
 
-/** What the table of limits says of it. */
+/** Returns the value in a row of the table of limits. */
 function limit(what: string): string {
   return new RegExp(`^\\| ${what} \\| ([^|]+) \\|`, 'm').exec(markdown)?.[1] ?? '';
 }
 
-test('the limits of a render are those of the code', () => {
+test('the documented render limits match the code', () => {
   expect(limit('Output of one template')).toBe(`${BUILT_IN_DEFAULTS.maxOutputBytes / (1024 * 1024)} MiB`);
   expect(limit('Time for one render')).toBe(`${BUILT_IN_DEFAULTS.renderTimeoutMs / 1000} s`);
   expect(limit('Time for one lookup of a host name or a file')).toBe(
@@ -24,7 +24,7 @@ test('the limits of a render are those of the code', () => {
   );
 });
 
-describe('what is within a limit of the page renders, and one more is refused', () => {
+describe('a template at a documented limit renders, and one just above it is rejected', () => {
   const numbers = (what: string): number[] => (limit(what).match(/[0-9]+/g) ?? []).map(Number);
   const [partials = 0, depth = 0] = numbers('Handlebars: nested partials; nested blocks and calls');
   const [, includes = 0] = numbers('Go: nested template calls; nested includes');
@@ -90,8 +90,8 @@ describe('what is within a limit of the page renders, and one more is refused', 
   });
 });
 
-describe('the complete files', () => {
-  /** A template whose output is on the page too, under the template's name without its extension. */
+describe('the complete example files', () => {
+  /** The templates whose output is on the page too, under the template's name without its extension. */
   const complete = page.fences
     .map(({ info }) => info.split(' ')[1] ?? '')
     .filter((name) => /\.(hbs|tmpl)$/.test(name))
@@ -113,7 +113,7 @@ describe('the complete files', () => {
   });
   afterAll(() => rm(directory, { recursive: true, force: true }));
 
-  test('there are some, each in both languages', () => {
+  test('at least three exist, each in both languages', () => {
     const bare = complete.map(([name]) => name.replace(/\.\w+$/, ''));
     expect(new Set(bare).size).toBeGreaterThanOrEqual(3);
     for (const name of bare) {
@@ -123,7 +123,7 @@ describe('the complete files', () => {
     }
   });
 
-  test.each(complete)('%s renders as the page says', async (name, wanted) => {
+  test.each(complete)('%s renders as documented', async (name, wanted) => {
     expect(await render(languageOf(name), source(name), worldOf(''))).toBe(wanted);
   });
 
@@ -136,7 +136,7 @@ describe('the complete files', () => {
     },
   );
 
-  test.skipIf(!existsSync('/bin/sh'))('a shell reads app.env as the values that the store has', async () => {
+  test.skipIf(!existsSync('/bin/sh'))('a shell that sources app.env gets the values in the store', async () => {
     const path = join(directory, 'app.env');
     await writeFile(path, await render('hbs', source('app.env.hbs'), worldOf('')));
     const names = Object.keys(keys).filter((key) => key.startsWith('/app/'));

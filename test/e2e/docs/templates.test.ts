@@ -17,20 +17,20 @@ async function outcome(language: Language, text: string, { info }: Example): Pro
   }
 }
 
-describe('every example of docs/templates.md renders as the page says', () => {
+describe('every example in docs/templates.md renders as documented', () => {
   const cases = page.examples.flatMap((example) =>
     example.sources.map(({ language, text }) => [example.line, language, text, example] as const),
   );
   test.each(cases)('line %i, %s: %s', async (_, language, text, example) => {
     const got = await outcome(language, text, example);
     const { type, text: wanted } = example.outcome;
-    // Of an error the page shows the end: in front of it stand the file and the place.
+    // The page shows only the end of an error, without the file and position.
     if (type === 'err' && got.type === 'err' && got.text.endsWith(`: ${wanted}`)) return;
     expect(got).toEqual(example.outcome);
   });
 });
 
-/** What stands inside of tags, without the texts in quotes. */
+/** Returns the code inside a template's tags, with string literals emptied. */
 function codeOf(source: string): string {
   return (source.match(/\{\{.*?\}\}/gs) ?? []).join(' ').replace(/"(?:\\.|[^"\\])*"|`[^`]*`|'[^']*'/g, '""');
 }
@@ -40,7 +40,7 @@ const isBlockEntry = ({ heading }: Entry): boolean => heading.startsWith('{{');
 describe('the page itself', () => {
   const names = page.fences.map(({ info }) => info.split(' ')[1] ?? '');
 
-  test('every block between fences is one that is checked', () => {
+  test('every code block is of a kind that is tested', () => {
     const outputs = names.flatMap((name) => (/\.(hbs|tmpl)$/.test(name) ? [name.replace(/\.\w+$/, '')] : []));
     const known = ({ info }: { info: string }): boolean => {
       const [language = '', name = ''] = info.split(' ');
@@ -59,7 +59,7 @@ describe('the page itself', () => {
     );
   });
 
-  test('every link leads somewhere', () => {
+  test('has no broken links', () => {
     const anchors = page.headings.map((heading) => `#${heading.toLowerCase().replaceAll(' ', '-')}`);
     for (const [, target = ''] of markdown.matchAll(/\]\(([^)]+)\)/g)) {
       if (target.startsWith('#')) expect(anchors).toContain(target);
@@ -67,7 +67,7 @@ describe('the page itself', () => {
     }
   });
 
-  test('the list at the top of the functions has every entry, in its order', () => {
+  test('the function index lists every entry, in order', () => {
     const listed = [...markdown.matchAll(/^- \[[^\]]+\]\(#[a-z-]+\): `([^`]+)`$/gm)].flatMap(
       ([, words = '']) => words.split(' '),
     );
@@ -83,17 +83,17 @@ describe('the page itself', () => {
 const functionEntries = page.entries.filter((entry) => !isBlockEntry(entry));
 const documented = functionEntries.flatMap(({ heading }) => signatures(heading));
 
-describe('every function has its place on the page', () => {
+describe('every function is documented', () => {
   const known = new Set([...functions.keys(), ...goFunctions.keys(), 'and', 'or']);
 
-  test('none is missing, none is made up, none stands there twice', () => {
+  test('none is missing, unknown or duplicated', () => {
     const names = documented.map(({ name }) => name);
     expect(names.toSorted()).toEqual([...known].toSorted());
     expect(new Set(names).size).toBe(names.length);
   });
 
   test.each(documented.map((signature) => [signature.name, signature] as const))(
-    '%s takes as many arguments as its heading says',
+    '%s has the arity in its heading',
     (name, { min, max }) => {
       const { arity } = functions.get(name) ?? {};
       const fixed = goFunctions.get(name)?.fixed.length ?? min;
@@ -102,7 +102,7 @@ describe('every function has its place on the page', () => {
   );
 
   test.each(functionEntries.map((entry) => [entry.heading, entry] as const))(
-    '%s: every name is called, in both languages or with the reason why not',
+    '%s: every function has an example in both languages, or a reason why not',
     (heading, { prose, examples }) => {
       expect(prose.trim()).not.toBe('');
       const sources = examples
@@ -124,27 +124,27 @@ describe('every function has its place on the page', () => {
   );
 });
 
-describe('every block and action has its place on the page', () => {
+describe('every block and action is documented', () => {
   const blocks = page.entries.filter(isBlockEntry);
   const names = blocks.flatMap(({ heading }) => blockNames(heading));
-  /** What the strict pass calls and nobody writes. */
+  /** Helpers that only the compiler's strict pass inserts. */
   const internal = ['#print', '#raw', '#field', '#enter'];
   const actions = ['block', 'break', 'continue', 'define', 'else', 'end', 'if', 'range', 'template', 'with'];
 
-  test('those of Handlebars', () => {
+  test('in Handlebars', () => {
     const found = names.filter(({ language }) => language === 'hbs').map(({ name }) => `#${name}`);
     const known = helperNames.filter((name) => !name.startsWith('#call:') && !internal.includes(name));
     expect(found.toSorted()).toEqual(known.toSorted());
   });
 
-  test('those of Go', () => {
+  test('in Go', () => {
     expect(actions.every(isKeyword)).toBe(true);
     const found = names.filter(({ language }) => language === 'go').map(({ name }) => name);
     expect(found.toSorted()).toEqual(actions);
   });
 
   test.each(blocks.map((entry) => [entry.heading, entry] as const))(
-    '%s: every one is used',
+    '%s: each has an example',
     (heading, { examples }) => {
       const sources = examples.flatMap((example) => example.sources);
       for (const { language, name } of blockNames(heading)) {

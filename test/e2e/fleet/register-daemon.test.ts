@@ -26,7 +26,7 @@ afterAll(() => web.close());
 const register = (key: string, ttl = '3s'): string =>
   `[[register]]\nkey = "${key}"\nvalue = "127.0.0.1:${port}"\nttl = "${ttl}"\nprobe = { http = "http://127.0.0.1:${port}/" }\n`;
 
-test('a member registers its services, also with authentication; conf.d and the checks are followed', async () => {
+test('a member registers its services, also with authentication, and follows changes to conf.d', async () => {
   const directory = scratch();
   writeFiles(directory, { 'conf.d/web.toml': register('/services/web/a'), 'templates/.keep': '' });
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
@@ -55,7 +55,7 @@ test('a member registers its services, also with authentication; conf.d and the 
   await daemon.stop();
 });
 
-test('a daemon without a member registers through its store, and its restart does not interrupt that', async () => {
+test('a daemon without a member registers through its store, and the key survives its restart', async () => {
   const store = await Daemon.start({ args: ['--no-render'] });
   const directory = scratch();
   writeFiles(directory, { 'conf.d/web.toml': register('/services/web/a', '60s'), 'templates/.keep': '' });
@@ -73,7 +73,7 @@ test('a daemon without a member registers through its store, and its restart doe
 });
 
 test(
-  'each member and a proxy register the service of their host; only that of a dead host disappears',
+  'each member and a proxy register their host’s service, and only a dead host’s key disappears',
   async () => {
     const host = (name: string): string => {
       const directory = scratch();
@@ -112,7 +112,7 @@ test(
   CLUSTER_TEST_TIMEOUT_MS,
 );
 
-test('a source that is no store is named', async () => {
+test('warns if the backend doesn’t support registration', async () => {
   const directory = scratch();
   writeFiles(directory, { 'conf.d/web.toml': register('/a'), 'templates/.keep': '' });
   const daemon = spawnConfetd(['--backend', 'env', '--confdir', directory], { cwd: directory });
@@ -120,7 +120,7 @@ test('a source that is no store is named', async () => {
   await daemon.end('SIGTERM');
 });
 
-test('the service that the daemon itself runs is removed when that stops or the service has crashed', async () => {
+test('a supervised service is deregistered when the daemon stops or the service crashes', async () => {
   const store = await Daemon.start({ args: ['--no-render'] });
   const directory = scratch();
   writeFiles(directory, { 'conf.d/web.toml': register('/services/web/a', '60s'), 'templates/.keep': '' });

@@ -16,7 +16,7 @@ import {
 
 const ROOT = resolve(import.meta.dirname, '../../..');
 
-/** A web server that saves the files as they are when it is told to stop. */
+/** A web server that saves a copy of the rendered files when it receives SIGTERM. */
 const SERVER = `
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -51,7 +51,7 @@ describe('registered web servers', () => {
     ['nginx.conf', 'haproxy.cfg'].map((name) => readFileSync(join(directory, 'out', name), 'utf8')).join('');
   const times = (port: number): number => files().split(`127.0.0.1:${port}`).length - 1;
 
-  /** Resolves when the server is in both files. */
+  /** Starts a registered server, and resolves when it is in both files. */
   async function start(name: string, ttl: number): Promise<{ child: Child; port: number; pid: number }> {
     const port = await claimPort();
     const child = spawnConfetctl(
@@ -67,7 +67,7 @@ describe('registered web servers', () => {
     return { child, port, pid };
   }
 
-  test('one that is stopped is out of all files before it is told, also if one takes longer than --drain', async () => {
+  test('a stopping server is removed from all files before it is signaled, even if that takes longer than --drain', async () => {
     const [a, b] = [await start('a', 10), await start('b', 10)];
     await waitForFile(join(directory, 'out/slow.conf'), (text) =>
       text.includes(`${a.port}\n127.0.0.1:${b.port}`),
@@ -79,7 +79,7 @@ describe('registered web servers', () => {
     await b.child.end('SIGTERM');
   });
 
-  test('one that npx has started is stopped when npx is killed, which tells nobody', async () => {
+  test('a server started through npx is stopped when npx is killed without forwarding the signal', async () => {
     const port = await claimPort();
     const script = 'console.log("server", process.pid); setInterval(() => {}, 1e9)';
     const command = ['--', process.execPath, '-e', script];
@@ -94,7 +94,7 @@ describe('registered web servers', () => {
     await eventually(() => expect(() => process.kill(pid, 0)).toThrow('ESRCH'));
   });
 
-  test('one that is killed is out at once, and the exit code says how it ended', async () => {
+  test('a killed server is removed at once, and the exit code reports the signal', async () => {
     const [a, b] = [await start('a', 60), await start('b', 60)];
     process.kill(a.pid, 'SIGKILL');
     await eventually(() => expect([times(a.port), times(b.port)]).toEqual([0, 2]), { timeoutMs: 5_000 });
@@ -102,7 +102,7 @@ describe('registered web servers', () => {
     await b.child.end('SIGTERM');
   });
 
-  test('one whose host dies is out within its TTL and a second', async () => {
+  test('a server whose host dies is removed within its TTL plus a second', async () => {
     const [a, b] = [await start('a', 3), await start('b', 3)];
     const began = Date.now();
     a.child.signal('SIGKILL');
@@ -113,7 +113,7 @@ describe('registered web servers', () => {
     await b.child.end('SIGTERM');
   });
 
-  test('the server of another host keeps its key; one that starts again takes its own back at once', async () => {
+  test('another host’s key isn’t overwritten, but a restarted server reclaims its own at once', async () => {
     await daemon.confetctl('put', '/services/web/c', '10.0.0.6:8001');
     const register = (value: string): Child =>
       spawnConfetctl(['--endpoints', daemon.endpoint, 'register', '/services/web/c', value, '--ttl', '60s']);
@@ -132,7 +132,7 @@ describe('registered web servers', () => {
 });
 
 test(
-  'a registration survives the loss of its endpoint, which leads, and then of the quorum',
+  'a registration survives the loss of its endpoint, which is the leader, and then the loss of quorum',
   async () => {
     const cluster = await Cluster.start();
     const leader = await cluster.leader();

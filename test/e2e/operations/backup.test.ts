@@ -19,7 +19,7 @@ describe.skipIf(!canEnterMachine())(
     });
     afterAll(() => lan?.close());
 
-    /** A cluster with a snapshot of itself on each host, from before a mistake. */
+    /** Starts a cluster, saves a snapshot on each host, and then makes an unwanted change. */
     async function clusterWithMistake(): Promise<void> {
       await lan.cluster(HOSTS);
       await lan.type('a', 'confetctl put --wait /app/a 1');
@@ -30,7 +30,7 @@ describe.skipIf(!canEnterMachine())(
         await lan.write(host, '/home/copy', copy);
         await lan.type(host, `base64 -d /home/copy >${FILE}`);
       }
-      // A file is held if its revision is above that of the store, which the hosts' reports raise after the restore.
+      // A file is blocked only if its revision is above the store's, which host reports raise after the restore.
       await lan.type(
         'a',
         "curl -sS -X PUT -d value=1 'http://127.0.0.1:2379/v2/keys/later/[1-200]' >/dev/null",
@@ -39,7 +39,7 @@ describe.skipIf(!canEnterMachine())(
       for (const host of HOSTS) await lan.shows(host, 'cat /etc/app.conf', 'mistake ');
     }
 
-    test('hosts that have their data go back to the snapshot; their files wait until they are released', async () => {
+    test('hosts with data are restored from the snapshot, and their files are blocked until they are released', async () => {
       await clusterWithMistake();
       const check = page.section('### Check a snapshot').block('check');
       expect(await lan.type('b', check)).toContain('| REVISION |');
@@ -67,7 +67,7 @@ describe.skipIf(!canEnterMachine())(
       );
     });
 
-    test.skipIf(!hasEtcd)('etcd goes on from it', async () => {
+    test.skipIf(!hasEtcd)('etcd can be restored from the snapshot', async () => {
       await clusterWithMistake();
       const script = page.section('### Snapshots of etcd').block('to etcd');
       await Promise.all(

@@ -12,7 +12,7 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: keys', { timeout: LAN_T
   });
   afterAll(() => lan?.close());
 
-  test('who changed a key is found, and the change undone', async () => {
+  test('the author of a change can be found, and the change undone', async () => {
     const section = page.section('## Find out who changed a key');
     await lan.cluster(['a']);
     await lan.type('a', 'confetctl put /app/a 1; confetctl put /app/b 2; confetctl del --prefix /app/a');
@@ -34,7 +34,7 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: keys', { timeout: LAN_T
   });
 
   test.each(['space', 'space with etcdctl'])(
-    'a full store has room after the commands of "%s"',
+    'a store over its quota accepts writes again after the commands in "%s"',
     async (block) => {
       if (block !== 'space' && !peers('etcdctl')) return;
       const section = page.section('### The quota is reached');

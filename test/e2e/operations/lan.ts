@@ -6,7 +6,7 @@ import { eventually, scratch } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 import { fencesOf } from '../docs/resource-page.js';
 
-/** For a test that starts and stops clusters, on a machine on which others work too. */
+/** The timeout of a test that starts and stops clusters, allowing for a busy machine. */
 export const LAN_TEST_TIMEOUT_MS = 240_000;
 const COMMAND_TIMEOUT_MS = 90_000;
 
@@ -37,8 +37,8 @@ export class Page {
 const SETTINGS = new Page('clusters.md').block('/etc/default/confetd on a');
 
 /**
- * Hosts as in the documentation: 10.0.0.1 is `a`, and so on. Each has its own files and interfaces, and a systemctl for
- * confetd. What is typed there can't reach this machine's services.
+ * A simulated LAN of hosts as in the documentation: 10.0.0.1 is `a`, and so on. Each host has its own files and
+ * interfaces, and a fake systemctl for confetd. Commands on these hosts can't reach this machine's services.
  */
 export class Lan {
   readonly #directory = scratch();
@@ -59,13 +59,13 @@ export class Lan {
     return lan;
   }
 
-  /** Ends all processes of all hosts. */
+  /** Kills all processes on all hosts. */
   async close(): Promise<void> {
     this.#switch.write('\n');
     await this.#switch.exited;
   }
 
-  /** Types a script as root. Returns what it prints; fails if a command does. */
+  /** Runs a script as root, and returns its standard output. Rejects if any command fails. */
   async type(host: string, script: string, timeoutMs = COMMAND_TIMEOUT_MS): Promise<string> {
     const { pid } = this.#switch;
     const first = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim();
@@ -79,12 +79,12 @@ export class Lan {
     return stdout;
   }
 
-  /** Types the same on several hosts at once. */
+  /** Runs a script on several hosts concurrently. */
   async each(hosts: readonly string[], script: string): Promise<readonly string[]> {
     return await Promise.all(hosts.map((host) => this.type(host, script)));
   }
 
-  /** Until a script succeeds and prints what is expected. */
+  /** Retries a script until it succeeds and its output matches. */
   async shows(host: string, script: string, expected: string | RegExp): Promise<void> {
     await eventually(async () => expect(await this.type(host, script)).toMatch(expected), {
       timeoutMs: COMMAND_TIMEOUT_MS,
@@ -103,7 +103,7 @@ export class Lan {
     return this.type(host, `cat >>/etc/default/confetd <<'END OF FILE'\n${settings}\nEND OF FILE`);
   }
 
-  /** A host without data, with these settings, and /etc/app.conf made from the keys below /app. */
+  /** Wipes a host, and gives it these settings and a resource that renders the keys under /app to /etc/app.conf. */
   async configure(host: string, settings: string): Promise<void> {
     await this.type(
       host,
@@ -115,7 +115,7 @@ export class Lan {
     await this.write(host, '/etc/confetd/templates/app.tmpl', '{{range gets "/app/*"}}{{.Value}} {{end}}');
   }
 
-  /** Starts a new cluster with the settings of the page. */
+  /** Starts a new cluster with the settings from docs/clusters.md. */
   async cluster(hosts: readonly string[], more = ''): Promise<void> {
     const address = (host: string): string => `10.0.0.${this.#names.indexOf(host) + 1}:`;
     const members = hosts.map((host) => `${host}=http://${address(host)}2380`);

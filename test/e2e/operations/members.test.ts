@@ -14,11 +14,11 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: members', { timeout: LA
   afterAll(() => lan?.close());
   beforeEach(() => lan.cluster(HOSTS), LAN_TEST_TIMEOUT_MS);
 
-  /** What `member add` printed goes into the settings of the new member. */
+  /** Runs a script that replaces a member, and appends the output of `member add` to the new member's settings. */
   async function replace(host: string, script: string): Promise<void> {
     const at = script.indexOf('confetctl member add');
     await lan.type('a', script.slice(0, at));
-    // It is refused until the other members have been connected for five seconds, and this cluster is new.
+    // The request is rejected until the other members have been connected for five seconds, and this cluster is new.
     const printed = await eventually(() => lan.type('a', script.slice(at)));
     await lan.append(host, printed.replace(/^(?!ETCD_).*\n/gm, ''));
   }
@@ -29,7 +29,7 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: members', { timeout: LA
     expect(status.match(/http:\/\/10\.0\.0\.\d:2379/g)).toHaveLength(3);
   });
 
-  test('an upgrade of one host after another loses no write', async () => {
+  test('a rolling upgrade loses no write', async () => {
     const upgrade = page.section('## Upgrading');
     await lan.type('a', upgrade.block('before the upgrade'));
     const endpoints = [1, 2, 3].map((number) => `10.0.0.${number}:2379`).join();
@@ -51,7 +51,7 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: members', { timeout: LA
     for (const host of HOSTS) await lan.shows(host, 'cat /etc/app.conf', `${last} `);
   });
 
-  test('a member with an old copy of its data says what to do, and is replaced', async () => {
+  test('a member with a stale copy of its data explains what to do, and can be replaced', async () => {
     await lan.type('c', 'systemctl stop confetd; cp -a /var/lib/confetd /home/copy; systemctl start confetd');
     await lan.type('a', 'confetctl put --wait /app/a new');
     await lan.type('c', 'systemctl stop confetd; rm -r /var/lib/confetd; mv /home/copy /var/lib/confetd');
@@ -63,7 +63,7 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: members', { timeout: LA
     await lan.shows('c', 'cat /etc/app.conf', 'new ');
   });
 
-  test('one member of three goes on alone at a new address, and others are added', async () => {
+  test('after the loss of quorum, one member continues alone at a new address, and others can be added', async () => {
     await lan.type('a', 'confetctl put --wait /app/a kept');
     await lan.each(['b', 'c'], 'kill -KILL $(cat /run/confetd.pid); rm -r /var/lib/confetd');
     await lan.shows('a', 'journalctl -u confetd', 'no leader: writes fail');
@@ -79,7 +79,7 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: members', { timeout: LA
     const add = replacing.block('on a').replace(/^(ID=.*|.*member remove.*)\n/gm, '');
     await replace('c', add);
     await lan.type('c', 'systemctl start confetd');
-    // Once is enough: the next start finds members that were added since.
+    // The cluster is forced only once: the next start keeps the members that were added since.
     await lan.type('a', 'systemctl restart confetd');
     await lan.shows(
       'a',

@@ -3,7 +3,7 @@ import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 
 const HBS = '{{#each (gets "/*") as |pair|}}{{base pair.key}}={{pair.value}}\n{{/each}}';
 
-/** An app with its keys under /app, and a for_each over /sites/*. */
+/** Creates a configuration directory with one resource for /app and a for_each over /sites/*. */
 export function confdir(extra: Readonly<Record<string, string>> = {}): string {
   const directory = scratch();
   writeFiles(directory, {

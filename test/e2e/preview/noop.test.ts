@@ -18,7 +18,7 @@ describe('confetd --diff', () => {
     return directory;
   };
 
-  test('alone is --noop; --diff-context and --color say how a noop shows it', async () => {
+  test('implies --noop; --diff-context and --color control the format', async () => {
     const directory = directoryOf();
     const whole = await noop(directory, '--diff');
     expect([whole.code, whole.stdout]).toEqual([

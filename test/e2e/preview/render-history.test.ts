@@ -5,7 +5,7 @@ import type { Result } from '../../support/child.js';
 import { Daemon, runConfetd, scratch } from '../../support/daemon.js';
 import { confdir, render } from './confdir.js';
 
-/** Everything below a directory, as `ls -li --full-time` tells it apart. */
+/** Lists a directory tree with the metadata that would reveal any write. */
 function listing(directory: string): readonly string[] {
   const lines: string[] = [];
   const visit = (path: string): void => {
@@ -17,7 +17,7 @@ function listing(directory: string): readonly string[] {
   return lines;
 }
 
-/** Takes away everyone's permission to write below a directory, or gives its owner's back. Root writes all the same. */
+/** Makes a directory tree read-only, or writable for its owner again. This doesn't restrict root. */
 function protect(path: string, protects: boolean): void {
   const { mode } = lstatSync(path);
   chmodSync(path, protects ? mode & 0o555 : mode | 0o200);
@@ -46,7 +46,7 @@ describe('confetd render, from a store', () => {
   });
   afterAll(() => daemon?.stop());
 
-  test('the newest state, a former one, and a diff of that against the disk', async () => {
+  test('renders the latest revision, an earlier one, and a diff of that against the disk', async () => {
     expect((await from('app.out')).stdout).toBe('a=3\n');
     expect((await from('--at-revision', '3', 'app.out')).stdout).toBe('a=1\nb=2\n');
     writeFileSync(join(directory, 'app.out'), 'a=3\n');
@@ -62,7 +62,7 @@ describe('confetd render, from a store', () => {
     ]);
   });
 
-  test('--between: what the change of keys did to each file, and which keys', async () => {
+  test('--between shows the diff of each file, and the keys that caused it', async () => {
     const { code, stdout, stderr } = await from('--between', '3', '6');
     expect([code, stderr]).toEqual([0, '']);
     expect(stdout).toBe(
@@ -95,7 +95,7 @@ describe('confetd render, from a store', () => {
     expect((await from('--between', '3', '6', '--exit-code')).code).toBe(2);
   });
 
-  test('revisions in the wrong order, to come, or compacted are refused in a sentence', async () => {
+  test('reversed, future and compacted revisions are rejected with a clear error', async () => {
     const reversed = await from('--between', '6', '3');
     expect([reversed.code, reversed.stderr]).toEqual([
       1,
@@ -115,7 +115,7 @@ describe('confetd render, from a store', () => {
     expect((await from('--at-revision', '4', 'app.out')).stdout).toBe('a=1\nb=2\n');
   });
 
-  test('a backend without revisions refuses to go back', async () => {
+  test('a backend without revisions rejects --at-revision', async () => {
     const { code, stderr } = await render(directory, 'env', '--at-revision', '2');
     expect([code, stderr]).toEqual([
       1,

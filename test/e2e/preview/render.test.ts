@@ -5,7 +5,7 @@ import { scratch, writeFiles } from '../../support/daemon.js';
 import { confdir, render } from './confdir.js';
 
 describe('confetd render --mock', () => {
-  test('prints one file as it is, and several each under its name', async () => {
+  test('prints a single file verbatim, and several files with headers', async () => {
     const directory = confdir();
     const one = await render(directory, '--mock', 'keys.yaml', 'app.toml');
     expect([one.code, one.stdout, one.stderr]).toEqual([0, 'port=80\n', '']);
@@ -16,7 +16,7 @@ describe('confetd render --mock', () => {
     ]);
   });
 
-  test('picks by destination, absolute or relative, also of an item; one that matches nothing names the candidates', async () => {
+  test('selects by absolute or relative destination, also for for_each items, and lists candidates if none matches', async () => {
     const directory = confdir();
     expect((await render(directory, '--mock', 'keys.yaml', `${directory}/two.site`)).stdout).toBe(
       'two: second\n',
@@ -28,7 +28,7 @@ describe('confetd render --mock', () => {
     expect(stderr).toContain(`${directory}/one.site (sites.toml)`);
   });
 
-  test('--diff is against the disk, with a line for the mode; --exit-code tells whether anything would change', async () => {
+  test('--diff compares content and mode with the disk; --exit-code reports whether anything would change', async () => {
     const directory = confdir();
     writeFileSync(join(directory, 'app.out'), 'port=79\n');
     writeFiles(directory, {
@@ -57,7 +57,7 @@ describe('confetd render --mock', () => {
     expect(same.stderr).toBe('confetd: nothing would change: 1 file is up to date with keys.yaml\n');
   });
 
-  test('--color always paints, NO_COLOR and a pipe do not', async () => {
+  test('--color always colors the output, which a pipe otherwise doesn’t get', async () => {
     const directory = confdir();
     const painted = await render(directory, '--mock', 'keys.yaml', '--diff', '--color', 'always', 'app.out');
     expect(painted.stdout).toContain('\u001b[32m+port=80\u001b[39m');
@@ -66,7 +66,7 @@ describe('confetd render --mock', () => {
     expect(piped.stdout).not.toContain('\u001b');
   });
 
-  test('a guard that would hold the file back is told, with what it holds back', async () => {
+  test('reports a guard that would block the file, and prints the blocked content', async () => {
     const directory = confdir({
       'conf.d/guarded.toml':
         '[template]\nsrc = "app.hbs"\ndest = "guarded.out"\nprefix = "/app"\nmin_entries = 5\n',
@@ -78,15 +78,15 @@ describe('confetd render --mock', () => {
     expect([diff.code, diff.stdout]).toEqual([1, '']);
   });
 
-  test('a backend that lacks a flag is refused at once', async () => {
+  test('fails at once if a required backend flag is missing', async () => {
     const startMs = performance.now();
     const { code, stderr } = await render(confdir(), 'file');
     expect([code, stderr]).toEqual([1, expect.stringContaining('the file backend needs --file PATH')]);
-    // Far below --timeout, which must not hold the process.
+    // Far below --timeout, whose timer must not keep the process alive.
     expect(performance.now() - startMs).toBeLessThan(5_000);
   });
 
-  test('a directory without resources asks no store, and nothing failed', async () => {
+  test('a directory without resources succeeds without contacting the store', async () => {
     const directory = scratch();
     const empty = await render(directory, '--node', '127.0.0.1:1');
     expect([empty.code, empty.stdout]).toEqual([0, '']);
@@ -95,7 +95,7 @@ describe('confetd render --mock', () => {
     expect([named.code, named.stderr]).toEqual([1, expect.stringContaining('there are no resources')]);
   });
 
-  test('a broken file of conf.d fails the whole, and not a look at one that is sound', async () => {
+  test('an invalid file in conf.d fails a full render, but not the render of a valid resource', async () => {
     const directory = confdir({ 'conf.d/broken.toml': '[template]\nsrc = 3\n' });
     const all = await render(directory, '--mock', 'keys.yaml');
     expect([all.code, all.stdout.startsWith('==>')]).toEqual([1, true]);
@@ -106,7 +106,7 @@ describe('confetd render --mock', () => {
     });
   });
 
-  test('--output json is one document: files, status, text or diff, and errors with their places', async () => {
+  test('--output json prints one document with files, status, text or diff, and errors with their positions', async () => {
     const directory = confdir({
       'templates/bad.hbs': 'x\n{{getv "/none"}}\n',
       'conf.d/bad.toml': '[template]\nsrc = "bad.hbs"\ndest = "bad.out"\n',

@@ -11,12 +11,12 @@ describe('confetd validate', () => {
   const resource = (src: string, more = ''): string =>
     `[template]\nsrc = "${src}"\ndest = "${src}.out"\n${more}`;
 
-  test('a sound directory: says what was looked at, and exits 0', async () => {
+  test('a valid directory: prints what was checked, and exits 0', async () => {
     const { code, stdout, stderr } = await validate(confdir());
     expect([code, stdout, stderr]).toEqual([0, '2 files from 2 templates: no problems\n', '']);
   });
 
-  test('finds a function, a partial, an include and a {{template}} that do not exist, also where nothing reaches them', async () => {
+  test('finds undefined functions, partials, includes and {{template}}s, even in unreachable code', async () => {
     const directory = confdir({
       'conf.d/a.toml': resource('a.hbs'),
       'conf.d/b.toml': resource('b.tmpl'),
@@ -26,7 +26,7 @@ describe('confetd validate', () => {
       'templates/b.tmpl': '{{if false}}{{template "none"}}{{end}}\n',
       'templates/c.tmpl': 'x\n{{include "none.tmpl"}}\n',
       'templates/d.tmpl': '{{nosuch}}\n',
-      // Its data comes from whoever includes it: only the function is wrong.
+      // A partial gets its data from the caller, so only the function is an error.
       'templates/parts/unused.hbs': '{{#each items as |item|}}{{upcase item.name}}{{/each}}\n',
       'templates/parts/fine.hbs': '{{#each items as |item|}}{{item.name}}{{/each}}\n',
     });
@@ -43,7 +43,7 @@ describe('confetd validate', () => {
     ]);
   });
 
-  test('literal keys outside of what the resource sees are warnings, and errors with --strict', async () => {
+  test('literal keys outside the resource’s keys are warnings, and errors with --strict', async () => {
     const directory = confdir({
       'conf.d/a.toml': resource('a.hbs', 'prefix = "/p"\nkeys = ["/app", "/sites"]\n'),
       'templates/a.hbs': [
@@ -67,7 +67,7 @@ describe('confetd validate', () => {
     expect((await validate(directory, '--resource', 'a.toml', '--strict')).code).toBe(1);
   });
 
-  test('--mock renders, and runs check commands on copies in a directory that is gone afterwards; never a reload', async () => {
+  test('--mock renders, runs check commands on copies in a temporary directory, and never reloads', async () => {
     const own = scratch();
     const commands = [
       `check_cmd = "echo {{.src}} {{.dest}} >> ${own}/checked; grep -q 80 {{.src}}"`,
@@ -109,7 +109,7 @@ describe('confetd validate', () => {
       `${directory}/app.hbs.out`,
       `${directory}/other/app.hbs.out`,
     ]);
-    // Beside the real destinations nothing was staged, and the copies are gone.
+    // Nothing was staged next to the real destinations, and the copies were removed.
     for (const line of checked) {
       const [staged = ''] = line.split(' ');
       expect(staged).not.toContain(directory);
@@ -118,7 +118,7 @@ describe('confetd validate', () => {
     expect(readdirSync(own)).toEqual(['checked']);
   });
 
-  test('a check that hangs ends with the command, and its directory too', async () => {
+  test('SIGTERM during a hanging check exits and removes the temporary directory', async () => {
     const own = scratch();
     const directory = confdir({
       'conf.d/app.toml': resource('app.hbs', `check_cmd = "echo {{.src}} > ${own}/started; exec sleep 60"\n`),

@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { onTestFinished } from 'vitest';
 import { claimPort } from '../../support/daemon.js';
 
-/** A port on loopback on which this process listens until the end of the test, for TCP and UDP. */
+/** Occupies a loopback port for TCP and UDP until the end of the test, and returns it. */
 export async function takenPort(): Promise<number> {
   const port = await claimPort();
   const server = createServer((socket) => socket.destroy());

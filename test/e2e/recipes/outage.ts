@@ -1,6 +1,6 @@
 const PAUSE_MS = 20;
 
-/** Asks a service all the time while something is done, and returns the longest time without a good answer. */
+/** Polls a service while `action` runs, and returns the longest interval without a successful response. */
 export async function longestOutage<T>(
   ask: () => Promise<void>,
   action: () => Promise<T>,

@@ -18,22 +18,22 @@ function allProcesses(): Process[] {
       const places = `${readFileSync(`/proc/${name}/cmdline`, 'utf8')} ${readlinkSync(`/proc/${name}/cwd`)}`;
       return state === 'Z' ? [] : [{ pid: Number(name), parent: Number(parent), program, places }];
     } catch {
-      // It has ended in the meantime.
+      // The process has exited in the meantime.
       return [];
     }
   });
 }
 
-/** The PIDs of a daemon that runs in a directory or names it in its command line, and of all its children. */
+/** Returns the PIDs of a daemon that runs in a directory or names it in its command line, and of its descendants. */
 export function daemonIn(directory: string): readonly number[] {
   const all = allProcesses();
   const family = highest(all.filter(({ places }) => places.includes(directory)));
-  // Grows while it is read: children come after their parents.
+  // Breadth-first search: the array grows during the iteration.
   for (const pid of family) family.push(...all.flatMap((one) => (one.parent === pid ? [one.pid] : [])));
   return family;
 }
 
-/** The PID of the daemon's main process; the shell from which confetd has started it is left out. */
+/** Returns the PID of the daemon's main process, ignoring the shell from which confetd started it. */
 export function mainIn(directory: string): number {
   const own = allProcesses().filter(({ places, program }) => places.includes(directory) && program !== 'sh');
   const [main, ...others] = highest(own);
@@ -42,7 +42,7 @@ export function mainIn(directory: string): number {
   return main;
 }
 
-/** The PIDs of those whose parents aren't among them. */
+/** Returns the PIDs of the processes whose parents aren't in the list. */
 function highest(processes: readonly Process[]): number[] {
   const pids = new Set(processes.map(({ pid }) => pid));
   return processes.filter(({ parent }) => !pids.has(parent)).map(({ pid }) => pid);
@@ -50,12 +50,12 @@ function highest(processes: readonly Process[]): number[] {
 
 /** Kills a daemon with all its processes, as systemd does. */
 export function killDaemonIn(directory: string): void {
-  // Again, because it may have started a process in the meantime.
+  // Repeat, because the daemon may have forked in the meantime.
   for (let pids = daemonIn(directory); pids.length > 0; pids = daemonIn(directory))
     for (const pid of pids) signal(pid, 'SIGKILL');
 }
 
-/** Sends a signal to a process, which may have ended. */
+/** Sends a signal to a process, unless it has already exited. */
 export function signal(pid: number, name: NodeJS.Signals): void {
   try {
     process.kill(pid, name);

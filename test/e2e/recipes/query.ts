@@ -2,7 +2,7 @@ import { Resolver } from 'node:dns/promises';
 
 const TIMEOUT_MS = 1_000;
 
-/** The number in the body of a page, over a new connection. */
+/** Fetches a page over a new connection, and returns its body as a number. */
 export async function askHttp(port: number, path = '/'): Promise<number> {
   const answer = await fetch(`http://127.0.0.1:${port}${path}`, {
     headers: { connection: 'close' },
@@ -11,7 +11,7 @@ export async function askHttp(port: number, path = '/'): Promise<number> {
   return Number(await answer.text());
 }
 
-/** The number in the TXT record of `answer.test`. */
+/** Returns the number in the TXT record of `answer.test`. */
 export async function askDns(port: number): Promise<number> {
   const resolver = new Resolver({ timeout: TIMEOUT_MS, tries: 1 });
   resolver.setServers([`127.0.0.1:${port}`]);

@@ -6,22 +6,22 @@ export interface RealService {
   readonly recipe: string;
   /** The tests are skipped where this program isn't installed. */
   readonly program: PeerName;
-  /** Name of the file, if the service doesn't read any other. */
+  /** The name of the configuration file, if the service requires a specific one. */
   readonly fileName?: string;
   /** Time limit for its reload command; 3 s unless given. */
   readonly reloadTimeout?: string;
   /** Bad changes that can't be made in this service's file. */
   readonly except?: readonly BadChange[];
-  /** Bad changes that the service ignores, so that it takes the rest of the file. */
+  /** Bad changes that the service ignores, so that it loads the rest of the file. */
   readonly harmless?: readonly BadChange[];
-  /** Set if another port needs a restart that the recipe refuses, because it would interrupt too much. */
+  /** Set if changing the port needs a restart, which the recipe rejects as too disruptive. */
   readonly keepsPort?: true;
   prepare(place: Place): Setup | Promise<Setup>;
 }
 
 export type BadChange = 'syntax error' | 'missing include' | 'taken port';
 
-/** What a test gives a daemon. */
+/** The files and port that a test allocates for a daemon. */
 export interface Place {
   /** A new directory that every user may read. */
   readonly directory: string;
@@ -38,14 +38,14 @@ export interface Setup {
   readonly settings: Readonly<Record<string, string>>;
   /** Command that runs the daemon in the foreground. */
   readonly start: readonly [program: string, ...args: string[]];
-  /** Contents of the file. */
+  /** Returns the contents of the configuration file. */
   config(wanted: Wanted): string;
-  /** Asks the daemon on this port, and returns the number from its configuration. Rejects if it doesn't answer. */
+  /** Queries the daemon on this port for the serial number of its configuration. Rejects if it doesn't respond. */
   ask(port: number): Promise<number>;
 }
 
 export interface Wanted {
-  /** A number from 1 to 250 by which an answer shows which configuration it comes from. */
+  /** A number from 1 to 250 that identifies the configuration in the daemon's responses. */
   readonly answer: number;
   readonly port: number;
   /** Path of another file to include. */

@@ -9,12 +9,12 @@ import { longestOutage } from './outage.js';
 import { daemonIn, killDaemonIn, mainIn, signal } from './processes.js';
 import type { BadChange, RealService, Setup, Wanted } from './real-service.js';
 
-/** How soon a service must answer again after it has refused a change. */
+/** How soon a service must respond again after it has rejected a change. */
 const BACK_MS = 5_000;
 
 /**
- * Makes good and bad changes to the file of a real daemon through a real confetd. Whatever happens, the daemon answers
- * with its last good configuration in the end.
+ * Defines the tests of a recipe: a real confetd makes good and bad changes to the file of a real daemon. Whatever
+ * happens, the daemon must end up serving its last good configuration.
  */
 export function trial(service: RealService): void {
   describe.skipIf(peer(service.program) === undefined)(service.recipe, () => {
@@ -24,9 +24,9 @@ export function trial(service: RealService): void {
     let confetd: Daemon;
     let home: string;
     let port: number;
-    /** The last number that was in a configuration. */
+    /** The serial number of the most recently generated configuration. */
     let latest = 0;
-    /** What the daemon answers with its last good configuration. */
+    /** The serial number of the last good configuration. */
     let answer = 1;
 
     beforeAll(async () => {
@@ -40,7 +40,7 @@ export function trial(service: RealService): void {
       home = scratch();
       writeFiles(home, {
         'templates/service.hbs': '{{{getv "/file"}}}',
-        // Some services are given much more time, which only the one that hangs would need here.
+        // Some recipes have much longer timeouts, which would only slow down the test of a hanging service.
         [`services/${service.recipe}.toml`]: 'proof = { timeout = "5s" }\n',
       });
       writeResource();
@@ -54,7 +54,7 @@ export function trial(service: RealService): void {
       killDaemonIn(directory);
     });
 
-    /** Starts the daemon with the file that is there. */
+    /** Starts the daemon with the current file. */
     const run = async (): Promise<void> => {
       answer = latest;
       const [program, ...args] = setup.start;
@@ -74,7 +74,7 @@ service = { ${settings.map(([name, value]) => `${name} = ${JSON.stringify(value)
 ${commands}`,
       });
     };
-    // Contents that a service has refused aren't tried again, so all are different.
+    // confetd doesn't retry content that a service has rejected, so every configuration is unique.
     const next = (wanted: Partial<Wanted> = {}): string => {
       latest++;
       return setup.config({ answer: latest, port, ...wanted });
@@ -107,22 +107,22 @@ ${commands}`,
     };
     const kinds = (Object.keys(bad) as BadChange[]).filter((kind) => !service.except?.includes(kind));
 
-    test('takes a good change', () => takes(next()));
+    test('applies a valid change', () => takes(next()));
 
     if (service.keepsPort === true)
-      test('refuses another port', async () => refuses(next({ port: await claimPort() })));
+      test('rejects a change of port', async () => refuses(next({ port: await claimPort() })));
     else
-      test.skipIf(!kinds.includes('taken port'))('takes another port', async () => {
+      test.skipIf(!kinds.includes('taken port'))('applies a change of port', async () => {
         port = await claimPort();
         await takes(next({ port }));
       });
 
-    test.each(kinds)('goes on as before: %s', async (kind) => {
+    test.each(kinds)('keeps serving after a bad change: %s', async (kind) => {
       const text = await bad[kind]();
       return service.harmless?.includes(kind) === true ? takes(text) : refuses(text);
     });
 
-    test('doesn’t react to the reload for a while, and goes on as before', async () => {
+    test('keeps serving after it hangs during a reload', async () => {
       const main = mainIn(directory);
       const before = readFileSync(file, 'utf8');
       const text = next();
@@ -133,16 +133,16 @@ ${commands}`,
       );
       await Promise.race([result, withdrawn.catch(() => {})]);
       signal(main, 'SIGCONT');
-      // Some services don't show that they haven't reloaded. They do it now.
+      // With some services, confetd can't detect that the reload is stuck. Those reload when they resume.
       if ((await result).code === 0) answer = latest;
       expect(readFileSync(file, 'utf8')).toBe(answer === latest ? text : before);
       await eventually(isGood, { timeoutMs: BACK_MS, what: () => confetd.process.output });
     });
 
-    test('was stopped on purpose, and stays stopped', async () => {
+    test('stays stopped if it was stopped on purpose', async () => {
       signal(mainIn(directory), 'SIGTERM');
       await eventually(() => expect(daemonIn(directory)).toEqual([]));
-      // Init scripts do this for services that don't, such as HAProxy.
+      // Init scripts remove the PID file for services that leave it behind, such as HAProxy.
       rmSync(setup.settings.pid_file ?? '', { force: true });
       const text = next();
       expect((await put(text)).code, confetd.process.output).toBe(0);
@@ -151,12 +151,12 @@ ${commands}`,
       await run();
     });
 
-    test('has been killed, and is started again with the new file', () => {
+    test('is restarted with the new file if it was killed', () => {
       killDaemonIn(directory);
       return takes(next());
     });
 
-    test('goes on as before if its check has missed a syntax error', async () => {
+    test('keeps serving if its check misses a syntax error', async () => {
       await confetd.stop();
       writeResource('check_cmd = "true"\nverify_cmd = "true"\n');
       await confetd.restart();

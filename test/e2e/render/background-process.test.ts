@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Daemon, eventually, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 
-/** Waits for the file `go`, and then prints more than a pipe holds. */
+/** Waits for the file `go`, and then prints more than fits in a pipe buffer. */
 const SERVICE = `while [ ! -e go ]; do sleep 0.02; done
 seq 200000 && echo PRIVATE && echo PRIVATE >&2 && echo alive > survived
 `;

@@ -11,11 +11,11 @@ import { startEtcd } from '../../support/etcd.js';
 import { peer } from '../../support/peers.js';
 
 interface Bad {
-  /** Lines of its [template]; or the whole file of conf.d. */
+  /** The lines of the resource's [template] table. Alternatively, `file` is the whole file in conf.d. */
   readonly lines?: readonly string[];
   readonly file?: string | Buffer;
   readonly templates?: Readonly<Record<string, string | Buffer>>;
-  /** What is said of it: the file and the place, and what is wrong. */
+  /** The expected error, with file, position and cause. */
   readonly told: RegExp;
 }
 
@@ -24,7 +24,7 @@ afterAll(() => {
   for (const server of servers) server.close();
 });
 
-/** Whatever people write that can't be: each in a resource of its own, beside one that is fine. */
+/** Writes one resource for each kind of invalid input, next to a valid one. */
 async function badDirectory(directory: string): Promise<Readonly<Record<string, Bad>>> {
   const out = (name: string) => `dest = "${directory}/out/${name}"`;
   mkdirSync(join(directory, 'out/a-directory'), { recursive: true });
@@ -143,7 +143,7 @@ async function badDirectory(directory: string): Promise<Readonly<Record<string, 
     'templates/good.tmpl': '{{getv "/a"}}\n',
     'templates/regex.tmpl': '{{regexMatch "^(a+)+$" (getv "/as")}}\n',
     'conf.d/good.toml': `[template]\nsrc = "good.tmpl"\n${out('good')}\n`,
-    // Other engines take the age of the universe for it: here it is no bad input at all.
+    // This pattern takes exponential time in backtracking engines, but must render normally here.
     'conf.d/regex.toml': `[template]\nsrc = "regex.tmpl"\n${out('regex')}\n`,
   });
   execFileSync('mkfifo', [join(directory, 'templates/pipe.tmpl')]);
@@ -161,7 +161,7 @@ async function badDirectory(directory: string): Promise<Readonly<Record<string, 
 const AS = `${'a'.repeat(20_000)}!`;
 
 describe('bad input', () => {
-  test('in one pass: each is told with its file and place, everything else is rendered, exit 1', async () => {
+  test('in a one-shot: each error has its file and position, everything else is rendered, and the exit code is 1', async () => {
     const directory = scratch();
     const bad = await badDirectory(directory);
     writeFiles(directory, { 'keys.json': JSON.stringify({ a: 'fine', as: AS }) });
@@ -182,7 +182,7 @@ describe('bad input', () => {
     expect(statSync(join(directory, 'out/a-socket')).isSocket()).toBe(true);
   }, 60_000);
 
-  test('in a daemon: it goes on, follows what is fine, and takes up what was mended', async () => {
+  test('in a daemon: valid resources stay up to date, and fixed ones are picked up', async () => {
     const directory = scratch();
     const bad = await badDirectory(directory);
     const dataDir = join(directory, 'data');
@@ -209,7 +209,7 @@ describe('bad input', () => {
   }, 60_000);
 });
 
-/** JSON lines have their quotes escaped. */
+/** Undoes the escaping of quotes and line breaks in JSON log lines. */
 function unescaped(lines: string): string {
   return lines.replaceAll('\\"', '"').replaceAll('\\n', '\n');
 }
@@ -217,7 +217,7 @@ function unescaped(lines: string): string {
 describe('a 100 MB value', () => {
   const value = 'x'.repeat(100 << 20);
 
-  test('from a file: what prints it is refused at its place, everything else is rendered', async () => {
+  test('from a file: templates that print it fail with their position, and everything else is rendered', async () => {
     const directory = scratch();
     writeFiles(directory, {
       'keys.json': JSON.stringify({ a: 'fine', big: value }),
@@ -257,7 +257,7 @@ describe('a 100 MB value', () => {
   }, 120_000);
 });
 
-/** A key and a value that aren't UTF-8, in `endpoint`'s store. */
+/** Puts keys and a value that aren't valid UTF-8. */
 async function putBytes(endpoint: string): Promise<void> {
   const client = new Client({ endpoints: [endpoint], clock: new NodeClock(), random: new NodeRandom() });
   try {
@@ -291,7 +291,7 @@ function bytesDirectory(directory: string): void {
 
 const BYTES = Buffer.from('\xff\xfd=two;\xff\xfe=one;text=\x80\xff\x00\x0a;', 'latin1');
 
-/** The pairs of a rendered list, in whatever order keys that are no text sort. */
+/** Splits a rendered list into sorted pairs, because the order of non-UTF-8 keys is unspecified. */
 const pairsOf = (content: Buffer) => content.toString('latin1').split(';').sort();
 
 function expectBytes(directory: string): void {
@@ -301,7 +301,7 @@ function expectBytes(directory: string): void {
 }
 
 describe('a key that isn’t UTF-8', () => {
-  test('from the daemon: two of them stay two, a file is byte for byte, and no file is named after one', async () => {
+  test('in a daemon: distinct keys stay distinct, bytes are preserved, and no file is named after such a key', async () => {
     const directory = scratch();
     bytesDirectory(directory);
     const daemon = await Daemon.start({ args: ['--confdir', directory] });
@@ -313,7 +313,7 @@ describe('a key that isn’t UTF-8', () => {
     await daemon.stop();
   });
 
-  test.skipIf(peer('etcd') === undefined)('from a real etcd, in one pass', async () => {
+  test.skipIf(peer('etcd') === undefined)('from a real etcd, in a one-shot', async () => {
     const directory = scratch();
     bytesDirectory(directory);
     const etcd = await startEtcd();

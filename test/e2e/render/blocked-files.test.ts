@@ -5,7 +5,7 @@ import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../supp
 
 const SERVER = 'server 10.0.0.1:80;\n';
 
-/** A host whose service runs on a file that an earlier daemon made; the data directory is lost. */
+/** Creates a host that has a file from an earlier daemon, but has lost its data directory. */
 async function wipedHost(): Promise<{ readonly directory: string; readonly file: () => string }> {
   const directory = scratch();
   writeFiles(directory, {
@@ -21,11 +21,11 @@ async function wipedHost(): Promise<{ readonly directory: string; readonly file:
   return { directory, file };
 }
 
-test('a host that lost its data directory keeps its files, says so everywhere, and goes on with the first key', async () => {
+test('a host that lost its data directory blocks its files, reports that everywhere, and resumes with the first key', async () => {
   const { directory, file } = await wipedHost();
   const command = ['--', 'sh', '-c', `echo started > ${directory}/started; exec sleep 600`];
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory, ...command] });
-  // A supervised command starts with the file that is there.
+  // A supervised command starts with the existing file.
   await waitForFile(join(directory, 'started'), (text) => text !== '');
   expect(file()).toBe(SERVER);
   const { stdout: status } = await daemon.confetctl('render', 'status', '-w', 'json');
@@ -46,7 +46,7 @@ test('a host that lost its data directory keeps its files, says so everywhere, a
 
   expect((await daemon.confetctl('put', '--wait', '/s/a', '10.0.0.2:80')).code).toBe(0);
   expect(file()).toBe('server 10.0.0.2:80;\n');
-  // From now on the keys are the daemon's own: those that go leave the file.
+  // The file now comes from this store, so deleting keys removes them from the file.
   expect((await daemon.confetctl('put', '--wait', '/other', 'y')).stderr).toBe('');
   await daemon.confetctl('del', '--prefix', '/s');
   await eventually(() => expect(file()).toBe('\n'));
@@ -54,7 +54,7 @@ test('a host that lost its data directory keeps its files, says so everywhere, a
   await daemon.stop();
 });
 
-test('render accept --all and --accept-source take the store as it is', async () => {
+test('render accept --all and --accept-source release the blocked files', async () => {
   const { directory, file } = await wipedHost();
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
   await eventually(() => expect(daemon.process.output).toContain('none of the keys'));

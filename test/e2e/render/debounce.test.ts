@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { Rpc } from '../../compat/etcd/rpc.js';
 import { Daemon, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 
-test('a storm of 1,000 puts with wait = {100ms, 1s}: at most 12 reloads, in order, the last file right', async () => {
+test('a burst of 1,000 puts with wait = {100ms, 1s} causes at most 12 reloads, in order, ending with the last value', async () => {
   const directory = scratch();
   writeFiles(directory, {
     'templates/n.tmpl': '{{getv "/n" "0"}}',
@@ -23,7 +23,7 @@ test('a storm of 1,000 puts with wait = {100ms, 1s}: at most 12 reloads, in orde
   rpc.close();
   await waitForFile(join(directory, 'reloads'), (text) => text.endsWith('\n1000\n'));
   const reloads = readFileSync(join(directory, 'reloads'), 'utf8').trimEnd().split('\n').slice(1).map(Number);
-  // A slow machine takes longer for its storm, and a second more is another deadline.
+  // The burst takes longer on a slow machine, and every extra second reaches `wait.max` again.
   expect(reloads.length).toBeLessThanOrEqual(12 * Math.ceil(tookMs / 1_500));
   expect(reloads).toEqual([...reloads].sort((a, b) => a - b));
   expect(readFileSync(join(directory, 'n.out'), 'utf8')).toBe('1000');

@@ -3,7 +3,10 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 
-/** Says in `said` what it is told, and with which text it was told it; ends with the code that is in the file `code`. */
+/**
+ * Logs each signal in `said`, with the rendered file's content. Exits with the code in the file `code` once that
+ * exists.
+ */
 const SERVICE = `#!/bin/sh
 cd "$(dirname "$0")"
 say() { echo "$1 $(cat a.out)" >> said; }
@@ -16,7 +19,7 @@ while [ ! -e code ]; do sleep 0.05; done
 exit "$(cat code)"
 `;
 
-/** A resource that can't be rendered before its key is there, and a service that lives on its file. */
+/** Creates a resource that can't be rendered until its key exists, and a service that reads its file. */
 function service(exec = ''): { directory: string; said: string; args: string[]; command: string[] } {
   const directory = scratch();
   writeFiles(directory, {
@@ -38,7 +41,7 @@ const isRunning = (pid: number): boolean => {
 };
 
 describe('a supervised command', () => {
-  test('starts when all files are there, is signalled when they change, ends with the daemon', async () => {
+  test('starts once all files are rendered, is signaled when they change, and stops with the daemon', async () => {
     const { directory, said, args, command } = service('[exec]\nreload_signal = "HUP"\n');
     const daemon = await Daemon.start({ args: [...args, '--', ...command, 'one', '--two'] });
     const shown = { what: () => daemon.process.output };
@@ -57,7 +60,7 @@ describe('a supervised command', () => {
     expect(isRunning(pid)).toBe(false);
   });
 
-  test('without a reload signal it is started anew', async () => {
+  test('is restarted if there is no reload signal', async () => {
     const { said, args, command } = service(`[exec]\nkill_timeout = "5s"\n`);
     const daemon = await Daemon.start({ args: [...args, '--', ...command] });
     await daemon.confetctl('put', '/app/value', '1');
@@ -67,7 +70,7 @@ describe('a supervised command', () => {
     expect((await daemon.stop()).code).toBe(0);
   });
 
-  test('that ends by itself ends the daemon, with its own exit code', async () => {
+  test('that exits makes the daemon exit with the same code', async () => {
     const found = service();
     writeFiles(found.directory, {
       'confd.toml': `[exec]\ncommand = ["sh", "${found.directory}/service.sh"]\n`,
@@ -80,7 +83,7 @@ describe('a supervised command', () => {
     expect(daemon.process.output).toContain('the supervised command has exited');
   });
 
-  test('that can’t be found: 127, as in a shell', async () => {
+  test('that can’t be found makes the daemon exit with 127, like a shell', async () => {
     const { directory, args } = service();
     const daemon = await Daemon.start({ args: [...args, '--', join(directory, 'none')] });
     await daemon.confetctl('put', '/app/value', '1');
@@ -88,7 +91,7 @@ describe('a supervised command', () => {
     expect(daemon.process.output).toContain(`can't run ${directory}/none`);
   });
 
-  test('a second signal doesn’t wait for one that won’t end, and doesn’t leave it behind', async () => {
+  test('that ignores SIGTERM is killed when the daemon gets a second signal', async () => {
     const { directory, args } = service();
     writeFiles(directory, {
       'stubborn.sh': `trap '' TERM\necho $$ > "${directory}/pid"\nwhile :; do sleep 0.05; done\n`,

@@ -52,7 +52,7 @@ min_reload_interval = "0s"
 `,
     });
     endpoint = `127.0.0.1:${await claimPort()}`;
-    // One of them twice, and one by name: what people write.
+    // List one member twice, once without a scheme, as users do.
     const nodes = [...cluster.endpoints.map((each) => `http://${each}`), cluster.endpoints[0] ?? ''];
     daemon = spawnConfetd([
       ...['--backend', 'etcdv3', ...nodes.flatMap((node) => ['--node', node])],
@@ -69,7 +69,7 @@ min_reload_interval = "0s"
     await cluster?.stop();
   });
 
-  /** Until it is answered: the same value twice changes no file, so that it causes no reload. */
+  /** Retries until the put succeeds. A duplicate put changes no file, so it causes no extra reload. */
   async function put(value: string): Promise<void> {
     values.push(value);
     await eventually(() => client.put({ key: Buffer.from('/app/v'), value: Buffer.from(value) }), {
@@ -84,7 +84,7 @@ min_reload_interval = "0s"
           .filter((line) => line !== '')
       : [];
 
-  /** The file is what the last put says, and each value was loaded once, in order. */
+  /** Waits until the file has the last value, and expects one reload per value, in order. */
   async function rendered(timeoutMs = 15_000): Promise<void> {
     const patience = { timeoutMs, what: () => daemon.output };
     await waitForFile(join(directory, 'app.out'), (text) => text === `${values.at(-1)}\n`, patience);
@@ -97,7 +97,7 @@ min_reload_interval = "0s"
     return JSON.parse(stdout) as SourceStatus;
   }
 
-  /** Resolves once the daemon follows another member than this one. */
+  /** Resolves once the daemon has failed over from this member, and returns the new one. */
   function left(member: EtcdMember): Promise<EtcdMember> {
     return eventually(
       async () => {
@@ -118,7 +118,7 @@ min_reload_interval = "0s"
     return member;
   }
 
-  test('kill -9 of the member that it follows: the next one goes on, and no change means no reload', async () => {
+  test('fails over after kill -9 of its member, without a spurious reload', async () => {
     const member = await followed();
     await member.kill();
     await left(member);
@@ -129,7 +129,7 @@ min_reload_interval = "0s"
     await member.healthy();
   });
 
-  test('a member that is cut off from the others', async () => {
+  test('fails over from a partitioned member', async () => {
     const member = await followed();
     cluster.isolate(member);
     await put('told by the others');
@@ -139,7 +139,7 @@ min_reload_interval = "0s"
     await cluster.healthy();
   });
 
-  test('a member that hangs', async () => {
+  test('fails over from a hanging member', async () => {
     const member = await followed();
     member.freeze();
     await put('while one hangs');
@@ -148,7 +148,7 @@ min_reload_interval = "0s"
     await cluster.healthy();
   });
 
-  test('all of them gone: the file stays, the status says since when; back again, it catches up by itself', async () => {
+  test('with all members down, keeps the file and reports since when, then catches up when they return', async () => {
     await Promise.all(cluster.members.map((member) => member.kill()));
     const lost = await eventually(async () => {
       const now = await status();
@@ -163,7 +163,7 @@ min_reload_interval = "0s"
     await cluster.healthy();
     await put('all are back');
     await rendered();
-    // A line each way for each spell, and no more.
+    // Each outage is logged once when it starts and once when it ends.
     const lines = daemon.output.split('\n');
     const count = (text: string): number => lines.filter((line) => line.includes(text)).length;
     expect(count('the source is lost')).toBe(count('the source is back'));

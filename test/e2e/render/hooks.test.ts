@@ -6,8 +6,8 @@ import { Daemon, scratch, spawnConfetctl, waitForFile, writeFiles } from '../../
 
 const BURST = 400;
 
-/** Every change reaches a command's standard input once, in order, however fast they come. */
-describe('commands on changes', () => {
+/** Every change reaches the command's standard input once and in order, however fast changes arrive. */
+describe('commands triggered by changes', () => {
   let directory: string;
   let daemon: Daemon;
   let rpc: Rpc;
@@ -42,8 +42,8 @@ rmdir running
   const seen = (text: string): string[] =>
     [...text.matchAll(/"value ?": ?"(value \d+)"/g)].map(([, value = '']) => value);
 
-  test('[[hook]]: none of a burst is lost, and runs don’t overlap', async () => {
-    // Hooks start from now: this one shows that now has come.
+  test('[[hook]] loses no change in a burst, and its runs don’t overlap', async () => {
+    // Hooks see only changes after their start, so write until this one has run.
     for (let n = 0; n === 0 || !exists(join(directory, 'runs')); n++) {
       await rpc.put('/h/begun', String(n));
       if (n > 2_000) throw new Error(`no hook ran:\n${daemon.process.output}`);
@@ -59,7 +59,7 @@ rmdir running
     expect(runs.split('\n').length).toBeLessThan(BURST);
   });
 
-  test('confetctl exec-watch: none of a burst is lost', async () => {
+  test('confetctl exec-watch loses no change in a burst', async () => {
     const file = join(directory, 'watched');
     const watch = spawnConfetctl(
       [

@@ -94,7 +94,7 @@ reload_cmd = "test ! -s ${directory}/nginx.pid || ${at} -c {{.dest}} -s reload"
     expect([code, stderr]).toEqual([0, '']);
   };
 
-  test('answers from a new upstream after one put, and from the next after another', async () => {
+  test('proxies to the new upstream after each put', async () => {
     expect(await ask()).toMatch(/^502 /);
     await put('/services/web/a', await upstream('anna'));
     await answers('200 anna');
@@ -103,7 +103,7 @@ reload_cmd = "test ! -s ${directory}/nginx.pid || ${at} -c {{.dest}} -s reload"
     expect(nginx.running).toBe(true);
   });
 
-  test('a template that nginx refuses never reaches it; mended, it goes on', async () => {
+  test('never gets a file that fails its check, and is updated once the template is fixed', async () => {
     const before = readFileSync(file, 'utf8');
     writeFiles(directory, {
       'templates/nginx.hbs': template.replace('access_log off;', 'no_such_directive on;'),
@@ -122,7 +122,7 @@ reload_cmd = "test ! -s ${directory}/nginx.pid || ${at} -c {{.dest}} -s reload"
     await answers('200 carl');
   });
 
-  test('a template that doesn’t parse is told with its line and column, and nothing changes', async () => {
+  test('is unaffected by a template with a syntax error, which is reported with line and column', async () => {
     const before = readFileSync(file, 'utf8');
     writeFiles(directory, { 'templates/nginx.hbs': template.replace('{{else}}', '{{/if}}') });
     await daemon.process.printed(/nginx\.hbs:14:8: /);
@@ -136,20 +136,20 @@ reload_cmd = "test ! -s ${directory}/nginx.pid || ${at} -c {{.dest}} -s reload"
     await answers('200 dora');
   });
 
-  test('a value that nginx refuses is held back by the check', async () => {
+  test('is protected by the check from an invalid value', async () => {
     const before = readFileSync(file, 'utf8');
     const { code, stderr } = await daemon.confetctl('put', '--wait', '/services/web/bad', 'not an address {');
     expect(code).toBe(1);
     expect(stderr).toContain('nginx.conf');
     expect(readFileSync(file, 'utf8')).toBe(before);
-    // A worker of before the reload may still accept a connection.
+    // A worker from before the reload may still accept a connection.
     await answers('200 dora');
     await daemon.confetctl('del', '/services/web/bad');
     await put('/services/web/a', await upstream('emil'));
     await answers('200 emil');
   });
 
-  test('a file changed by hand is put back by the next pass', async () => {
+  test('a manually edited file is restored by the next reconcile', async () => {
     expect((await daemon.stop()).code).toBe(0);
     const good = readFileSync(file, 'utf8');
     writeFiles(directory, { 'nginx.conf': `${good}# by hand\n` });

@@ -9,7 +9,7 @@ const RECORDER = `process.once('exit', () => {
   require('node:fs').writeFileSync(process.env.LOADED, Object.keys(require.cache).join('\\n'));
 });`;
 
-/** The modules that a one-shot with a Go template loads: paths in src/, and those of packages. */
+/** Returns the modules that a one-shot with a Go template loads: paths in src/, and paths of packages. */
 async function loadedBy(...source: readonly string[]): Promise<readonly string[]> {
   const directory = scratch();
   const list = join(directory, 'loaded');
@@ -33,7 +33,7 @@ async function loadedBy(...source: readonly string[]): Promise<readonly string[]
   return loaded;
 }
 
-/** What takes its time to load, and this template has no need of. */
+/** Modules that are slow to load and that this template doesn't need. */
 const NEEDLESS =
   /^(proto\/generated|render\/template\/engines\/handlebars|store|server|fleet|cli\/confetctl)\/|\/node_modules\/(@grpc|chokidar|diff|execa|handlebars|lmdb|pino|prom-client|re2js|saxes|toml-eslint-parser|yaml)\//;
 
@@ -45,7 +45,7 @@ test.each([
   expect(loaded.filter((path) => NEEDLESS.test(path))).toEqual([]);
 });
 
-test('a one-shot from etcdv3 loads the protocol of keys alone', async () => {
+test('a one-shot from etcdv3 loads only the KV protocol', async () => {
   const loaded = await loadedBy('--backend', 'etcdv3', '--node', `http://127.0.0.1:${await claimPort()}`);
   const protocol = loaded.flatMap((path) => /^proto\/generated\/(\w+)\.ts$/.exec(path)?.[1] ?? []);
   expect(new Set(protocol)).toEqual(new Set(['etcd_auth', 'etcd_kv', 'etcd_rpc']));

@@ -32,7 +32,7 @@ describe.each(KINDS)('confetd --onetime --backend etcdv3, from %s', (kind) => {
   });
   afterAll(() => server?.stop());
 
-  test('renders, and exits 0; again, and changes nothing', async () => {
+  test('renders and exits 0; a second run changes nothing', async () => {
     const directory = confdir();
     const source = ['--backend', 'etcdv3', '--node', `http://${server.endpoint}`];
     const { code, stderr } = await once(directory, ...source);
@@ -103,7 +103,7 @@ describe('confetd --onetime', () => {
     expect(existsSync(join(directory, 'missing.out'))).toBe(false);
   });
 
-  test('exits 1 where the source can’t be reached, in bounded time, and the file stays', async () => {
+  test('exits 1 in bounded time if the source is unreachable, and keeps the file', async () => {
     const directory = confdir();
     writeFileSync(join(directory, 'app.out'), 'before\n');
     const began = Date.now();
@@ -121,7 +121,7 @@ describe('confetd --onetime', () => {
     expect(rendered(directory)).toBe('before\n');
   });
 
-  test('exits 1 where a check refuses the file, which stays, or a reload fails', async () => {
+  test('exits 1 if a check fails, keeping the old file, or if a reload fails', async () => {
     const directory = confdir({ 'keys.yaml': 'app: { port: 1 }\n' });
     const resource = `[template]\nsrc = "app.hbs"\ndest = "${directory}/app.out"\nkeys = ["/app"]\n`;
     const source = ['--backend', 'file', '--file', join(directory, 'keys.yaml')];
@@ -139,7 +139,7 @@ describe('confetd --onetime', () => {
     expect(rendered(directory)).toBe('# port=1 \n');
   });
 
-  test('an etcd that is down is waited for as long as confd waits: three seconds', async () => {
+  test('waits three seconds for an unreachable etcd, as confd does', async () => {
     const directory = confdir({});
     writeFiles(directory, {
       'conf.d/app.toml': `[template]\nsrc = "app.hbs"\ndest = "${directory}/app.out"\n`,

@@ -10,7 +10,7 @@ proof = { exit = true }
 config = "app.out"
 `;
 
-test('a recipe of the host is used at once, and in its last valid version after a restart', async () => {
+test('a host’s own recipe takes effect at once, and its last valid version survives a restart', async () => {
   const directory = scratch();
   const out = join(directory, 'app.out');
   writeFiles(directory, {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { Daemon, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 
-/** A resource whose reload says that it began, then waits until the file `go` is there. */
+/** Creates a resource whose reload logs its start, and then waits until the file `go` exists. */
 function slowReload(): string {
   const directory = scratch();
   writeFiles(directory, {
@@ -28,7 +28,7 @@ const count = (text: string, line: string): number =>
   text.split('\n').filter((found) => found === line).length;
 
 describe('reloads', () => {
-  test('one that runs when the daemon is killed is run again by the next', async () => {
+  test('a reload that is interrupted by kill -9 is repeated after the restart', async () => {
     const directory = slowReload();
     const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
     const reloads = join(directory, 'reloads');
@@ -36,7 +36,7 @@ describe('reloads', () => {
     await daemon.kill();
     writeFiles(directory, { go: '' });
     await daemon.restart();
-    // The file is as it should be: only the reload is due.
+    // The file is up to date; only the reload is due.
     await waitForFile(reloads, (text) => count(text, 'began value ') === 2, {
       what: () => daemon.process.output,
     });
@@ -45,13 +45,13 @@ describe('reloads', () => {
     await daemon.stop();
     await daemon.restart();
     await daemon.confetctl('put', '--wait', '/app/value', '2');
-    // Neither a stop in good order nor a start makes one too many.
+    // Neither a graceful shutdown nor a start causes an extra reload.
     expect(count(readFileSync(reloads, 'utf8'), 'began value ')).toBe(2);
     expect(count(readFileSync(reloads, 'utf8'), 'done value 2')).toBe(1);
     await daemon.stop();
   });
 
-  test('changes during a reload wait for it: one more run for all of them, with the newest', async () => {
+  test('changes during a reload are coalesced into one more reload with the latest content', async () => {
     const directory = slowReload();
     const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
     const reloads = join(directory, 'reloads');
@@ -65,7 +65,7 @@ describe('reloads', () => {
     await daemon.stop();
   });
 
-  test('one that fails is told, and retried until it succeeds', async () => {
+  test('a failed reload is reported, and retried until it succeeds', async () => {
     const directory = scratch();
     writeFiles(directory, {
       'templates/a.hbs': 'x\n',
@@ -81,7 +81,7 @@ describe('reloads', () => {
     await daemon.stop();
   });
 
-  test('SIGTERM during a reload gives it --shutdown-timeout, and a second one nothing', async () => {
+  test('SIGTERM waits up to --shutdown-timeout for a reload, and a second signal exits at once', async () => {
     const directory = slowReload();
     const args = ['--confdir', directory, '--shutdown-timeout', '1s'];
     const daemon = await Daemon.start({ cwd: directory, args });
@@ -94,18 +94,18 @@ describe('reloads', () => {
     const other = slowReload();
     const patient = await Daemon.start({ cwd: other, args: ['--confdir', other] });
     await waitForFile(join(other, 'reloads'), (text) => text.includes('began'));
-    // Of one signal sent twice the kernel may deliver one: so each is sent once.
+    // The kernel may merge two identical signals, so send two different ones.
     patient.process.signal('SIGTERM');
     const second = Date.now();
     const exit = await patient.process.end('SIGINT');
     expect(exit.code ?? exit.signal).not.toBe(0);
     expect(Date.now() - second).toBeLessThan(2_000);
-    // Now it may end by itself.
+    // Let the orphaned reload commands finish.
     for (const place of [directory, other]) writeFiles(place, { go: '' });
     await waitForFile(join(other, 'reloads'), (text) => text.includes('done'));
   });
 
-  test('SIGTERM and SIGINT of an idle daemon: exit code 0, soon', async () => {
+  test('an idle daemon exits promptly with 0 on SIGTERM and SIGINT', async () => {
     const daemon = await Daemon.start({ args: ['--no-render'] });
     for (const signal of ['SIGTERM', 'SIGINT'] as const) {
       const began = Date.now();

@@ -6,7 +6,7 @@ import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../supp
 const resource = (name: string, src: string): string =>
   `[template]\nsrc = "${src}"\ndest = "${name}.out"\nmode = "0644"\nkeys = ["/${name}"]\nrender_timeout = "2m"\n`;
 
-/** Each does too much only while its key exists. */
+/** Each template exceeds the limit only while its key exists. */
 const TEMPLATES = {
   lists: '{{$l := list}}{{range seq 1 100000}}{{$l = list $l (seq 1 10000)}}{{end}}',
   texts: '{{$l := list}}{{range seq 1 1000}}{{$l = list $l (toUpper (repeat 1000000 "x"))}}{{end}}',
@@ -38,7 +38,7 @@ describe('a template that needs more memory than the renderer has', () => {
   afterAll(() => daemon?.stop());
 
   test.each(['lists', 'texts', 'external', 'split', 'json'])(
-    'fails by itself, and its old file stays: %s',
+    'fails without affecting the others, and keeps its old file: %s',
     async (name) => {
       const { code, stderr } = await daemon.confetctl('put', '--wait', `/${name}`, '');
       expect([code, stderr]).toEqual([1, expect.stringMatching(`${name}.tmpl:1.* memory limit of \\d+ MiB`)]);
@@ -47,7 +47,7 @@ describe('a template that needs more memory than the renderer has', () => {
     },
   );
 
-  test("ends the renderer's thread at most once, and the store and the other files go on", async () => {
+  test("crashes the renderer's thread at most once, while the store and the other files keep working", async () => {
     await daemon.confetctl('put', '/yaml', '');
     await daemon.process.printed('yaml.tmpl exceeded its memory limit', 60_000);
     expect((await daemon.confetctl('put', '/other', 'new')).code).toBe(0);

@@ -28,7 +28,7 @@ function directoryOf(): string {
   return directory;
 }
 
-test('/readyz/render and /metrics follow the files of a member, while /readyz stays the member’s', async () => {
+test('/readyz/render and /metrics reflect the state of the files, while /readyz reflects only the member', async () => {
   const directory = directoryOf();
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
   await eventually(async () => expect(await get(`${daemon.url}/readyz/render`)).toEqual([200, 'ok\n']));
@@ -53,7 +53,7 @@ test('/readyz/render and /metrics follow the files of a member, while /readyz st
   await daemon.stop();
 });
 
-test('a daemon without a member serves it too; one that does not render, does not', async () => {
+test('a daemon without a member serves /readyz/render too, but one with --no-render does not', async () => {
   const directory = directoryOf();
   const url = `http://127.0.0.1:${await claimPort()}`;
   const daemon = spawnConfetd(

@@ -11,7 +11,7 @@ import {
   writeFiles,
 } from '../../support/daemon.js';
 
-/** Two files: one of /wait/a, whose check waits for a file `go`, and one of /wait/b. */
+/** Creates two resources: one for /wait/a, whose check waits for the file `go`, and one for /wait/b. */
 function directoryOf(): string {
   const directory = scratch();
   const resource = (name: string, more = ''): string =>
@@ -29,7 +29,7 @@ function directoryOf(): string {
   return directory;
 }
 
-test('render wait: files of the newest revision and of those before it, failures, and a timeout', async () => {
+test('render wait covers the latest and earlier revisions, failures and timeouts', async () => {
   const directory = directoryOf();
   const dest = join(directory, 'a.out');
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
@@ -58,7 +58,7 @@ test('render wait: files of the newest revision and of those before it, failures
   expect(code).toBe(0);
   expect(JSON.parse(stdout)).toMatchObject({ revision: 4, timed_out: false, errors: [], pending: [] });
   expect(readFileSync(dest, 'utf8')).toBe('1\n');
-  // Asked for again, the past revision still has its file.
+  // Waiting for a past revision still lists its file.
   expect((await daemon.confetctl('render', 'wait', '3')).stdout).toMatch(/a\.out +rev [34] +[\d.]+ ms\n/);
 
   await daemon.confetctl('put', '/wait/a', 'bad');
@@ -80,7 +80,7 @@ test('render wait: files of the newest revision and of those before it, failures
   await store.stop();
 });
 
-test('a proxy answers --wait and render wait for revisions that change none of its keys', async () => {
+test('a proxy completes --wait and render wait for revisions that change none of its keys', async () => {
   const directory = scratch();
   const dest = join(directory, 'a.out');
   writeFiles(directory, {

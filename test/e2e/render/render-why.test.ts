@@ -24,7 +24,7 @@ function directoryOf(): string {
 }
 
 describe('confetctl render why', () => {
-  test('says what a file is made from, and which change caused its last render', async () => {
+  test('shows a file’s inputs, and which change caused its last render', async () => {
     const directory = directoryOf();
     const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
     const dest = join(directory, 'web.conf');
@@ -33,7 +33,7 @@ describe('confetctl render why', () => {
     await daemon.confetctl('put', '--wait', '/prod/web/servers/b', 'h2');
     await daemon.confetctl('del', '/prod/web/servers/a');
     await waitForFile(dest, (text) => text.includes('\nh2;'));
-    // The reload may be postponed by min_reload_interval.
+    // min_reload_interval may delay the reload.
     expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
     const { stdout } = await daemon.confetctl('render', 'why', dest);
     expect(stdout).toContain(`${dest}: in sync at revision 5\n`);
@@ -67,7 +67,7 @@ describe('confetctl render why', () => {
       newest: { key: '/prod/web/servers/b', revision: 4 },
     });
 
-    // One that fails says why, and what had changed.
+    // A failed file shows the reason and the change that caused it.
     await daemon.confetctl('put', '--wait', '/prod/web/port', '99');
     const failed = (await daemon.confetctl('render', 'why', dest)).stdout;
     expect(failed).toContain(
@@ -79,7 +79,7 @@ describe('confetctl render why', () => {
     await daemon.stop();
   });
 
-  test('names the files that there are where none matches, and says where nothing renders', async () => {
+  test('lists the existing files if none matches, and reports a server that doesn’t render', async () => {
     const directory = directoryOf();
     const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
     expect(await daemon.confetctl('render', 'why', 'other')).toMatchObject({
@@ -95,7 +95,7 @@ describe('confetctl render why', () => {
     await store.stop();
   });
 
-  test('is answered by a daemon without a member too', async () => {
+  test('works with a daemon without a member', async () => {
     const directory = scratch();
     const keys = join(directory, 'keys.yaml');
     writeFileSync(keys, 'web:\n  port: "80"\n');

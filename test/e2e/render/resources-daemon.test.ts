@@ -21,7 +21,7 @@ function directoryOf(template = '{{getv "/app/a"}}\n'): string {
 }
 
 describe('SIGHUP', () => {
-  test('takes up changed templates and resources, without a restart', async () => {
+  test('reloads changed templates and resources without a restart', async () => {
     const directory = directoryOf();
     const args = ['--confdir', directory, '--watch-files=false'];
     const daemon = await Daemon.start({ cwd: directory, args });
@@ -44,7 +44,7 @@ describe('SIGHUP', () => {
 });
 
 describe('a backend that is down', () => {
-  test('is waited for by a daemon, at its start and later, and only for --timeout by a one-shot', async () => {
+  test('is awaited indefinitely by a daemon, at start-up and later, but only for --timeout by a one-shot', async () => {
     const directory = directoryOf();
     const out = join(directory, 'a.out');
     const store = await Daemon.start({ args: ['--no-render'] });
@@ -74,8 +74,8 @@ describe('a backend that is down', () => {
   });
 });
 
-describe('mistakes in conf.d and a template', () => {
-  test('leave the last valid versions in force, across a restart, and no check says that all is well', async () => {
+describe('errors in conf.d and in a template', () => {
+  test('leave the last valid versions in effect across a restart, and fail the readiness check', async () => {
     const directory = scratch();
     const resource = (name: string): string =>
       `[template]\nsrc = "${name}.tmpl"\ndest = "${directory}/${name}.out"\nkeys = ["/app"]\n`;
@@ -100,7 +100,7 @@ describe('mistakes in conf.d and a template', () => {
     expect(files).toEqual(['a 2', 'b 2', 'c 2']);
     const answer = await fetch(`${daemon.url}/readyz/render`);
     expect([answer.status, (await answer.text()).match(/^config error\t/gm)?.length]).toEqual([503, 3]);
-    // Nothing of this may read such a key.
+    // None of the invalid resources can read this key, so the errors are only warnings.
     const elsewhere = await daemon.confetctl('put', '--wait', '/elsewhere', '1');
     expect([elsewhere.code, elsewhere.stderr.match(/^warning: /gm)?.length]).toEqual([0, 3]);
     await daemon.stop();

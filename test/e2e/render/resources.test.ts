@@ -21,7 +21,7 @@ function template(lines: readonly string[]): string {
   return ['[template]', ...lines, ''].join('\n');
 }
 
-/** Renders a directory of resources once from its file of keys. */
+/** The arguments for a one-shot render of a directory from its keys.yaml. */
 const onceArgs = (directory: string): readonly string[] => [
   '--onetime',
   '--backend=file',
@@ -37,8 +37,8 @@ function once(
   return runConfetd([...onceArgs(directory), ...args], { cwd: directory, env });
 }
 
-describe('one pass over files of every kind', () => {
-  test('an owner that this host lacks is a warning, under --strict an error', async () => {
+describe('a one-shot with resources of every kind', () => {
+  test('an unknown owner is a warning, and an error with --strict', async () => {
     const directory = scratch();
     writeFiles(directory, {
       'keys.yaml': 'a: "1"\n',
@@ -59,7 +59,7 @@ describe('one pass over files of every kind', () => {
     expect(lenient.stderr).toContain('this host has no owner "no-such-user"');
   });
 
-  test('what can’t be a destination or a template is named with its file; everything else is rendered', async () => {
+  test('invalid destinations and templates are reported with their files, and everything else is rendered', async () => {
     const directory = scratch();
     mkdirSync(join(directory, 'a-directory'));
     mkdirSync(join(directory, 'real'));
@@ -115,7 +115,7 @@ describe('one pass over files of every kind', () => {
     expect(statSync('/dev/null').isCharacterDevice()).toBe(true);
   });
 
-  test('takes prefixes and places from its environment', async () => {
+  test('expands environment variables in dest, and joins prefixes', async () => {
     const directory = scratch();
     writeFiles(directory, {
       'keys.yaml': 'prod: {app: {a: joined}}\napp: {a: replaced}\n',
@@ -133,7 +133,7 @@ describe('one pass over files of every kind', () => {
     expect(unset.stderr).toMatch(/a\.toml:3:8: dest: the environment variable APP_FILE isn't set/);
   });
 
-  test.skipIf(!isRoot)('writes through a file that is mounted over its name', async () => {
+  test.skipIf(!isRoot)('writes in place to a bind-mounted file', async () => {
     const directory = scratch();
     writeFiles(directory, {
       'keys.yaml': 'a: "a longer text than before"\n',
@@ -144,7 +144,7 @@ describe('one pass over files of every kind', () => {
     });
     const inode = statSync(join(directory, 'source')).ino;
     const bin = realpathSync(join(import.meta.dirname, '../../../bin/confetd.cjs'));
-    // As a container has it: a mount namespace of its own.
+    // Use a separate mount namespace, as a container does.
     const script = `mount --bind "${directory}/source" "${directory}/a.out" && exec "$@"`;
     const command = ['sh', '-c', script, 'sh', process.execPath, bin, ...onceArgs(directory)];
     const result = await run('unshare', ['-m', ...command], { cwd: directory });
@@ -158,7 +158,7 @@ describe('one pass over files of every kind', () => {
 describe('a daemon', () => {
   const advertise = { client: 'http://127.0.0.1:1', peer: 'http://127.0.0.1:2' };
 
-  test('makes a file an item, removes those whose item is gone, also after a restart', async () => {
+  test('renders one file per item, and prunes the files of deleted items, also after a restart', async () => {
     const directory = scratch();
     mkdirSync(join(directory, 'sites'));
     writeFiles(directory, {
@@ -193,7 +193,7 @@ for_each = "/sites/*"
     await daemon.confetctl('put', '--wait', '/sites/c/host', 'c.example');
     await daemon.stop();
     expect(readdirSync(join(directory, 'sites'))).toContain('c.conf');
-    // Behind its back: the renderer doesn't see the key go.
+    // Delete the key while the renderer isn't running, so that it misses the event.
     const store = await Daemon.start({
       cwd: directory,
       advertise,
@@ -209,7 +209,7 @@ for_each = "/sites/*"
     await daemon.stop();
   });
 
-  test('leaves a paused file alone across a restart, and catches up; a rollback changes it back', async () => {
+  test('leaves a paused file alone across a restart, catches up on resume, and follows a rollback', async () => {
     const directory = scratch();
     writeFiles(directory, {
       'templates/a.tmpl': '{{getv "/app/a" "none"}}\n',
@@ -242,7 +242,7 @@ for_each = "/sites/*"
     await daemon.stop();
   });
 
-  test('swaps a group whole: a member that can’t be rendered holds the others, a failing verify takes all back', async () => {
+  test('swaps a group atomically: a file that can’t be rendered blocks the others, and a failed verify rolls all back', async () => {
     const directory = scratch();
     writeFiles(directory, {
       'templates/a.tmpl': '{{getv "/a"}}\n',

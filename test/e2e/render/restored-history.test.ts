@@ -6,7 +6,7 @@ import { confetctl, Daemon, eventually, scratch, writeFiles } from '../../suppor
 /** The defaults of `snapshot restore`. */
 const advertise = { client: 'http://localhost:2379', peer: 'http://localhost:2380' };
 
-test('files are held after a restore, also if the store soon has more revisions than before', async () => {
+test('files are blocked after a restore, even if the store’s revision soon exceeds the old one', async () => {
   const directory = scratch();
   writeFiles(directory, {
     'templates/s.tmpl': '{{getv "/s"}}\n',
@@ -28,7 +28,7 @@ test('files are held after a restore, also if the store soon has more revisions 
     code: 0,
   });
 
-  // More changes than were lost, before the renderer looks at the files.
+  // Make more changes than the restore has lost, before the renderer sees the files.
   const writer = await Daemon.start({ dataDir: daemon.dataDir, advertise, args: ['--no-render'] });
   for (const value of ['1', '2', '3']) await writer.confetctl('put', '/other', value);
   expect(await clusterId(writer)).toBe(before);

@@ -10,7 +10,7 @@ import { Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js
 const SECRET = 'vault';
 const FOREIGN_LEASE = '7001';
 const OWN_LEASE = '7002';
-/** How long a stream may go on, in milliseconds. */
+/** How long to read from a streaming response. */
 const STREAM_MS = 500;
 const STREAMS = /^\/(v3\/watch|v2.*wait)/;
 
@@ -28,7 +28,7 @@ const put = (more: Body) => ({ request_put: { value: b64('owned'), ...more } });
 const exists = (more: Body) => ({ target: 'VERSION', result: 'GREATER', version: '0', ...more });
 const LEADER = { name: b64('/web/x'), key: KEY.key, rev: '2', lease: FOREIGN_LEASE };
 
-/** Requests for the paths of the gateway; for all others, an empty one. */
+/** The request bodies for each gateway path. All other paths get an empty body. */
 const REQUESTS: Readonly<Record<string, readonly Body[]>> = {
   '/kv/range': TARGETS.flatMap((target) => [
     target,
@@ -133,7 +133,7 @@ const directory = scratch();
 let daemon: Daemon;
 const tokens = new Map<string, string>();
 
-/** What a client receives, also from a stream that goes on. */
+/** Returns the status and body of a response, or the first part of a stream. */
 async function ask(path: string, init: RequestInit): Promise<string> {
   const aborted = AbortSignal.timeout(STREAMS.test(path) ? STREAM_MS : 60_000);
   let text = '';
@@ -153,7 +153,7 @@ const call = (path: string, body: Body, token = '') => {
   return ask(`/v3${path}`, { method: 'POST', headers, body: JSON.stringify(body) });
 };
 
-/** As root, who must succeed. */
+/** Makes a call that must succeed, and returns the parsed response. */
 async function must(path: string, body: Body, token = ''): Promise<Record<string, string>> {
   const text = await call(path, body, token);
   expect(text, path).toMatch(/^200 /);
@@ -163,7 +163,7 @@ async function must(path: string, body: Body, token = ''): Promise<Record<string
 const logIn = async (name: string): Promise<string> =>
   (await must('/auth/authenticate', { name, password: name })).token ?? '';
 
-/** The text with all its base64 decoded. */
+/** Appends the decoded form to each base64 string in the text. */
 function revealed(text: string): string {
   return text.replace(
     /"([A-Za-z0-9+/]{4,}={0,2})"/g,
@@ -271,7 +271,7 @@ test.each(['web', 'idle', ''])('%j can neither read nor change what belongs to o
   expect(await call('/kv/range', { key: b64('/web/oracle') }, root)).not.toContain('kvs');
 });
 
-test('the responses to root contain what the others must not see', async () => {
+test('responses to root do contain the secret, so a leak would be detected', async () => {
   const root = tokens.get('root');
   expect(revealed(await call('/kv/range', ALL, root))).toContain(SECRET);
   expect(revealed(await call('/watch', { create_request: { ...ALL, start_revision: '1' } }, root))).toContain(
@@ -279,7 +279,7 @@ test('the responses to root contain what the others must not see', async () => {
   );
 });
 
-test('a new password ends what was opened with the old one', async () => {
+test('a password change closes the streams that were opened with the old password', async () => {
   const response = await fetch(`${daemon.url}/v3/watch`, {
     method: 'POST',
     headers: { authorization: await logIn('vault') },

@@ -88,7 +88,7 @@ describe.each(CLIENTS)('%s', (name, program = '') => {
   });
 
   test.skipIf(program === '')(
-    'is refused without one, or with one that is not valid',
+    'is rejected without a certificate, or with an invalid one',
     async () => {
       const refused = [['--cacert', ca.certFile], flagsOf(expired), flagsOf(foreign), flagsOf(revoked)];
       const results = await Promise.all(refused.map((flags) => call(...flags, 'get', '/a')));
@@ -110,7 +110,7 @@ test('API 2 is served over TLS, also to clients that offer HTTP/2', async () => 
   if (etcdctl34 !== undefined) expect((await run(etcdctl34, get, { env })).stdout).toBe('1\n');
 });
 
-test('confetctl says why it can’t connect', async () => {
+test('confetctl explains why it can’t connect', async () => {
   const get = async (...flags: readonly string[]) =>
     (await confetctl(['--endpoints', url, ...flags, 'get', '/a'])).stderr;
   expect(await get('--cacert', ca.certFile)).toContain('the server requires a client certificate');
@@ -119,7 +119,7 @@ test('confetctl says why it can’t connect', async () => {
   expect(await get('--insecure-skip-tls-verify', ...own)).toBe('');
 });
 
-test('the log says why clients are refused, at most once per second', async () => {
+test('the log explains why clients are rejected, at most once per second', async () => {
   await eventually(async () => {
     await confetctl(['--endpoints', url, ...flagsOf(revoked), '--command-timeout=1s', 'get', '/a']);
     expect(member.output).toMatch(/rejected a TLS connection: the client's certificate 04 is revoked/);
@@ -130,7 +130,7 @@ test('the log says why clients are refused, at most once per second', async () =
   for (const [at, ms] of times.slice(1).entries()) expect(ms - (times[at] ?? 0)).toBeGreaterThanOrEqual(990);
 });
 
-test('renewed certificates and revocation lists are used without cutting connections', async () => {
+test('renewed certificates and revocation lists take effect without closing connections', async () => {
   const { certFile, keyFile } = client;
   const pem = { ca: readFileSync(ca.certFile), cert: readFileSync(certFile), key: readFileSync(keyFile) };
   const serial = () =>
@@ -158,7 +158,7 @@ test('renewed certificates and revocation lists are used without cutting connect
   expect(await waiting).toContain('"value":"yes"');
 });
 
-/** A directory with the configuration for a file `out` made from the key /a. */
+/** Creates a directory with a resource that renders the key /a to the file `out`. */
 function rendering(): string {
   const directory = scratch();
   writeFiles(directory, {

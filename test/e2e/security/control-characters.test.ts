@@ -4,7 +4,7 @@ import { confetctl, Daemon, runConfetd, scratch, writeFiles } from '../../suppor
 import { hasTerminals, onTerminal } from '../../support/terminal.js';
 
 const CONFETD = resolve(import.meta.dirname, '../../../bin/confetd.cjs');
-/** A bell, an escape, DEL, C1's escape and an override of the text direction, without effect on a terminal. */
+/** BEL, ESC, DEL, the C1 CSI and a bidirectional override, in an order that has no effect on a terminal. */
 const VALUE = 'before\x07\x1b\x7f\x9b\u202eafter';
 const FILTERED = `before${'\ufffd'.repeat(5)}after`;
 
@@ -42,7 +42,7 @@ describe('control characters from a key, which a failing check prints', () => {
     }
   });
 
-  test('stay in the data that get prints, in both APIs', async () => {
+  test('are preserved in the output of get, in both APIs', async () => {
     expect((await daemon.confetctl('get', '/a')).stdout).toBe(`/a\n${VALUE}\n`);
     const v2 = await confetctl(['--endpoints', `http://${daemon.endpoint}`, 'get', '/a'], {
       env: { ETCDCTL_API: '2' },

@@ -10,7 +10,7 @@ const PUT = '{"key":"L20=","value":"bQ=="}';
 const REFUSED = /^HTTP\/1.1 421 .*--host-whitelist/s;
 const SERVED = /^HTTP\/1.1 200 /;
 
-/** The whole response to a request such as `GET /path`, which has exactly these headers. */
+/** Sends a request such as `GET /path` with exactly these headers, and returns the raw response. */
 function ask(
   port: number,
   line: string,
@@ -27,7 +27,7 @@ function ask(
 
 let member: Daemon;
 
-/** A daemon that uses `member`; returns its client port. */
+/** Starts a daemon that uses `member`, and returns its client port. */
 async function start(...args: readonly string[]): Promise<number> {
   const port = await claimPort();
   const urls = ['--listen-client-urls', `http://127.0.0.1:${port}`];
@@ -61,7 +61,7 @@ describe.each(['member', 'proxy'] as const)('with default flags, on a %s', (kind
     expect((await member.confetctl('get', '/m')).stdout).toBe('');
   });
 
-  test('a foreign Host is refused, except for health and metrics', async () => {
+  test('a foreign Host is rejected, except for health and metrics', async () => {
     const rebound = { Host: 'other.test:2379', Origin: 'http://other.test:2379' };
     expect(await ask(ports[kind], 'POST /v3/kv/put', rebound, PUT)).toMatch(REFUSED);
     for (const path of ['/v2/keys', '/ui', '/health/../v2/keys'])
@@ -91,7 +91,7 @@ describe.each(['member', 'proxy'] as const)('with default flags, on a %s', (kind
   });
 });
 
-test('the peer port and a daemon without a member refuse a foreign Host too', async () => {
+test('the peer port and a daemon without a member reject a foreign Host too', async () => {
   const renderer = await start('--backend', 'etcdv3', '--node', member.url, '--watch');
   for (const port of [member.peerPort, renderer])
     expect(await ask(port, 'GET /members', { Host: 'other.test' })).toMatch(REFUSED);
@@ -103,7 +103,7 @@ test('an advertised name is served', async () => {
   expect(await ask(clientPort, 'GET /v2/keys', { Host: 'Store.example.com.:2379' })).toMatch(SERVED);
 });
 
-test('on a proxy, its own --cors and --host-whitelist decide', async () => {
+test('a proxy applies its own --cors and --host-whitelist', async () => {
   const port = await startProxy('--cors', 'http://app.test', '--host-whitelist', 'proxy.test');
   const headers = { Host: 'proxy.test', Origin: 'http://app.test' };
   const response = await ask(port, 'POST /v3/kv/range', headers, '{"key":"YQ=="}');

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 
-/** Everything that shows a template or a command the environment of confetd. */
+/** A template that prints UV_THREADPOOL_SIZE, both from the env backend and with getenv. */
 const SIZES = `{{range gets "/uv/threadpool/*"}}{{.Key}}={{.Value}} {{end}}{{getenv "UV_THREADPOOL_SIZE" "none"}}\n`;
 
 async function shown(env: Readonly<Record<string, string>>) {
@@ -30,7 +30,7 @@ check_cmd = "env > ${directory}/env; grep Threads /proc/$PPID/status >> ${direct
   };
 }
 
-test('the size that confetd gives its thread pool is seen by no template and no command', async () => {
+test('the UV_THREADPOOL_SIZE that confetd sets for itself is hidden from templates and commands', async () => {
   const byDefault = await shown({});
   expect(byDefault).toMatchObject({ template: 'none\n', command: undefined });
   const given = await shown({ UV_THREADPOOL_SIZE: '5' });

@@ -7,15 +7,15 @@ import { Daemon, scratch, waitForFile, writeFiles } from '../../support/daemon.j
 const DIRECTORY = scratch();
 const LIST = `sh ${DIRECTORY}/list.sh`;
 
-/** Each way to start a program: its descriptors must not give it confetd's files and sockets. */
+/** Covers each way in which confetd starts a program. None may inherit confetd's files and sockets. */
 let daemon: Daemon;
 beforeAll(async () => {
   const { pid } = spawnSync('true');
   writeFiles(DIRECTORY, {
-    // The listing is complete when it has its final name.
+    // The listing is renamed into place when it is complete.
     'list.sh': `cd ${DIRECTORY} && ls -l /proc/self/fd > "$1.new" && mv "$1.new" "$1"\n`,
     'start.sh': `${LIST} start_cmd; echo $$ > ${DIRECTORY}/pid; exec sleep 300\n`,
-    // The service has ended, so it is started again.
+    // This process has exited, so confetd runs start_cmd.
     pid: `${pid}\n`,
     'services/sleeper.toml': `programs = ["sleep"]
 reload_cmd = "true"
@@ -64,7 +64,7 @@ test.each(['check_cmd', 'reload_cmd', 'start_cmd', 'hook', 'supervised'])(
       what: () => daemon.process.output,
     });
     const open = [...text.matchAll(/ (\d+) -> (.*)/g)].map(([, number, file]) => `${number} ${file}`);
-    // The last one is the directory that ls itself reads.
+    // The fourth descriptor is the directory that ls itself is reading.
     expect(open.filter((one) => !/^[012] |^\d+ \/proc\/\d+\/fd$/.test(one))).toEqual([]);
     expect(open.length).toBe(4);
   },

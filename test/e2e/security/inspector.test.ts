@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
 import { Daemon, spawnConfetctl } from '../../support/daemon.js';
 
-/** By default Node.js answers SIGUSR1 by opening its inspector, which runs whatever code it is sent, on port 9229. */
+/** By default, SIGUSR1 makes Node.js open its inspector on port 9229, which runs any code that it is sent. */
 test('SIGUSR1 opens no debugger port, in the daemon or in confetctl', async () => {
   const daemon = await Daemon.start({ args: ['--no-render'] });
   const watch = spawnConfetctl(['--endpoints', daemon.endpoint, 'watch', 'a', '--rev', '1']);
   await daemon.confetctl('put', 'a', '1');
   await watch.printed('1');
   for (const child of [daemon.process, watch]) child.signal('SIGUSR1');
-  // Both have handled the signal once they have handled what came after it.
+  // Once both processes have handled later events, they have handled the signal too.
   for (let round = 0; round < 3; round++) await daemon.confetctl('put', 'a', '2');
   await watch.printed('2');
   await watch.end('SIGTERM');

@@ -46,7 +46,7 @@ const forever = new AbortController().signal;
 const canMount = spawnSync('unshare', ['--mount', 'true']).status === 0;
 const hasAcls = spawnSync('setfacl', ['--version']).status === 0;
 
-/** Holds `app`, a directory of nobody, and `private/app.conf`, which only root can reach. */
+/** Contains `app`, a directory of the user nobody, and `private/app.conf`, which only root can reach. */
 let top: string;
 const at = (path: string): string => join(top, path);
 const text = (path: string): string => readFileSync(at(path), 'utf8');
@@ -166,7 +166,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       }),
     };
 
-    test.each(Object.entries(REFUSED_LINKS))('%s is followed by no operation', async (_name, make) => {
+    test.each(Object.entries(REFUSED_LINKS))('%s is not followed by any operation', async (_name, make) => {
       const inside = at(make());
       const [victim, fresh] = [`${inside}/app.conf`, `${inside}/new`];
       file('own', 'own');
@@ -196,7 +196,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       expectPrivateUntouched();
     });
 
-    test('at dest is refused with the link, the account and the way out', async () => {
+    test('at dest is rejected with an error that names the link, the account and the fix', async () => {
       link('app/app.conf', at('private/app.conf'));
       const { code, stderr } = await onetime('app/app.conf', 'owner = "nobody"\nmode = "0644"');
       expect(code).toBe(1);
@@ -215,14 +215,14 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       },
     );
 
-    test('as stage_dir is refused', async () => {
+    test('as stage_dir is rejected', async () => {
       link('app/stage', '../private');
       const { stderr } = await onetime('app.conf', `stage_dir = "${at('app/stage')}"`);
       expect(stderr).toContain(`${top}/app/stage isn't followed`);
       expect(existsSync(at('app.conf'))).toBe(false);
     });
 
-    test('to the file of a third account is refused', async () => {
+    test('to the file of a third account is rejected', async () => {
       file('theirs', 'theirs', THIRD);
       link('app/x', '../theirs');
       await expect(files.read(at('app/x'))).rejects.toMatchObject(REFUSED);
@@ -303,7 +303,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       },
     );
 
-    test('may have hard links if it is the account’s own, or out of its reach', async () => {
+    test('may have hard links if the account owns it, or can’t reach it', async () => {
       file('app/own', 'own', NOBODY);
       linkSync(at('app/own'), at('app/second'));
       linkSync(at('private/app.conf'), at('private/second'));
@@ -321,7 +321,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       expect(spawnSync('sh', ['-c', `${AS_NOBODY} cat app/app.conf`], { cwd: top }).status).toBe(1);
     });
 
-    test('in /tmp doesn’t make its owner that of the new file', async () => {
+    test('in /tmp doesn’t pass its owner on to the new file', async () => {
       for (const [settings, mode] of [
         ['mode = "0600"', 0o100600],
         ['', 0o100644],
@@ -339,14 +339,14 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       expect(statSync(at('tmp/app.conf'))).toMatchObject({ uid: NOBODY, gid: NOBODY, mode: 0o100660 });
     });
 
-    test('isn’t given to root in place, since its owner may keep it open', async () => {
+    test('isn’t overwritten in place for root, since its owner may keep it open', async () => {
       file('app/app.conf', 'planted', NOBODY);
       const { stderr } = await onetime('app/app.conf', 'uid = 0\nin_place = true');
       expect(stderr).toContain("isn't overwritten, because user nobody");
       expect(text('app/app.conf')).toBe('planted');
     });
 
-    test.each(['app', 'tmp'])('can’t get from the stage_dir %s into a directory of root', async (stage) => {
+    test.each(['app', 'tmp'])('can’t be moved from the stage_dir %s into a directory of root', async (stage) => {
       const { stderr } = await onetime('app.conf', `owner = "nobody"\nstage_dir = "${at(stage)}"`);
       expect(stderr).toContain(`isn't moved to ${top}/app.conf, because user nobody could exchange it`);
       expect([existsSync(at('app.conf')), readdirSync(at(stage))]).toEqual([false, []]);
@@ -366,7 +366,9 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
   });
 
   describe('a check', () => {
-    /** Lets nobody try to edit and to exchange the file, and all staged files, before root reads it. */
+    /**
+     * As the user nobody, tries to edit and to replace the checked file and all staged files before root reads them.
+     */
     const TAMPERING = `check_cmd = '''
       for file in "$CONFETD_SRC" app/.app.conf.*; do
         ${AS_NOBODY} sh -c 'test -e "$0" || exit; chmod 666 "$0"; echo edited >"$0"; rm -f "$0"; echo exchanged >"$0"' "$file"
@@ -378,14 +380,14 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       ['the file', 'app.conf', 'owner = "nobody"'],
       ['the file, in a sticky directory', 'tmp/app.conf', 'owner = "nobody"'],
       ['nothing, but may write the file', 'app.conf', 'mode = "0666"'],
-    ])('reads what is swapped in, although another account owns %s', async (_name, dest, settings) => {
+    ])('reads the content that is swapped in, although another account owns %s', async (_name, dest, settings) => {
       expect((await onetime(dest, `${settings}\n${TAMPERING}`)).code).toBe(0);
       expect([text('checked'), text(dest)]).toEqual(['port=1\n', 'port=1\n']);
       const left = [...readdirSync(at('tmp')), ...readdirSync(dirname(at(dest)))];
       expect(left.filter((name) => /^\.|^confetd-/.test(name))).toEqual([]);
     });
 
-    test.each(['app', '.'])('in %s can drop to the owner, and finds relative includes', async (place) => {
+    test.each(['app', '.'])('in %s can drop privileges to the owner, and finds relative includes', async (place) => {
       directory(`${place}/parts`);
       file(`${place}/parts/a`, 'included');
       const command = `${AS_NOBODY} cat "$CONFETD_SRC" "$(dirname "$CONFETD_SRC")/parts/a" >checked`;
@@ -396,7 +398,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       expect(statSync(at(`${place}/app.conf`))).toMatchObject({ uid: NOBODY, mode: 0o100600 });
     });
 
-    test('shows the file to no account that its directory keeps out', async () => {
+    test('doesn’t expose the file to accounts that can’t enter its directory', async () => {
       chmodSync(at('app'), 0o700);
       const third = `setpriv --reuid=${THIRD} --regid=${THIRD} --clear-groups`;
       const command = `${AS_NOBODY} cat "$CONFETD_SRC" && ! ${third} cat "$CONFETD_SRC"`;
@@ -443,7 +445,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
   });
 
   describe('links that are swapped while confetd writes', () => {
-    /** As nobody, keeps exchanging the directory app/sub and the file in it for links into `private`. */
+    /** As the user nobody, keeps replacing the directory app/sub and the file in it with links into `private`. */
     async function startSwapping(): Promise<Child> {
       directory('app/real', NOBODY);
       link('app/link', at('private'));
@@ -468,7 +470,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       return child;
     }
 
-    test('redirect no operation', async () => {
+    test('don’t redirect any operation', async () => {
       const swapper = await startSwapping();
       const [dest, staged] = [at('app/sub/app.conf'), at('app/sub/staged')];
       const attributes = { mode: 0o644, uid: NOBODY, gid: NOBODY };
@@ -485,7 +487,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
         if (code === 'config') refusals++;
       };
       const descriptors = readdirSync('/proc/self/fd').length;
-      // Until the race has been both won and lost many times.
+      // Repeat until the race has been both won and lost many times.
       for (let round = 0; round < 200_000 && (round < 3_000 || refusals < 300 || !read.has('own')); round++)
         for (const operation of operations) await operation().catch(count);
       expect(readdirSync('/proc/self/fd').length).toBeLessThanOrEqual(descriptors);
@@ -497,7 +499,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       expectPrivateUntouched();
     });
 
-    test('don’t redirect or end a daemon', async () => {
+    test('don’t redirect or crash a daemon', async () => {
       resource('app/sub/app.conf', 'owner = "nobody"\nmode = "0644"\nbackup = 100');
       const daemon = await Daemon.start({ cwd: top, args: ['--confdir', top] });
       const swapper = await startSwapping();
@@ -527,7 +529,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
     expect(run('app/sub/app.conf').stderr).toContain('mount /proc, or let no other account write to');
   });
 
-  test.skipIf(!canMount)('a file that doesn’t fit on the disk in place gets its content back', async () => {
+  test.skipIf(!canMount)('an in-place write that runs out of disk space restores the old content', async () => {
     directory('small');
     const mount = 'mount -t tmpfs -o size=4k none small && echo old >small/app.conf';
     resource(
@@ -552,7 +554,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       return { child, pid: Number.parseInt(child.output, 10) };
     }
 
-    test('is known as such, and so are its PID file and its socket', async () => {
+    test('is recognized as foreign, and so are its PID file and its socket', async () => {
       const { child, pid } = await started(`exec ${AS_NOBODY} sh -c 'echo $$ | tee app/pid; exec sleep 60'`);
       expect(await host.processes.otherUser(pid)).toBe(NOBODY);
       expect(await host.processes.otherUser(process.pid)).toBeUndefined();

@@ -22,7 +22,7 @@ const MEMBER = 'http://127.0.0.1:2379';
 
 let host: IsolatedHost;
 
-/** The body of the response, and its status at the end. */
+/** Returns the body of the response, followed by its status code. */
 async function curl(uid: number, ...args: readonly string[]): Promise<string> {
   return (await host.run(uid, 'curl', '-qsg', '--noproxy', '*', '-w', ' %{http_code}', ...args)).stdout;
 }
@@ -56,7 +56,7 @@ async function start(url: string, ...args: readonly string[]): Promise<Child> {
   return daemon;
 }
 
-/** Ends with the test. */
+/** Starts a daemon that is killed when the test ends. */
 async function startOther(url: string, ...args: readonly string[]): Promise<void> {
   const daemon = await start(url, '--listen-client-urls', url, ...args);
   onTestFinished(async () => void (await daemon.end('SIGKILL')));
@@ -72,7 +72,8 @@ describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-gro
       ...['--listen-client-urls', 'http://[::]:2379', '--advertise-client-urls', MEMBER],
       ...['--metrics-addr', '127.0.0.1:9100', '--bcrypt-cost', '4'],
     );
-    // The addresses come after the daemon. `left` and `right` are two interfaces of the host on one link.
+    // The addresses are added after the daemon has started. `left` and `right` are two of the host's interfaces on one
+    // link.
     await host.sh(`
       ip link add lan type veth peer name lan netns ${other.pid}
       ip link add left type veth peer name right
@@ -122,7 +123,7 @@ describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-gro
     expect(await etcdctl(ROOT, 'get', '/secret')).toContain(SECRET);
   });
 
-  test('root and the members of the group can, and a new member at once', async () => {
+  test('root and members of the group have access, including a newly added member', async () => {
     for (const uid of [ROOT, PRIMARY, SUPPLEMENTARY]) {
       expect(await etcdctl(uid, 'put', '/by', `${uid}`)).toBe('OK\n');
       expect(await curl(uid, `${MEMBER}/v2/keys/secret`)).toContain(SECRET);
@@ -142,13 +143,13 @@ describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-gro
     ['[fd09::1]', 'fd09::1'],
     ['[::ffff:10.9.0.1]', undefined],
     ['[fe80::1%25lan]', undefined],
-  ])('it holds on every address of the host: to %s from %s', async (to, from) => {
+  ])('is enforced on every address of the host: to %s from %s', async (to, from) => {
     const args = [`http://${to}:2379/v2/keys/secret`, ...(from === undefined ? [] : ['--interface', from])];
     expect(await curl(EVE, ...args)).toContain(REFUSAL);
     expect(await curl(SUPPLEMENTARY, ...args)).toContain(SECRET);
   });
 
-  test('a local connection whose owner is unknown is refused', async () => {
+  test('a local connection whose owner is unknown is rejected', async () => {
     const unknown = /the owner of this connection is unknown.* 403$/;
     expect(await curl(EVE, '--interface', 'if!lo', `${MEMBER}/v2/keys/secret`)).toMatch(unknown);
     expect(await curl(EVE, 'http://[fe80::b%25left]:2379/v2/keys/secret')).toMatch(unknown);
@@ -161,7 +162,7 @@ describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-gro
     }
   });
 
-  test('health, metrics and the files of the page stay open, and quote no value', async () => {
+  test('health, metrics and the static files of the UI stay open, and contain no values', async () => {
     for (const path of ['/health', '/livez', '/readyz?verbose', '/metrics', '/ui', '/ui/page.js'])
       expect(await curl(EVE, MEMBER + path), path).toMatch(/ 200$/);
     expect(await grpcCall(EVE, MEMBER, '/grpc.health.v1.Health/Check')).toContain('grpc-status: 0');
@@ -207,7 +208,7 @@ describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-gro
     expect(await etcdctl(EVE, ...asRoot, 'get', '/secret')).toContain(REFUSAL);
   }
 
-  test('once authentication is enabled it decides, and disabling it ends the streams of ordinary accounts', () =>
+  test('authentication takes precedence once it is enabled, and disabling it closes the streams of ordinary accounts', () =>
     whileUsersAreEnabled(MEMBER));
 
   test('a proxy applies the group while its cluster has no authentication, and always for its own files', async () => {
@@ -228,7 +229,7 @@ describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-gro
     expect(await curl(EVE, `${url}/readyz/render`)).not.toContain(SECRET);
   });
 
-  test('a verified client certificate is a credential of its own, and TLS alone is none', async () => {
+  test('a verified client certificate counts as a credential, but TLS alone does not', async () => {
     const certs = join(writable(), 'certs');
     expect(await confetctl(['certs', 'init', 'a=127.0.0.1'], { cwd: join(certs, '..') })).toMatchObject({
       code: 0,
@@ -261,7 +262,9 @@ describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-gro
   });
 });
 
-/** The response to a gRPC call with an empty request. An ordinary account may not be able to read confetctl in this repository. */
+/**
+ * Makes a gRPC call with an empty request. It uses curl because ordinary accounts may be unable to read this checkout.
+ */
 async function grpcCall(uid: number, url: string, path: string = RenderService.status.path): Promise<string> {
   const emptyMessage = join(writable(), 'request');
   writeFileSync(emptyMessage, Buffer.alloc(5));
@@ -275,13 +278,13 @@ function writable(): string {
   return directory;
 }
 
-describe.skipIf(process.getuid?.() !== 0)('started by hand as root', () => {
+describe.skipIf(process.getuid?.() !== 0)('started manually as root', () => {
   const WARNING = 'every account of this host can change';
 
   test.each([
     [[], 1],
     [['--admin-group', 'root'], 0],
-  ])('with %j, rendering files is warned about %i time(s)', async (args, count) => {
+  ])('with %j, warns %i time(s) about rendering files', async (args, count) => {
     const directory = confdir();
     const daemon = await Daemon.start({ args: ['--confdir', directory, ...args] });
     const dest = join(directory, 'good.out');

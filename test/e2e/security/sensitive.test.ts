@@ -19,7 +19,7 @@ import { hasTerminals, onTerminal, pidOf } from '../../support/terminal.js';
 import { replayServer } from '../../unit/render/backends/replay-server.js';
 import { asUser } from '../recipes/as-user.js';
 
-/** In every secret of these tests, and nowhere else. */
+/** Occurs in every secret of these tests, and nowhere else. */
 const MARKER = 'hunter2';
 const ROOT = resolve(import.meta.dirname, '../../..');
 
@@ -100,7 +100,7 @@ command = "cat; exit 3"
       args: ['--confdir', directory, '--log-level', 'debug', '--name', 'main'],
       env: { HOST_SECRET: `${MARKER}-of-host` },
     });
-    // A lone member reports only if there is another host.
+    // A single member reports its status only if there is another host.
     await daemon.confetctl('put', `${ALIVE_PREFIX}other`, '1');
     proxyEndpoint = `127.0.0.1:${await claimPort()}`;
     proxy = spawnConfetd([
@@ -125,7 +125,7 @@ command = "cat; exit 3"
   const why = async (dest: string, ...flags: readonly string[]) =>
     said(await daemon.confetctl('render', 'why', ...flags, dest));
 
-  /** Everything that the daemon has written or answers, apart from the keys themselves and the rendered files. */
+  /** Collects everything that the daemon logs, stores or serves, except the keys themselves and the rendered files. */
   async function outputs(): Promise<Record<string, string>> {
     const found: Record<string, string> = {};
     for (const words of [
@@ -176,7 +176,7 @@ command = "cat; exit 3"
     await reported('"sensitive":["/app","/secret"]');
   });
 
-  test("a failed check leaves the exit code and the line, and root gets nginx's error", async () => {
+  test("a failed check shows only the exit code and the line, but root sees nginx's error", async () => {
     const failed = await put('/secret/line', `${MARKER}-directive on;`);
     expect(failed.code).toBe(1);
     expect(said(failed)).toContain(`nginx.conf:5: unknown directive "${MARKER}-directive"`);
@@ -219,7 +219,7 @@ command = "cat; exit 3"
     expect(await asNobody('render', 'why', '--reveal', file)).toContain('--reveal is for root');
   });
 
-  test('an error of the template keeps its place and the name of the key', async () => {
+  test('a template error keeps its position and the name of the key', async () => {
     await put('/secret/line', '');
     expect(said(await put('/secret/seconds', `${MARKER}-seconds`))).toContain(`parsing "${MARKER}-seconds"`);
     const { log } = await expectNoLeak();
@@ -227,7 +227,7 @@ command = "cat; exit 3"
     await put('/secret/seconds', '2');
   });
 
-  test('the commands of a public file of the same service may quote it', async () => {
+  test('command output is redacted for a public file of the same service, since it may quote the sensitive one', async () => {
     const failed = await put('/public/line', '# quote');
     expect(said(failed)).toContain(`${MARKER}-of-host`);
     const { status } = await expectNoLeak();
@@ -235,8 +235,8 @@ command = "cat; exit 3"
     await put('/public/line', '');
   });
 
-  test("a file that nginx refuses is rolled back, and nginx's log is redacted", async () => {
-    // The check doesn't see that a shared zone is used for something else than before.
+  test("a file that nginx rejects is rolled back, and nginx's log is redacted", async () => {
+    // The check can't detect that an existing shared zone is reused with a different key.
     await put('/secret/line', `limit_conn_zone $binary_remote_addr zone=${MARKER}:1m;`);
     const failed = await put('/secret/line', `limit_conn_zone $server_name zone=${MARKER}:1m;`);
     expect(said(failed)).toMatch(/nginx refused the new file.*limit_conn_zone "hunter2" uses/s);
@@ -245,7 +245,7 @@ command = "cat; exit 3"
     expect(await why(file, '--reveal')).toContain(`limit_conn_zone "${MARKER}" uses`);
   }, 60_000);
 
-  test('so are output_format, verify_cmd, reload_cmd, a hook and an edit by hand', async () => {
+  test('output from output_format, verify_cmd, reload_cmd, a hook and a manual edit is redacted', async () => {
     const app = `${directory}/app.json`;
     expect(said(await put('/app/password', MARKER))).toContain('is not json');
     expect(said(await put('/app/password', `"${MARKER}-unverified"`))).toContain(`${MARKER}-unverified`);
@@ -261,7 +261,7 @@ command = "cat; exit 3"
     expect(await why(app, '--reveal')).toContain(`-${MARKER}-by-hand`);
   }, 60_000);
 
-  test('with users, one who may read only the keys of the file gets nothing of its host', async () => {
+  test('with authentication, a user who may read only the file’s keys sees no secret of its host', async () => {
     for (const words of [
       ['user', 'add', 'root:pw'],
       ['user', 'grant-role', 'root', 'root'],
@@ -294,7 +294,7 @@ command = "cat; exit 3"
 });
 
 describe('which files are sensitive', () => {
-  /** A file whose check prints it and fails. */
+  /** Renders a file whose check prints it and fails, and returns whether that output is redacted. */
   async function isRedacted(settings: string, prepare: (out: string) => void = () => {}): Promise<boolean> {
     const directory = scratch();
     const out = join(directory, 'out');
@@ -311,7 +311,7 @@ describe('which files are sensitive', () => {
     return !said(result).includes(MARKER);
   }
 
-  test('those that others may not read, by their mode, the existing file or a directory', async () => {
+  test('files that others can’t read, because of their mode, the existing file or a directory', async () => {
     expect(await isRedacted('')).toBe(false);
     expect(await isRedacted('mode = "0640"')).toBe(true);
     expect(await isRedacted('', (out) => writeFileSync(`${out}/a`, '', { mode: 0o600 }))).toBe(true);
@@ -399,7 +399,7 @@ describe('a sensitive file on the command line', () => {
     expect(stdout).toBe(`${MARKER}-new\n`);
   });
 
-  test('a command that it shares is redacted even if fail-fast stops before its turn', async () => {
+  test('a command shared with it is redacted, even if fail-fast stops before the file is reached', async () => {
     const cwd = confdir();
     const resource = (dest: string) =>
       `[[template]]\nsrc = "b.tmpl"\ndest = "${dest}"\nreload_cmd = "! cat a"\n`;
@@ -424,7 +424,7 @@ describe('a sensitive file on the command line', () => {
     },
   );
 
-  test('a daemon refuses --reveal', async () => {
+  test('a daemon rejects --reveal', async () => {
     const refused = await runConfetd(['env', '--reveal', '--confdir', confdir()]);
     expect(refused.stderr).toContain('--reveal is not for a daemon');
   });

@@ -7,7 +7,7 @@ import { afterEach, beforeAll, expect, test } from 'vitest';
 import type { Child } from '../../support/child.js';
 import { confetctl, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
 
-/** What reaches a TLS port that isn't TLS, or goes wrong with its files, while others use it. */
+/** Sends invalid input to a TLS port, and corrupts its certificate files, while other clients use it. */
 let directory: string;
 let host: string;
 let daemon: Child;
@@ -37,7 +37,7 @@ async function put(): Promise<void> {
   expect(await confetctl(['put', '/a', 'b'], { env })).toMatchObject({ code: 0, stdout: 'OK\n' });
 }
 
-/** Connections that send only this. */
+/** Opens connections that send only `data`. */
 async function connections(count: number, data: Buffer | undefined, port: number): Promise<void> {
   await Promise.all(
     Array.from({ length: count }, async () => {
@@ -49,7 +49,7 @@ async function connections(count: number, data: Buffer | undefined, port: number
   );
 }
 
-test('1,000 handshakes that never end don’t keep others from writing, and are given up', async () => {
+test('1,000 unfinished handshakes don’t block other clients, and time out', async () => {
   // The beginning of a ClientHello.
   const begun = Buffer.from('16030100c8010000c40303', 'hex');
   await connections(500, undefined, 2379);
@@ -71,11 +71,11 @@ test('1,000 handshakes that never end don’t keep others from writing, and are 
 }, 90_000);
 
 test.each([2379, 2380])(
-  'garbage to port %i is explained in the log',
+  'non-TLS traffic to port %i is explained in the log',
   async (port) => {
     const before = daemon.output.length;
     await connections(50, Buffer.from('GET / HTTP/1.1\r\n\r\n'), port);
-    // At most one refusal is logged in a second, and an earlier test's may have been.
+    // At most one rejection is logged per second, and an earlier test may have used that up.
     await eventually(async () => {
       await connections(1, Buffer.from('GET / HTTP/1.1\r\n\r\n'), port);
       expect(daemon.output.slice(before)).toContain('the client does not use TLS');
@@ -96,7 +96,7 @@ test('a client that has no cipher suite in common with the server is explained i
   });
 });
 
-test('a damaged certificate or key is not used; the log names it, and contains no key', async () => {
+test('a corrupt certificate or key is not used; the log names the file without leaking the key', async () => {
   const [cert, key] = ['server.crt', 'server.key'].map((name) => join(directory, 'certs/a', name));
   if (cert === undefined || key === undefined) throw new Error('no files');
   const [wholeCert, wholeKey] = [readFileSync(cert), readFileSync(key)];

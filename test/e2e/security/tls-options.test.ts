@@ -8,7 +8,7 @@ import { REVOKES_4, REVOKES_NONE } from '../../support/fixtures/revocation-lists
 import { peer } from '../../support/peers.js';
 import { Certificates, type Pair } from '../../unit/server/certificates.js';
 
-/** etcd's settings for TLS, as real clients see their effect. */
+/** Tests etcd's TLS settings by their effect on real clients. */
 let files: Certificates;
 let ca: Pair;
 let member: Pair;
@@ -31,7 +31,7 @@ interface Started {
   readonly peerUrl: string;
 }
 
-/** Resolves when it answers a request with this certificate. */
+/** Starts a member, and resolves when it responds to a request with the member's own certificate. */
 async function start(settings: Readonly<Record<string, string>>, flags: readonly string[] = []) {
   const clientUrl = `https://127.0.0.1:${await claimPort()}`;
   const peerUrl = `https://127.0.0.1:${await claimPort()}`;
@@ -61,7 +61,7 @@ function health(url: string, { certFile, keyFile }: Pair, ...more: readonly stri
   return run('curl', ['-sS', ...flags, ...more, `${url}/health`]);
 }
 
-test('a certificate that has expired is warned about once, with a metrics port, too', async () => {
+test('an expired certificate causes one warning, even with a metrics port', async () => {
   const expired = await files.issue('expired', ca, 'IP:127.0.0.1', true);
   const url = `https://127.0.0.1:${await claimPort()}`;
   const process = spawnConfetd(['--no-render', '--data-dir', 'data', '--metrics-addr', '127.0.0.1:0'], {
@@ -103,7 +103,7 @@ test('only clients with an allowed name are served', async () => {
   );
 }, 60_000);
 
-test('versions and cipher suites are those of the settings', async () => {
+test('TLS versions and cipher suites follow the settings', async () => {
   const old = await start({
     ETCD_TLS_MAX_VERSION: 'TLS1.2',
     ETCD_CIPHER_SUITES: 'TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384',
@@ -129,7 +129,7 @@ test('metrics are served over TLS', async () => {
   expect((await run('curl', ['-sS', '--cacert', ca.certFile, `${url}/metrics`])).stdout).toBe('');
 }, 60_000);
 
-test('a revoked peer is refused, also one that resumes a session', async () => {
+test('a revoked peer is rejected, even if it resumes a session', async () => {
   const crl = files.path('peers.pem');
   writeFileSync(crl, REVOKES_NONE);
   const { peerUrl, process } = await start({
@@ -142,7 +142,7 @@ test('a revoked peer is refused, also one that resumes a session', async () => {
     cert: readFileSync(revoked.certFile),
     key: readFileSync(revoked.keyFile),
   };
-  /** What the member answers, and a session to resume. */
+  /** Returns the member's response, and a session to resume. */
   const ask = (session?: Buffer) =>
     new Promise<{ text: string; session: Buffer | undefined; resumed: boolean }>((resolve) => {
       let text = '';
@@ -171,7 +171,7 @@ test('a revoked peer is refused, also one that resumes a session', async () => {
   await eventually(() => expect(process.output).toContain("the client's certificate 04 is revoked"));
 }, 60_000);
 
-test('members encrypt with certificates that they make themselves', async () => {
+test('members encrypt peer traffic with self-signed certificates', async () => {
   const ports = [await claimPort(), await claimPort()];
   const urls = ports.map((port) => `https://127.0.0.1:${port}`);
   const cluster = urls.map((url, at) => `m${at}=${url}`).join(',');

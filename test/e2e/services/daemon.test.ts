@@ -64,13 +64,13 @@ probe = { http = "http://127.0.0.1:${port}/", timeout = "1s" }
   };
   const put = (key: string, value: string) => daemon.confetctl('put', '--wait', key, value);
 
-  test('is in use when put --wait returns', async () => {
+  test('the service has loaded the file when put --wait returns', async () => {
     expect(await put('/web/text', 'second')).toMatchObject({ code: 0, stderr: '' });
     expect(await ask()).toBe('200 second');
     expect((await daemon.confetctl('render', 'status')).stdout).toContain('loaded by nginx');
   });
 
-  test('goes back to the last good file if nginx stops answering, and says what to do', async () => {
+  test('rolls back to the last good file if the probe fails, and explains what to do', async () => {
     const { code, stderr } = await put('/web/status', '500');
     expect(code).toBe(1);
     expect(stderr).toContain(
@@ -83,7 +83,7 @@ probe = { http = "http://127.0.0.1:${port}/", timeout = "1s" }
     expect(nginx.running).toBe(true);
   });
 
-  test('does not try the same again after a restart, until an operator says so', async () => {
+  test('does not retry the same content after a restart, until an operator requests it', async () => {
     await daemon.stop();
     await daemon.restart();
     const status = await eventually(async () => {

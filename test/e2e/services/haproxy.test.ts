@@ -16,7 +16,7 @@ import { NIGHTLY, SEED } from '../../support/nightly.js';
 import { peer } from '../../support/peers.js';
 import { Load } from './load.js';
 
-/** The engine with a real HAProxy, as the renderer uses it. */
+/** Drives the service layer against a real HAProxy, as the renderer does. */
 describe.skipIf(peer('haproxy') === undefined)('a running HAProxy', () => {
   const program = peer('haproxy') ?? 'haproxy';
   const forever = new AbortController().signal;
@@ -28,7 +28,7 @@ describe.skipIf(peer('haproxy') === undefined)('a running HAProxy', () => {
   let haproxy: Child;
   let service: Service;
 
-  // HAProxy itself answers: a server in Node would need the time that the test has for its requests.
+  // The upstreams are HAProxy too, because Node.js servers would compete with the load generator for CPU.
   beforeAll(async () => {
     for (let at = 0; at < 4; at++) ports.push(await claimPort());
     const frontends = ports.map(
@@ -67,7 +67,7 @@ frontend f
 backend web
 ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${ports[at]} ${options}\n`).join('')}`;
 
-  /** Starts HAProxy with the file that is in place. */
+  /** Starts HAProxy with the current file. */
   async function start(...words: readonly string[]): Promise<void> {
     haproxy = new Child(program, [...words, '-f', file, '-p', join(directory, 'haproxy.pid')], {
       cwd: directory,
@@ -98,7 +98,7 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     return answer.text();
   };
 
-  /** Replaces the file as the renderer does, and puts the previous one back if HAProxy refuses it. */
+  /** Replaces the file as the renderer does, and rolls it back if HAProxy rejects it. */
   async function change(text: string): Promise<readonly [ServiceResult, ServiceResult | undefined]> {
     const before = readFileSync(file);
     writeFileSync(file, text);
@@ -113,7 +113,7 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
   const stepsOf = ({ steps }: ServiceResult): readonly string[] =>
     steps.map(({ type, ok }) => (ok ? type : `${type} failed`));
 
-  test('a valid file is taken by a new worker', async () => {
+  test('a valid file is loaded by a new worker', async () => {
     await startWithMaster();
     const [result] = await change(`${configuration(['a', 1])}    retries 2\n`);
     expect(result).toMatchObject({ status: 'active', notified: true });
@@ -122,7 +122,7 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     expect(await ask()).toBe('1');
   });
 
-  test('each of many changes is judged correctly, however soon it follows', async () => {
+  test('each change in a rapid series gets the correct result', async () => {
     await startWithMaster();
     let good = 0;
     for (let round = 1; round <= 9; round++) {
@@ -137,7 +137,7 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     }
   });
 
-  test('a taken port and a taken socket are seen before HAProxy refuses connections because of them', async () => {
+  test('a port or socket in use is detected before it can make HAProxy refuse connections', async () => {
     await startWithMaster();
     const other = createServer().listen(0, '127.0.0.1');
     const socket = join(directory, 'other.sock');
@@ -170,9 +170,9 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     expect(await ask()).toBe('1');
   });
 
-  test('without a master process, HAProxy can’t reload, and says how it could', async () => {
+  test('without a master process, HAProxy can’t reload, and the error explains how to fix that', async () => {
     await start();
-    // It writes its own only as a daemon.
+    // HAProxy writes its PID file only in daemon mode.
     writeFileSync(join(directory, 'haproxy.pid'), `${haproxy.pid}`);
     const [result] = await change(configuration(['a', 1]));
     expect(result).toMatchObject({ status: 'rejected' });
@@ -219,7 +219,7 @@ service = { name = "haproxy", config = "${file}", pid_file = "${directory}/hapro
     };
     const { sockets } = linuxHost(new NodeClock());
     const workers = async (): Promise<unknown> => (await processList(path, sockets, forever))?.workers;
-    // With the first file, confetd doesn't know yet what HAProxy runs with.
+    // confetd can't diff the first file, because it doesn't know yet which configuration HAProxy is running.
     await put(['always', 0]);
     const before = await workers();
 
@@ -244,7 +244,7 @@ service = { name = "haproxy", config = "${file}", pid_file = "${directory}/hapro
     expect(requests).toBeGreaterThan(changes * 20);
     expect(await workers()).toEqual(before);
 
-    // The file says what the process does, so a reload changes nothing.
+    // The file matches the runtime state, so a reload changes nothing.
     const socket = new CommandSocket(path, 'master', sockets);
     const servers = (): Promise<unknown> => socket.servers('web', forever);
     const count = readFileSync(file, 'utf8').match(/^ {4}server /gm)?.length ?? 0;

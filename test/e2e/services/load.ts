@@ -2,12 +2,12 @@ import { connect } from 'node:net';
 
 const TICK_MS = 10;
 const TIMEOUT_MS = 10_000;
-/** More means that this process is too slow for the load, or that nobody answers. */
+/** More open requests mean that this process can't keep up, or that the server isn't responding. */
 const MAX_OPEN = 2_000;
 
 export interface LoadResult {
   readonly requests: number;
-  /** What went wrong, such as `HTTP/1.1 503` or `read ECONNRESET`, once per failed request. */
+  /** One entry per failed request, such as `HTTP/1.1 503` or `read ECONNRESET`. */
   readonly failures: readonly string[];
 }
 
@@ -20,7 +20,7 @@ export class Load {
   readonly #answered: (answer: string) => void;
   #requests = 0;
 
-  /** `answered` receives each successful response, with its headers. */
+  /** `onResponse` receives each successful response, with its headers. */
   constructor(port: number, perSecond: number, answered: (answer: string) => void = () => {}) {
     this.#port = port;
     this.#answered = answered;
@@ -41,14 +41,14 @@ export class Load {
     this.#open.add(sent);
   }
 
-  /** Resolves when every request has been answered. */
+  /** Stops sending, and resolves when all open requests have finished. */
   async stop(): Promise<LoadResult> {
     clearInterval(this.#timer);
     await Promise.all(this.#open);
     return { requests: this.#requests, failures: this.#failures };
   }
 
-  /** Node's HTTP client would need most of a processor for 500 requests a second. */
+  /** Uses a raw socket, because Node's HTTP client would need most of a core for 500 requests per second. */
   #exchange(path: string, timeoutMs: number): Promise<void> {
     return new Promise((resolve) => {
       let answer = '';

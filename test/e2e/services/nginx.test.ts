@@ -10,7 +10,7 @@ import type { Service, ServiceResult, ServiceSpec, Services } from '../../../src
 import { claimPort, eventually, scratch } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 
-/** The engine with a real nginx, as the renderer uses it. */
+/** Drives the service layer against a real nginx, as the renderer does. */
 describe.skipIf(peer('nginx') === undefined)('a proven reload of nginx', () => {
   const program = peer('nginx') ?? 'nginx';
   const forever = new AbortController().signal;
@@ -52,7 +52,7 @@ describe.skipIf(peer('nginx') === undefined)('a proven reload of nginx', () => {
     try {
       process.kill(pid(), 'SIGTERM');
     } catch {
-      // It isn't running.
+      // nginx isn't running.
     }
   });
 
@@ -75,7 +75,7 @@ http {
     return answer.text();
   };
 
-  /** Replaces the file as the renderer does, and puts the previous one back if nginx refuses it. */
+  /** Replaces the file as the renderer does, and rolls it back if nginx rejects it. */
   async function change(text: string): Promise<readonly [ServiceResult, ServiceResult | undefined]> {
     const before = readFileSync(file);
     writeFileSync(file, text);
@@ -87,7 +87,7 @@ http {
     return [result, await service.apply({ files: restored, purpose: 'rollback', checkMs: 20 }, forever)];
   }
 
-  test('a valid file is taken by new workers, and by no other', async () => {
+  test('a valid file is loaded by new workers under the same master', async () => {
     const main = pid();
     const [result] = await change(configuration('second'));
     expect(result).toMatchObject({ status: 'active', notified: true });
@@ -101,7 +101,7 @@ http {
     expect(pid()).toBe(main);
   });
 
-  test('a broken file is refused with the line in question; the previous one is taken again', async () => {
+  test('an invalid file is rejected with nginx’s error, and the previous one is loaded again', async () => {
     const [result, restored] = await change(configuration('second', 'nonsense;'));
     expect(result).toMatchObject({ status: 'rejected', reason: 'no new workers within 3 s' });
     expect(result.output).toContain('unknown directive "nonsense"');
@@ -109,7 +109,7 @@ http {
     expect(await ask()).toBe('first');
   });
 
-  test('a taken port is seen before the swap, and refused after it', async () => {
+  test('a port in use is detected before the swap, and rejected after it', async () => {
     const other = createServer().listen(0, '127.0.0.1');
     await new Promise((resolve) => other.once('listening', resolve));
     const taken = (other.address() as { port: number }).port;
@@ -127,7 +127,7 @@ http {
     expect(await service.findConflict(files)).toBeUndefined();
   });
 
-  test('a missing include is refused', async () => {
+  test('a missing include is rejected', async () => {
     const [result, restored] = await change(configuration('second', 'include missing.conf;'));
     expect(result).toMatchObject({ status: 'rejected' });
     expect(result.output).toContain('missing.conf" failed (2: No such file or directory)');
@@ -137,7 +137,7 @@ http {
 
   test('after a crash it is started with the new file; after a stop it is left alone', async () => {
     const main = pid();
-    // Its group is the master with all workers.
+    // The process group contains the master and all workers.
     process.kill(-main, 'SIGKILL');
     await eventually(() => expect(ask()).rejects.toThrow());
     const [started] = await change(configuration('second'));
@@ -152,7 +152,7 @@ http {
     expect(readFileSync(file, 'utf8')).toContain('third');
   });
 
-  test('a reload that hangs is ended, and the previous file is taken again', async () => {
+  test('a hanging reload times out, and the previous file is loaded again', async () => {
     service = services({ ...spec, reload: { command: ['sleep', '1000'] }, reloadTimeoutMs: 200 });
     const before = readFileSync(file);
     const files = [{ dest: file, before, after: before }];
@@ -164,7 +164,7 @@ http {
     });
   });
 
-  test('in the foreground it goes on without the process that has started it', async () => {
+  test('a start command that runs nginx in the foreground leaves it running', async () => {
     process.kill(-pid(), 'SIGKILL');
     const startCmd = `exec ${program} -p ${directory} -c ${file} -g 'daemon off;'`;
     service = services({ ...spec, startCmd });

@@ -97,7 +97,7 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
   const ask = (...words: readonly string[]) =>
     confetctl(['--endpoints', cluster.members[0]?.endpoint ?? '', ...words]);
 
-  /** What each host answers. */
+  /** Returns each host's response. */
   async function texts(path = ''): Promise<readonly string[]> {
     const answers = [...hosts.values()].map(async ({ port }) =>
       (await fetch(`http://127.0.0.1:${port}/${path}`, { headers: { connection: 'close' } })).text(),
@@ -124,7 +124,7 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
       // On a busy machine, the requests may miss a step.
       expect([...seen]).toEqual([...seen].sort((a, b) => a - b));
       expect(seen.size).toBeGreaterThan(3);
-      // The last one may still have to stay healthy.
+      // The last host may still be within its healthy_for period.
       expect(performance.now() - began).toBeGreaterThan(4 * HEALTHY_FOR_MS);
       await eventually(
         async () =>
@@ -138,7 +138,7 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
   );
 
   test(
-    'a change that fails on the third host reaches no other, and undoing it brings all back to one state',
+    'a change that fails on the third host reaches no further host, and undoing it makes all hosts converge',
     async () => {
       const before = JSON.parse((await ask('get', '/web', '--prefix', '-w', 'json')).stdout) as {
         readonly header: { readonly revision: number };
@@ -192,10 +192,10 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
   );
 });
 
-/** A service behind nginx, which lets in only the first hosts that ask. */
+/** A service behind nginx that admits only the first hosts that send a request. */
 class Backend {
   readonly #server: Server;
-  /** The hosts that have asked, in order. */
+  /** The hosts that have sent a request, in order. */
   readonly asked = new Set<string>();
 
   private constructor(text: string, admitted: number) {

@@ -12,7 +12,7 @@ import { NIGHTLY, SEED } from '../../support/nightly.js';
 import { peer, peers } from '../../support/peers.js';
 import { Load, type LoadResult } from './load.js';
 
-/** TEST_TRAFFIC_MINUTES=60 repeats the longest trial. */
+/** TEST_TRAFFIC_MINUTES=60 reproduces the longest soak test. */
 const SECONDS = Number(process.env.TEST_TRAFFIC_MINUTES ?? 0) * 60 || (NIGHTLY ? 120 : 10);
 const REQUESTS_PER_SECOND = 50;
 const UPSTREAMS = 4;
@@ -183,7 +183,7 @@ service = { name = "haproxy", config = "${directory}/haproxy.cfg", pid_file = "$
       for (const [name, { failures }] of Object.entries(results))
         expect([name, failures]).toEqual([name, []]);
 
-      // In the end, all hosts are in the state that the keys ask for.
+      // Finally, all hosts must converge on the keys.
       for (const key of ['/nginx', '/haproxy']) await put(key, '');
       await put('/web/last', upstreams[1] ?? '');
       for (const member of cluster.members) {

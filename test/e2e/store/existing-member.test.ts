@@ -6,7 +6,10 @@ import { Daemon, scratch, spawnConfetd } from '../../support/daemon.js';
 const PROXY = ['--proxy=on', '--initial-cluster=b=http://127.0.0.1:1'];
 const WAIT_MS = 60_000;
 
-/** The data directory of a lone member that has run these commands. After `kill` they are only in the WAL. */
+/**
+ * Runs these commands on a single member, and returns its data directory. After `kill`, the changes are only in the
+ * WAL.
+ */
 async function dataAfter(
   commands: readonly string[],
   end: 'stop' | 'kill',
@@ -18,7 +21,7 @@ async function dataAfter(
   return daemon.dataDir;
 }
 
-/** The log of a start with these settings, until it serves clients. */
+/** Starts a daemon with these settings until it serves clients, and returns its log. */
 async function logOfStart(dataDir: string, args: readonly string[]): Promise<string> {
   const daemon = await Daemon.spawn({ dataDir, args: ['--no-render', ...args] });
   await daemon.process.printed('serving clients', WAIT_MS);
@@ -43,13 +46,13 @@ test.each([
   [['put /a 1', 'del /a', 'compaction --physical 3'], 'stop'],
   [['user add alice --no-password', 'user delete alice'], 'stop'],
   [['user add alice --no-password'], 'kill'],
-] as const)('after %j and %s, the member stays, and the contradiction is reported', async (commands, end) => {
+] as const)('after %j and %s, the member is kept, and the conflict is reported', async (commands, end) => {
   const data = await dataAfter(commands, end);
   expect(await logOfStart(data, PROXY)).toContain('--proxy has no effect');
   expect(existsSync(join(data, 'member.unused'))).toBe(false);
 });
 
-test('the next member can use the same --wal-dir, and stays at the next start with the same settings', async () => {
+test('the next member can use the same --wal-dir, and is kept at the next start with the same settings', async () => {
   const walDir = `--wal-dir=${scratch()}`;
   const data = await dataAfter([], 'stop', [walDir]);
   const args = [

@@ -12,28 +12,30 @@ const ROUNDS = NIGHTLY ? 20 : 3;
 const random = new Prng(SEED);
 const pick = <T>(choices: readonly T[]): T => choices[random.below(choices.length)] as T;
 
-/** Around the longest key of confetd, in which zero bytes count twice, and around that of LMDB. */
+/** Lengths around confetd's key size limit, in which zero bytes count twice, and around LMDB's. */
 const LENGTHS = [0, 1, 633, 949, 950, 951, 1_883, 1_899, 1_900, 1_901, 1_978, 3_000, 5_000, 100_000];
 const RESERVED = ['hosts/a', 'files/a', 'alive/a', 'requests/a/1', 'rollouts/a', 'turns/a/a'];
 const VALUES = ['null', '[]', '{"state":"asked"}', '{"state":"done"}', '{"toString":1}', '__proto__'];
 const NUMBERS = [8n, 31n, 32n, 48n, 53n, 63n].flatMap((bits) =>
   [-1n, 0n, 1n, 2n].flatMap((offset) => [2n ** bits + offset, -(2n ** bits) + offset]),
 );
-/** Streams that the daemon doesn't end, and calls that may wait for others. */
+/** Streams that the daemon never closes, and calls that may block on other clients. */
 const WAITING = /\/(Watch|Observe|Lock|Campaign|Wait)$/;
-/** The tests disable authentication and save a snapshot when it is time. */
+/** The tests call AuthDisable and Snapshot explicitly, at the right moment. */
 const PATHS = Object.keys(METHODS).filter((path) => !/AuthDisable|Snapshot/.test(path));
 const WRITES = PATHS.filter((path) => /Put|Txn/.test(path));
 
 const directory = scratch();
 let daemon: Daemon;
 let session: ClientHttp2Session;
-/** Root's comes first. */
+/** Root's token comes first. */
 let tokens = [''];
 let revision = 1n;
 let members: readonly bigint[] = [];
 
-/** Each character stands for a byte. Half of the texts are ordinary, so that requests get past the first check. */
+/**
+ * Generates a byte string, one character per byte. Half are ordinary, so that requests get past the first validation.
+ */
 function text(name: string): string {
   if (name === 'peerURLs')
     return `http://${pick(['127.0.0.1', '[::1]', `127.0.0.${'0'.repeat(pick(LENGTHS))}1`])}:${pick([0, 1, 65_536])}`;
@@ -81,13 +83,13 @@ function within(field: number, inner: Buffer): Buffer {
   return new BinaryWriter().tag(field, WireType.LengthDelimited).bytes(inner).finish();
 }
 
-/** Any answer will do. */
+/** Makes a gRPC call, and ignores the response. */
 async function call(path: string, request = message(METHODS[path]?.request ?? '')): Promise<void> {
   if (session.closed || session.destroyed) expect.fail(daemon.process.output.slice(-2_000));
   const token = pick(tokens);
   const stream = session.request(
     { ':method': 'POST', ':path': path, 'content-type': 'application/grpc', ...(token && { token }) },
-    // A host whose keys were overwritten doesn't answer about its files.
+    // A host whose keys were overwritten doesn't respond to requests about its files.
     { signal: AbortSignal.timeout(WAITING.test(path) || path.includes('Render') ? 1_000 : 30_000) },
   );
   const closed = new Promise((resolve) => {
@@ -129,7 +131,7 @@ async function callV2(): Promise<void> {
     .catch(() => undefined);
 }
 
-/** An ordinary request of root, which must succeed. */
+/** Makes an ordinary request as root, which must succeed. */
 async function ask<Answer>(path: string, request: object = {}): Promise<Answer> {
   const response = await fetch(`${daemon.url}/v3/${path}`, {
     method: 'POST',
@@ -150,7 +152,10 @@ function expectNoFault(): void {
   expect(running, output.slice(-2_000)).toBe(true);
 }
 
-/** Ends the alarms, which would keep most requests from being applied, and shows that the member still writes. */
+/**
+ * Disarms the alarms, which would keep most requests from being applied, and checks that the member still accepts
+ * writes.
+ */
 async function expectWorking(): Promise<void> {
   const { alarms = [] } = await ask<{ alarms?: object[] }>('maintenance/alarm');
   for (const alarm of alarms) await ask('maintenance/alarm', { ...alarm, action: 'DEACTIVATE' });
@@ -187,8 +192,8 @@ describe(`well-formed requests with extreme values don't harm a member (TEST_SEE
   });
   afterAll(() => session?.destroy());
 
-  // The decoder limits the depth, and a request lies one level deeper in the log than in a call.
-  test('transactions that are nested ever deeper', async () => {
+  // The decoder limits nesting, and a request is one level deeper in a log entry than in an RPC.
+  test('increasingly nested transactions', async () => {
     // TxnRequest.success is field 2; in it, a put is field 2 and a transaction field 4.
     for (const innermost of [within(2, within(1, Buffer.from('a'))), within(4, Buffer.alloc(0))]) {
       const put = within(2, within(2, within(1, Buffer.from('b'))));
@@ -201,7 +206,7 @@ describe(`well-formed requests with extreme values don't harm a member (TEST_SEE
     await expectWorking();
   });
 
-  test('the longest pause', async () => {
+  test('the maximum pause duration', async () => {
     await ask('render/pause', { for_ms: String(2n ** 63n - 1n) });
     await daemon.process.printed('paused until 9999-12-31');
     await ask('render/resume');

@@ -20,11 +20,11 @@ describe.skipIf(disk === undefined)('a full disk', () => {
     try {
       for (;;) appendFileSync(join(mounted, 'filler'), megabyte);
     } catch {
-      // Full: that was the point.
+      // The disk is full, as intended.
     }
   };
 
-  test('it holds writes, serves reads, says so, and goes on by itself', { timeout: 90_000 }, async () => {
+  test('blocks writes, serves reads, is logged, and the member recovers by itself', { timeout: 90_000 }, async () => {
     const daemon = await Daemon.start({ dataDir: join(mounted, 'data'), args: ['--no-render'] });
     const acknowledged = new Map<string, number>();
     const rpc = new Rpc(daemon.endpoint);
@@ -46,7 +46,7 @@ describe.skipIf(disk === undefined)('a full disk', () => {
     while (number < 600 && (await write(number))) number++;
     expect(number, 'the disk was never full').toBeLessThan(600);
     expect(daemon.process.output).toMatch(/the disk is too full for the state/);
-    // Whole lines, and no stack traces of lmdb.
+    // The log has only complete lines, and no stack traces from lmdb.
     expect(daemon.process.output).toMatch(/^(?:(?:\{.*\}|Write error: .*)?\n)+$/);
     const [kv] = (await rpc.range('k0', { serializable: true })).kvs;
     expect(kv?.value.length).toBe(200_000);
@@ -58,12 +58,12 @@ describe.skipIf(disk === undefined)('a full disk', () => {
       },
       { timeoutMs: 30_000, what: () => `no write was taken:\n${daemon.process.output}` },
     );
-    // The log may find room first; the state is tried again within five seconds.
+    // The WAL may get space first; the backend retries within five seconds.
     await daemon.process.printed(/there is space for the state again/);
     await holdsAll(rpc);
     rpc.close();
 
-    // The same process all the time; and what it wrote is whole for the next one.
+    // The process never exited, and its data survives a crash.
     expect(daemon.process.running).toBe(true);
     await daemon.kill();
     await daemon.restart();

@@ -49,7 +49,7 @@ describe('kill -9 under load', () => {
       await Promise.all(writers);
       rpc.close();
 
-      // Sometimes once more while it recovers, before it serves.
+      // Sometimes kill it again during recovery, before it serves clients.
       const restart = daemon.restart();
       if (random.chance(0.15)) {
         await passed(random.below(400));
@@ -73,7 +73,7 @@ describe('kill -9 under load', () => {
       after.close();
     }
 
-    // The whole history, as a watch from the beginning tells it: each revision once, in order.
+    // A watch from revision 1 must deliver each revision once, in order.
     const rpc = new Rpc(daemon.endpoint);
     const watchStream = rpc.watchStream();
     const { watchId } = await watchStream.created({
@@ -93,7 +93,7 @@ describe('kill -9 under load', () => {
       expect(byRevision.get(revision)?.value.toString()).toBe(value);
     }
     rpc.close();
-    // Otherwise this has shown nothing.
+    // Guard against a vacuous pass.
     expect(all.size).toBeGreaterThan(KILLS * 10);
     process.stderr.write(
       `${KILLS} kills, ${recoveries} during recovery: ${all.size} acknowledged writes kept\n`,
@@ -101,7 +101,7 @@ describe('kill -9 under load', () => {
   });
 });
 
-/** A moment to be killed at: the one thing here that has no event. */
+/** A plain delay is intended here: it randomizes the moment of the kill. */
 function passed(ms: number): Promise<void> {
   return new Promise((wake) => setTimeout(wake, ms));
 }

@@ -13,7 +13,7 @@ import { Daemon, eventually, scratch, spawnConfetctl } from '../../support/daemo
 
 const KEYS = ['a', 'b', 'c', 'd', 'e'];
 
-describe('snapshots of a member that is written to', () => {
+describe('snapshots of a member under write load', () => {
   let daemon: Daemon;
   let client: Client;
   beforeAll(async () => {
@@ -34,7 +34,7 @@ describe('snapshots of a member that is written to', () => {
   };
   const leftovers = () => readdir(join(daemon.dataDir, 'member/snap'));
 
-  test('hold whole revisions', async () => {
+  test('are consistent at one revision', async () => {
     const directory = scratch();
     let count = 0;
     let isOver = false;
@@ -57,7 +57,7 @@ describe('snapshots of a member that is written to', () => {
       await file.close();
       const [first = 0] = values.values();
       expect(values).toEqual(new Map(KEYS.map((key) => [key, first])));
-      // What was acknowledged before the snapshot began is in it.
+      // The snapshot contains every write that was acknowledged before it began.
       expect(first).toBeGreaterThanOrEqual(before - 1);
     }
     isOver = true;
@@ -77,7 +77,7 @@ describe('snapshots of a member that is written to', () => {
     saving = begin();
     await copying();
     await daemon.kill();
-    // As etcdctl.
+    // The same exit code as etcdctl.
     expect(await saving.exited).toMatchObject({ code: 5 });
     expect((await leftovers()).length).toBeGreaterThan(1);
     await daemon.restart();
@@ -85,7 +85,7 @@ describe('snapshots of a member that is written to', () => {
   });
 });
 
-test('a daemon saves snapshots regularly, and keeps the newest', async () => {
+test('a daemon saves snapshots periodically, and keeps the newest', async () => {
   const directory = scratch();
   const schedule = ['--snapshot-dir', directory, '--snapshot-every', '1s', '--snapshot-keep', '2'];
   const daemon = await Daemon.start({ args: ['--no-render', ...schedule] });

@@ -1,2 +1,2 @@
-// Vitest runs this module again for each file, but what it imports only once per process.
+// Vitest reruns this module for each test file, but evaluates its imports only once per process.
 import './equal-bytes.js';

@@ -14,7 +14,7 @@ function assert(
 }
 
 /**
- * fast-check with the seed of this run: vitest.config.ts puts this module in its place. The same seed makes the same inputs
- * again, so that only nightly runs, which have new ones, try all that a test asks for.
+ * fast-check with this run's seed; vitest.config.ts aliases the package to this module. A fixed seed always generates
+ * the same inputs, so only nightly runs, which use new seeds, do the full number of runs.
  */
 export default { ...fc, assert };

@@ -1,6 +1,6 @@
 import { etcdVersion } from '../peers.js';
 
-/** Says once per run which etcd the tests compare confetd with. */
+/** Prints once per run which etcd the tests compare confetd with. */
 export default function setup(): void {
   const version = etcdVersion();
   process.stderr.write(

@@ -24,7 +24,9 @@ ${include === undefined ? '' : `acl_file ${include}`}
   }),
 });
 
-/** Connects with MQTT 5 without a name, and returns an answer that contains the one that the broker has chosen. */
+/**
+ * Connects with MQTT 5 without a client ID, and returns the response, which contains the ID that the broker assigned.
+ */
 async function assignedName(port: number): Promise<string> {
   const socket = connect(port, '127.0.0.1');
   socket.setTimeout(1_000, () => socket.destroy(new Error('no answer')));

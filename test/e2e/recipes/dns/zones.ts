@@ -1,6 +1,6 @@
 import { writeFiles } from '../../../support/daemon.js';
 
-/** Writes the files 1.zone to 20.zone, in which the TXT record of `answer.test` is the number. */
+/** Writes the files 1.zone to 20.zone, each with its number in the TXT record of `answer.test`. */
 export function writeZones(directory: string): void {
   for (let answer = 1; answer <= 20; answer++) {
     writeFiles(directory, {

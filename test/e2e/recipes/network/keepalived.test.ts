@@ -2,7 +2,7 @@ import { afterAll } from 'vitest';
 import { run } from '../../../support/child.js';
 import { trial } from '../recipe-suite.js';
 
-/** keepalived has a network of its own, in which it may add addresses. */
+/** keepalived gets its own network namespace, in which it can add addresses. */
 const NETWORK = `confetd-test-${process.pid}`;
 const ip = (...args: readonly string[]) => run('ip', args);
 afterAll(() => ip('netns', 'delete', NETWORK));
@@ -10,7 +10,7 @@ afterAll(() => ip('netns', 'delete', NETWORK));
 trial({
   recipe: 'keepalived',
   program: 'keepalived',
-  // It listens on no port.
+  // keepalived listens on no port.
   except: ['taken port'],
   prepare: async ({ directory, file, program }) => {
     await ip('netns', 'add', NETWORK);
@@ -34,7 +34,7 @@ vrrp_instance test {
 `,
       ask: async () => {
         const { stdout } = await ip('-n', NETWORK, 'address', 'show', 'dev', 'test0');
-        // The address that it had when it was killed is still there.
+        // An address from before keepalived was killed may still be assigned, so use the last one.
         return Number([...stdout.matchAll(/10\.0\.0\.(\d+)\/32/g)].at(-1)?.[1]);
       },
     };

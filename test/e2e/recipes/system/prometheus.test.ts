@@ -4,7 +4,7 @@ import { runPrometheus } from './prometheus.js';
 trial({
   recipe: 'prometheus',
   program: 'prometheus',
-  // Its port is a flag.
+  // The port is set by a flag, not in the file.
   except: ['taken port'],
   prepare: (place) => {
     const { settings, start, ask } = runPrometheus(place, place.file);

@@ -7,7 +7,7 @@ export function runPrometheus({ directory, program, port }: Place, config: strin
   return {
     settings: { url: `http://127.0.0.1:${port}`, pid_file: pidFile, options },
     start: ['sh', '-c', `echo $$ >${pidFile}; exec ${program} --config.file=${config} ${options}`],
-    /** Finds the number in an answer of Prometheus's API. */
+    /** Extracts the serial number from a response of the Prometheus API. */
     ask: async (path: string, pattern: RegExp): Promise<number> => {
       const response = await fetch(`http://127.0.0.1:${port}${path}`, { signal: AbortSignal.timeout(1_000) });
       return Number(pattern.exec(await response.text())?.[1]);

@@ -8,7 +8,7 @@ trial({
   program: 'sshd',
   harmless: ['missing include'],
   prepare: async ({ directory, file, program }) => {
-    // Debian's unit makes it.
+    // Debian's unit would create this directory.
     mkdirSync('/run/sshd', { recursive: true });
     await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', `${directory}/host.key`]);
     return {
@@ -26,7 +26,7 @@ ${include === undefined ? '' : `Include ${include}`}
   },
 });
 
-/** The number at the end of the line with which the server greets. */
+/** Returns the number at the end of the server's SSH banner. */
 function greeting(port: number): Promise<number> {
   return new Promise((resolve, reject) => {
     const socket = connect(port, '127.0.0.1');

@@ -9,9 +9,9 @@ trial({
   recipe: 'supervisor',
   program: 'supervisord',
   keepsPort: true,
-  // Its commands are written in Python.
+  // supervisorctl is written in Python, and slow to start.
   reloadTimeout: '10s',
-  // A pattern without files.
+  // An include is a glob, which may match no files.
   harmless: ['missing include'],
   prepare: ({ directory, file, program }) => ({
     settings: {

@@ -22,7 +22,7 @@ let file: string;
 let port: number;
 let manager: UnitManager;
 
-/** Serves the number in its file, on the port there. It ends if it can't. */
+/** A daemon that serves the number in its file on the port in its file, and exits on any error. */
 const DAEMON = `
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -66,7 +66,7 @@ async function start(more: object = {}, settings: Readonly<Record<string, string
   return createServices(host)({ ...recipe(settings).spec, probe, reloadTimeoutMs: 3_000 });
 }
 
-/** As the renderer does it: the previous file comes back if the service refuses the new one. */
+/** Replaces the file as the renderer does, and rolls it back if the service rejects it. */
 async function change(service: Service, text: string): Promise<ServiceResult> {
   const before = readFileSync(file);
   const after = Buffer.from(text);
@@ -99,13 +99,13 @@ beforeEach(async () => {
   return () => manager.close();
 });
 
-test('a unit takes a good change', async () => {
+test('a unit loads a valid change', async () => {
   const service = await start();
   expect(await change(service, config({ answer: 2 }))).toMatchObject({ status: 'active' });
   await answers(2);
 });
 
-test('a unit goes on as before after each bad change, although systemctl reload succeeds', async () => {
+test('a unit keeps serving the old configuration after each bad change, although systemctl reload succeeds', async () => {
   const service = await start();
   const taken = createServer().listen(0, '127.0.0.1');
   await once(taken, 'listening');
@@ -130,10 +130,10 @@ test('a unit that has failed is started again with the new file', async () => {
   await answers(2);
 });
 
-test('a unit that systemd is starting again, and that the reload of a restore kills, is started', async () => {
+test('a unit is started again if the reload of a rollback kills it while systemd is restarting it', async () => {
   const slow = join(directory, 'slow');
   const daemon = `${process.execPath} ${directory}/daemon.mjs ${file}`;
-  // Until it has started, it has no handler for SIGHUP. For systemd, an end by this signal is no failure.
+  // The daemon has no SIGHUP handler while it starts, and systemd treats death by SIGHUP as a clean exit.
   const service = await start({ execStart: `sh -c 'rm ${slow} && exec sleep 60; exec ${daemon}'` });
   await change(service, config({ answer: 2 }));
   writeFileSync(slow, '');
@@ -153,7 +153,7 @@ test('a unit that was stopped is left alone', async () => {
   expect(await change(service, config({ answer: 2 }))).toMatchObject({ status: 'stopped', notified: false });
 });
 
-test('a unit whose reload hangs refuses the change', async () => {
+test('the change is rejected if the unit’s reload hangs', async () => {
   const hang = join(directory, 'hang');
   const service = await start({ execReload: `rm ${hang} && sleep 4; ${unit.execReload}` });
   writeFileSync(hang, '');

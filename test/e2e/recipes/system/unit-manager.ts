@@ -20,9 +20,9 @@ const START_LIMIT = 5;
 const STOP_MS = 2_000;
 
 /**
- * Does for one service what systemd does, because systemd itself can't run beside the tests. States, properties, exit
- * codes and messages are those of `systemctl` in systemd 252 for a unit with Type=simple: `start` and `restart` succeed
- * as soon as there is a process, and `reload` succeeds if ExecReload= does.
+ * A fake systemd for one service, because the real one can't run next to the tests. States, properties, exit codes and
+ * messages are those of `systemctl` in systemd 252 for a unit with Type=simple: `start` and `restart` succeed as soon
+ * as there is a process, and `reload` succeeds if ExecReload= does.
  */
 export class UnitManager {
   readonly #name: string;
@@ -41,7 +41,7 @@ export class UnitManager {
     this.#unit = unit;
   }
 
-  /** Writes a program `systemctl` into the directory. It asks this object. */
+  /** Writes a `systemctl` executable into the directory, which forwards its arguments to this object. */
   async serve(directory: string): Promise<void> {
     const socket = join(directory, 'systemd.sock');
     const program = join(directory, 'systemctl');
@@ -66,7 +66,7 @@ export class UnitManager {
     await this.stop();
   }
 
-  /** To the main process, as an accident does. */
+  /** Signals the main process directly, to simulate a crash. */
   kill(signal: NodeJS.Signals): void {
     this.#main?.kill(signal);
   }

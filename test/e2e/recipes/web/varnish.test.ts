@@ -5,7 +5,7 @@ import { trial } from '../recipe-suite.js';
 trial({
   recipe: 'varnish',
   program: 'varnishd',
-  // Its port is a flag.
+  // The port is set by a flag, not in the file.
   except: ['taken port'],
   prepare: ({ directory, file, program, port }) => {
     writeFiles(directory, { secret: 'secret\n' });
