@@ -5,7 +5,7 @@ import { verify } from './verify.js';
 import { Workload } from './workload.js';
 
 /** After a graceful shutdown, etcd re-raises the signal that it received. */
-const IN_GOOD_ORDER = CLUSTER_KIND === 'etcd' ? { code: null, signal: 'SIGTERM' } : { code: 0, signal: null };
+const GRACEFUL_EXIT = CLUSTER_KIND === 'etcd' ? { code: null, signal: 'SIGTERM' } : { code: 0, signal: null };
 
 describe('member crashes and restarts', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   let cluster: Cluster;
@@ -48,7 +48,7 @@ describe('member crashes and restarts', { timeout: CLUSTER_TEST_TIMEOUT_MS }, ()
       leader,
       ...cluster.others(leader).slice(0, 1),
     ]) {
-      expect(await member.stop()).toEqual(IN_GOOD_ORDER);
+      expect(await member.stop()).toEqual(GRACEFUL_EXIT);
       // Shutdown doesn't wait for the other members to close their connections.
       expect(member.process?.output).not.toContain('did not end in time');
       await workload.writes(100);

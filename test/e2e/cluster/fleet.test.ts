@@ -7,7 +7,7 @@ const directories = new Map<string, string>();
 let cluster: Cluster;
 
 /** Creates a host's configuration directory. Only the check on m3 rejects the value `odd`. */
-function confdirOf(name: string): string {
+function createConfdir(name: string): string {
   const directory = scratch();
   directories.set(name, directory);
   const check = name === 'm3' ? "if grep -q odd {{.src}}; then echo 'odd is unknown'; exit 1; fi" : 'true';
@@ -24,38 +24,38 @@ check_cmd = "${check}"
 }
 
 beforeAll(async () => {
-  for (const name of ['m1', 'm2', 'm3']) confdirOf(name);
+  for (const name of ['m1', 'm2', 'm3']) createConfdir(name);
   const args = (name: string) => ['--confdir', directories.get(name) ?? ''];
   cluster = await Cluster.start({ kind: 'confetd', renders: true, args });
 }, CLUSTER_TEST_TIMEOUT_MS);
 
 afterAll(() => cluster?.close());
 
-const ask = (...words: readonly string[]) =>
+const ctl = (...words: readonly string[]) =>
   confetctl(['--endpoints', cluster.members[0]?.endpoint ?? '', ...words]);
 
 test(
   'any host can report which revision every host has applied',
   async () => {
     await eventually(
-      async () => expect((await ask('fleet', 'status')).stdout.match(/^ok .* m\d/gm)).toHaveLength(3),
+      async () => expect((await ctl('fleet', 'status')).stdout.match(/^ok .* m\d/gm)).toHaveLength(3),
       { timeoutMs: 30_000, what: () => cluster.output },
     );
-    expect(await ask('put', '--wait', '--fleet', '/web', '1')).toMatchObject({
+    expect(await ctl('put', '--wait', '--fleet', '/web', '1')).toMatchObject({
       exitCode: 0,
       stdout: 'OK\nm1  applied\nm2  applied\nm3  applied\n',
     });
     // Unrelated keys and the reports themselves affect no file.
-    await ask('put', '/other', '1');
-    expect(await ask('fleet', 'wait')).toMatchObject({ exitCode: 0 });
+    await ctl('put', '/other', '1');
+    expect(await ctl('fleet', 'wait')).toMatchObject({ exitCode: 0 });
 
-    const refused = await ask('put', '--wait', '--fleet', '/web', 'odd');
-    expect(refused).toMatchObject({
+    const rejected = await ctl('put', '--wait', '--fleet', '/web', 'odd');
+    expect(rejected).toMatchObject({
       exitCode: 1,
       stdout: expect.stringMatching(/^OK\nm1 {2}applied\nm2 {2}applied\nm3 {2}failed: \S+\/web\.conf\n$/),
       stderr: expect.stringContaining("1 of 3 hosts hasn't applied revision"),
     });
-    const why = (await ask('fleet', 'why')).stdout;
+    const why = (await ctl('fleet', 'why')).stdout;
     expect(why).toMatch(/^\S+\/web\.conf failed on m3\n/);
     expect(why).toContain('    Config check failed: exit 1: odd is unknown\n');
     expect(why).toContain('to do: 2 other hosts have no problem with it, so look at m3');
@@ -67,11 +67,11 @@ test(
   'an offline host stays in the list until it is removed',
   async () => {
     await cluster.member('m2').stop();
-    expect((await ask('fleet', 'status')).stdout).toMatch(/^OFFLINE m2 {2}not running, or cut off/m);
-    expect(await ask('fleet', 'wait', '--timeout', '0s')).toMatchObject({ exitCode: 1 });
-    expect(await ask('fleet', 'forget', 'm1')).toMatchObject({ exitCode: 1 });
-    expect(await ask('fleet', 'forget', 'm2')).toMatchObject({ exitCode: 0 });
-    expect((await ask('fleet', 'status')).stdout).not.toContain('m2');
+    expect((await ctl('fleet', 'status')).stdout).toMatch(/^OFFLINE m2 {2}not running, or cut off/m);
+    expect(await ctl('fleet', 'wait', '--timeout', '0s')).toMatchObject({ exitCode: 1 });
+    expect(await ctl('fleet', 'forget', 'm1')).toMatchObject({ exitCode: 1 });
+    expect(await ctl('fleet', 'forget', 'm2')).toMatchObject({ exitCode: 0 });
+    expect((await ctl('fleet', 'status')).stdout).not.toContain('m2');
   },
   CLUSTER_TEST_TIMEOUT_MS,
 );

@@ -13,7 +13,7 @@ import { Workload } from './workload.js';
 
 const disk = smallDisk(300);
 
-describe.skipIf(disk === undefined)('a full disk of the leader', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
+describe.skipIf(disk === undefined)('a full disk on the leader', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   const mounted = disk ?? '';
   let cluster: Cluster;
   afterAll(async () => {
@@ -35,11 +35,11 @@ describe.skipIf(disk === undefined)('a full disk of the leader', { timeout: CLUS
     fillUp(mounted);
     // Large values make it run out of space quickly.
     const channel = channelTo(full.endpoint);
-    for (let number = 0; number < 1_000 && (await leads(full)); number++) {
+    for (let number = 0; number < 1_000 && (await isLeader(full)); number++) {
       await unary(channel, KVService.put, put(`/large/${number % 10}`, 'x'.repeat(300_000)), 2_000);
     }
     channel.close();
-    expect(await leads(full), 'the disk was never full').toBe(false);
+    expect(await isLeader(full), 'the disk was never full').toBe(false);
     expect(full.process?.output).toMatch(/no space left|too full|no room/i);
     expect(full.process?.output).not.toContain('Node.js v');
     expect(cluster.others(full)).toContain(await cluster.waitForStableLeader(cluster.others(full)));
@@ -51,14 +51,14 @@ describe.skipIf(disk === undefined)('a full disk of the leader', { timeout: CLUS
     await cluster.waitForStableLeader();
     await workload.writes(100);
     await workload.stop();
-    await verify('a full disk of the leader', cluster, workload);
+    await verify('a full disk on the leader', cluster, workload);
   });
 });
 
 /** Returns whether the member responds and reports itself as the leader. */
-async function leads(member: ClusterMember): Promise<boolean> {
-  const answered = await member.tryCall(MaintenanceService.status, StatusRequest.create(), 2_000);
-  return 'response' in answered && answered.response.leader === answered.response.header?.memberId;
+async function isLeader(member: ClusterMember): Promise<boolean> {
+  const result = await member.tryCall(MaintenanceService.status, StatusRequest.create(), 2_000);
+  return 'response' in result && result.response.leader === result.response.header?.memberId;
 }
 
 function fillUp(directory: string): void {

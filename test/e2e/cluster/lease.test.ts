@@ -19,34 +19,34 @@ describe('a lease across a leader failure', { timeout: CLUSTER_TEST_TIMEOUT_MS }
   test('doesn’t expire early, can be renewed through any survivor, and finally expires with its keys', async () => {
     cluster = await Cluster.start();
     const leader = await cluster.leader();
-    const [one, two] = cluster.others(leader) as [ClusterMember, ClusterMember];
-    const { ID } = await one.call(LeaseService.leaseGrant, LeaseGrantRequest.fromPartial({ TTL }));
-    const rpc = new Rpc(two.endpoint);
-    await one.call(KVService.put, put('leased', 'x', { lease: ID }));
+    const [follower1, follower2] = cluster.others(leader) as [ClusterMember, ClusterMember];
+    const { ID } = await follower1.call(LeaseService.leaseGrant, LeaseGrantRequest.fromPartial({ TTL }));
+    const rpc = new Rpc(follower2.endpoint);
+    await follower1.call(KVService.put, put('leased', 'x', { lease: ID }));
     expect((await rpc.keepAlive(ID)).TTL).toBe(TTL);
-    let renewed = performance.now();
+    let renewedAt = performance.now();
     await leader.kill();
     await cluster.waitForStableLeader();
 
-    const read = (): Promise<RangeResponse> => two.call(KVService.range, range('leased'));
+    const read = (): Promise<RangeResponse> => follower2.call(KVService.range, range('leased'));
     // A new leader resets every lease to its full TTL, because it doesn't know when the lease was last renewed.
     expect((await read()).kvs.length).toBe(1);
     for (let times = 0; times < 3; times++) {
       expect((await rpc.keepAlive(ID)).TTL).toBe(TTL);
-      renewed = performance.now();
+      renewedAt = performance.now();
       expect((await read()).kvs.length).toBe(1);
     }
-    let present = performance.now();
+    let lastSeenAt = performance.now();
     await eventually(async () => {
-      const asked = performance.now();
+      const requestedAt = performance.now();
       if ((await read()).kvs.length > 0) {
-        present = asked;
+        lastSeenAt = requestedAt;
         throw new Error('it is there still');
       }
     });
     // The client may rely on a full TTL from the response to its last renewal.
-    expect(performance.now() - renewed).toBeGreaterThanOrEqual(TTL * 1_000 - 100);
-    expect(present - renewed).toBeLessThan(TTL * 1_000 + 4_000);
+    expect(performance.now() - renewedAt).toBeGreaterThanOrEqual(TTL * 1_000 - 100);
+    expect(lastSeenAt - renewedAt).toBeLessThan(TTL * 1_000 + 4_000);
     expect((await rpc.keepAlive(ID)).TTL).toBe(0);
     rpc.close();
     await leader.restart();

@@ -19,12 +19,12 @@ function frame(type: number, flags: number, stream: number, payload: Buffer): Bu
   return Buffer.concat([head, payload]);
 }
 
-function noise(random: Prng, length: number): Buffer {
+function randomBytes(random: Prng, length: number): Buffer {
   return Buffer.from(Array.from({ length }, () => random.below(256)));
 }
 
 /** The kinds of malformed input that any reachable port eventually receives. */
-function garbage(random: Prng): Buffer[] {
+function malformedInputs(random: Prng): Buffer[] {
   const settings = frame(4, 0, 0, Buffer.alloc(0));
   // :method POST, :scheme http, :path, content-type: literals without indexing.
   const literal = (name: string, value: string): Buffer =>
@@ -53,12 +53,12 @@ function garbage(random: Prng): Buffer[] {
     head.writeUInt32BE(length, 1);
     return Buffer.concat([head, body]);
   };
-  const message = noise(random, 300);
+  const message = randomBytes(random, 300);
   return [
-    noise(random, 5_000),
+    randomBytes(random, 5_000),
     Buffer.from('GET / HTTP/1.1\r\nHost: x\r\n\r\n'),
     Buffer.from(`POST /raft HTTP/1.1\r\nHost: x\r\nContent-Length: 300\r\n\r\n${message.toString('latin1')}`),
-    Buffer.concat([PREFACE, noise(random, 2_000)]),
+    Buffer.concat([PREFACE, randomBytes(random, 2_000)]),
     Buffer.concat([PREFACE, settings, frame(0, 0, 77, message)]),
     ...['Messages', 'InstallSnapshot', 'Call', 'Nonsense'].flatMap((method) => [
       Buffer.concat([PREFACE, settings, call(`/peerpb.Peer/${method}`), frame(0, 0, 1, grpc(300, message))]),
@@ -71,7 +71,7 @@ function garbage(random: Prng): Buffer[] {
       ]),
     ]),
     // The start of a TLS handshake.
-    Buffer.concat([Buffer.from([0x16, 0x03, 0x01, 0x02, 0x00]), noise(random, 512)]),
+    Buffer.concat([Buffer.from([0x16, 0x03, 0x01, 0x02, 0x00]), randomBytes(random, 512)]),
   ];
 }
 
@@ -86,7 +86,7 @@ describe('malformed traffic on the peer port', { timeout: CLUSTER_TEST_TIMEOUT_M
     const { raftTerm } = await leader.status();
     const random = new Prng(11);
     for (const member of cluster.members) {
-      await Promise.all(garbage(random).map((bytes) => speak(member, bytes)));
+      await Promise.all(malformedInputs(random).map((bytes) => send(member, bytes)));
     }
     await workload.writes(200);
     expect(await cluster.waitForStableLeader()).toBe(leader);
@@ -100,7 +100,7 @@ describe('malformed traffic on the peer port', { timeout: CLUSTER_TEST_TIMEOUT_M
 });
 
 /** Sends the bytes, and waits until the server closes the connection or it has been idle for 300 ms. */
-async function speak(member: ClusterMember, bytes: Buffer): Promise<void> {
+async function send(member: ClusterMember, bytes: Buffer): Promise<void> {
   const socket = connect(member.peerPort, '127.0.0.1');
   socket.on('error', () => {});
   const closed = once(socket, 'close').catch(() => {});

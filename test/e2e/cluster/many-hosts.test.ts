@@ -20,13 +20,13 @@ const HOSTS = 50;
 const FILES = 200;
 /** An eighth of the store's throughput with 100 clients: see docs/benchmarks.md. */
 const PUTS_PER_S = 2_000;
-const AT_ONCE = 100;
+const BATCH_SIZE = 100;
 const PARALLEL = 3;
 const STEP_MS = 100;
 
 const names = Array.from({ length: HOSTS }, (_, at) => `web${at + 1}`);
 const files = Array.from({ length: FILES }, (_, at) => `f${at + 1}`);
-const leasesOf = (host: number) => new ProcessLeases({ pid: 1, host, isRunning: () => false }, 0);
+const createLeases = (host: number) => new ProcessLeases({ pid: 1, host, isRunning: () => false }, 0);
 
 let daemon: Daemon;
 let client: Client;
@@ -46,10 +46,10 @@ afterAll(async () => {
 // Renders 20,000 files.
 test(`${HOSTS} hosts with ${FILES} files each: status reports add less than 5 % to the puts that cause them`, async () => {
   const clock = new VirtualClock();
-  let [writes, open] = [0, 0];
-  const request = async <Result>(answer: Promise<Result>): Promise<Result> => {
-    open++;
-    return answer.finally(() => open--);
+  let [writes, inFlight] = [0, 0];
+  const request = async <Result>(response: Promise<Result>): Promise<Result> => {
+    inFlight++;
+    return response.finally(() => inFlight--);
   };
   const counted: RegistrationStore = {
     read: (key) => request(store.read(key)),
@@ -62,10 +62,10 @@ test(`${HOSTS} hosts with ${FILES} files each: status reports add less than 5 % 
     },
   };
   /** Advances the virtual clock, but not while a request is in flight. */
-  const pass = async (ms: number): Promise<void> => {
-    for (let restMs = ms; restMs > 0; restMs -= STEP_MS) {
-      await clock.advance(Math.min(restMs, STEP_MS));
-      while (open > 0) await clock.advance(0);
+  const advanceClock = async (ms: number): Promise<void> => {
+    for (let remainingMs = ms; remainingMs > 0; remainingMs -= STEP_MS) {
+      await clock.advance(Math.min(remainingMs, STEP_MS));
+      while (inFlight > 0) await clock.advance(0);
     }
   };
 
@@ -76,7 +76,7 @@ test(`${HOSTS} hosts with ${FILES} files each: status reports add less than 5 % 
       store: counted,
       status: async () => rig.renderer.status(),
       isAlone: async () => false,
-      leases: leasesOf(at),
+      leases: createLeases(at),
       clock,
       random: new Prng(at),
       log: silentLog,
@@ -92,7 +92,7 @@ test(`${HOSTS} hosts with ${FILES} files each: status reports add less than 5 % 
     await rig.start(...files.map((file) => resource(file, { subtrees: [`/${name}`] })));
     hosts.set(name, { rig, reporter });
   }
-  await pass(8_000);
+  await advanceClock(8_000);
   expect(writes).toBeGreaterThanOrEqual(3 * HOSTS);
   writes = 0;
 
@@ -108,11 +108,11 @@ test(`${HOSTS} hosts with ${FILES} files each: status reports add less than 5 % 
     source.put({ [`/${name}/${file}`]: 'new' });
   };
   const changes = files.flatMap((file) => names.map((name) => [name, file] as const));
-  for (let at = 0; at < changes.length; at += AT_ONCE) {
-    await Promise.all(changes.slice(at, at + AT_ONCE).map(([name, file]) => put(name, file)));
-    await pass((AT_ONCE / PUTS_PER_S) * 1_000);
+  for (let at = 0; at < changes.length; at += BATCH_SIZE) {
+    await Promise.all(changes.slice(at, at + BATCH_SIZE).map(([name, file]) => put(name, file)));
+    await advanceClock((BATCH_SIZE / PUTS_PER_S) * 1_000);
   }
-  await pass(3_000);
+  await advanceClock(3_000);
   expect(writes).toBeGreaterThanOrEqual(HOSTS);
   expect(writes).toBeLessThan(0.05 * changes.length);
 
@@ -131,12 +131,12 @@ test(`${HOSTS} hosts with ${FILES} files each: status reports add less than 5 % 
       revision: hosts.get(name)?.rig.source.revision,
     });
   const closed = Promise.all([...hosts.values()].map(({ reporter }) => reporter.close()));
-  await pass(2_000);
+  await advanceClock(2_000);
   await closed;
 }, 600_000);
 
 test(`when one of ${HOSTS} hosts rejects a change, at most ${PARALLEL} others apply it afterwards`, async () => {
-  const told: string[] = [];
+  const notified: string[] = [];
   const clock = new NodeClock();
   const rigs = await Promise.all(
     names.map(async (name, at) => {
@@ -144,12 +144,12 @@ test(`when one of ${HOSTS} hosts rejects a change, at most ${PARALLEL} others ap
         store: slotStore(clientKeys(client, clock)),
         clock,
         random: new Prng(at),
-        leases: leasesOf(at),
+        leases: createLeases(at),
       });
       const rig = new Rig({ source: sourceOf({ '/web': 'old' }), slots });
       rig.service.refuses = ({ web }) => {
-        if (web === 'new') told.push(name);
-        return told.indexOf(name) === 2 && web === 'new';
+        if (web === 'new') notified.push(name);
+        return notified.indexOf(name) === 2 && web === 'new';
       };
       const rollout = { name: 'web', parallel: PARALLEL, healthyForMs: 0 };
       return rig.template('web', '$/web').start(resource('web', { service: SPEC, rollout }));
@@ -170,9 +170,9 @@ test(`when one of ${HOSTS} hosts rejects a change, at most ${PARALLEL} others ap
     }),
   );
   const states = rigs.map((rig) => rig.status('web').state);
-  const count = (state: string) => states.filter((one) => one === state).length;
+  const count = (state: string) => states.filter((candidate) => candidate === state).length;
   expect(count('failed')).toBe(1);
-  expect(told.length - 3).toBeLessThanOrEqual(PARALLEL);
-  expect(rigs.filter((rig) => rig.out('web') === 'new')).toHaveLength(told.length - 1);
-  expect(count('held')).toBe(HOSTS - told.length);
+  expect(notified.length - 3).toBeLessThanOrEqual(PARALLEL);
+  expect(rigs.filter((rig) => rig.out('web') === 'new')).toHaveLength(notified.length - 1);
+  expect(count('held')).toBe(HOSTS - notified.length);
 });

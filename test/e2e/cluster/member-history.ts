@@ -47,8 +47,8 @@ export class MemberHistory {
         20_000,
       );
       const all = events().filter(({ kv }) => (kv?.modRevision ?? 0) <= newest);
-      const wrong = all.findIndex(({ kv }, at) => kv?.modRevision !== at + 2);
-      expect([this.#name, wrong], 'a revision missing, twice, or out of order').toEqual([this.#name, -1]);
+      const mismatch = all.findIndex(({ kv }, at) => kv?.modRevision !== at + 2);
+      expect([this.#name, mismatch], 'a revision missing, twice, or out of order').toEqual([this.#name, -1]);
       return all.map(({ type, kv }) => ({
         key: kv?.key.toString('latin1') ?? '',
         value: type === mvcc.Event_EventType.DELETE ? null : (kv?.value.toString('latin1') ?? ''),

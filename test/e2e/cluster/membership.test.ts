@@ -34,11 +34,11 @@ describe('membership changes', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
     await workload.stop();
     await verify('a member replaced', cluster, workload);
 
-    const back = dead.start('existing');
-    await back.exited;
+    const restarted = dead.start('existing');
+    await restarted.exited;
     // etcd logs this below the log level that the tests set.
-    if (cluster.kind === 'confetd') expect(back.output).toMatch(/removed/i);
-    expect(back.output).not.toContain('Node.js v');
+    if (cluster.kind === 'confetd') expect(restarted.output).toMatch(/removed/i);
+    expect(restarted.output).not.toContain('Node.js v');
     expect(await cluster.waitForStableLeader()).toBeDefined();
   });
 
@@ -83,7 +83,7 @@ describe('membership changes', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   test('a wiped member that is started as new is rejected, because it might vote twice', async () => {
     cluster = await Cluster.start();
     const [wiped] = cluster.others(await cluster.leader()) as [ClusterMember, ClusterMember];
-    await refused(wiped, 'new', /has already been bootstrapped/);
+    await expectRejected(wiped, 'new', /has already been bootstrapped/);
   });
 
   test.skipIf(CLUSTER_KIND === 'etcd')(
@@ -91,17 +91,21 @@ describe('membership changes', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
     async () => {
       cluster = await Cluster.start();
       const [wiped] = cluster.others(await cluster.leader()) as [ClusterMember, ClusterMember];
-      await refused(wiped, 'existing', /bootstrapped|another data directory|member remove/i);
+      await expectRejected(wiped, 'existing', /bootstrapped|another data directory|member remove/i);
     },
   );
 
   /** Wipes and restarts a member, and expects it to exit with the message without disturbing the others. */
-  async function refused(member: ClusterMember, state: 'new' | 'existing', sentence: RegExp): Promise<void> {
+  async function expectRejected(
+    member: ClusterMember,
+    state: 'new' | 'existing',
+    message: RegExp,
+  ): Promise<void> {
     await member.kill();
     rmSync(member.dataDir, { recursive: true });
     const child = member.start(state);
     const { code } = await child.exited;
-    expect(child.output).toMatch(sentence);
+    expect(child.output).toMatch(message);
     expect(child.output).not.toContain('Node.js v');
     expect(code).toBeGreaterThan(0);
     expect(cluster.others(member)).toContain(await cluster.waitForStableLeader());

@@ -35,7 +35,7 @@ describe.skipIf(process.platform !== 'linux')('PeerNetwork', () => {
     return socket;
   }
 
-  async function answer(socket: Socket): Promise<string> {
+  async function receive(socket: Socket): Promise<string> {
     const [bytes] = await once(socket, 'data');
     return String(bytes);
   }
@@ -46,19 +46,19 @@ describe.skipIf(process.platform !== 'linux')('PeerNetwork', () => {
   }
 
   /** Returns whether no data arrives within 100 ms. */
-  async function silent(socket: Socket): Promise<boolean> {
+  async function isSilent(socket: Socket): Promise<boolean> {
     return Promise.race([
       once(socket, 'data').then(() => false),
-      new Promise<boolean>((wake) => setTimeout(() => wake(true), 100)),
+      new Promise<boolean>((resolve) => setTimeout(() => resolve(true), 100)),
     ]);
   }
 
   test('an open link forwards data in both directions', async () => {
     const socket = await dial();
     socket.write('a');
-    expect(await answer(socket)).toBe('b');
+    expect(await receive(socket)).toBe('b');
     socket.write('c');
-    expect(await answer(socket)).toBe('d');
+    expect(await receive(socket)).toBe('d');
     const accepted = new Promise<number>((count) => server.getConnections((_, number) => count(number)));
     expect(await accepted).toBe(1);
   });
@@ -66,28 +66,25 @@ describe.skipIf(process.platform !== 'linux')('PeerNetwork', () => {
   test.each([
     ['a', 'b'],
     ['b', 'a'],
-  ] as const)(
-    'a link stalled from %s to %s silently delays data until it is healed',
-    async (from, to) => {
-      const socket = await dial();
-      socket.write('a');
-      await answer(socket);
-      network.set(from, to, 'stalled');
-      socket.write('x');
-      expect(await silent(socket)).toBe(true);
-      expect(socket.destroyed).toBe(false);
-      const late = answer(socket);
-      network.healAll();
-      expect(await late).toBe('y');
-    },
-  );
+  ] as const)('a link stalled from %s to %s silently delays data until it is healed', async (from, to) => {
+    const socket = await dial();
+    socket.write('a');
+    await receive(socket);
+    network.set(from, to, 'stalled');
+    socket.write('x');
+    expect(await isSilent(socket)).toBe(true);
+    expect(socket.destroyed).toBe(false);
+    const late = receive(socket);
+    network.healAll();
+    expect(await late).toBe('y');
+  });
 
   test('a stalled link delays new connections too', async () => {
     network.set('b', 'a', 'stalled');
     const socket = await dial();
     socket.write('a');
-    expect(await silent(socket)).toBe(true);
-    const late = answer(socket);
+    expect(await isSilent(socket)).toBe(true);
+    const late = receive(socket);
     network.healAll();
     expect(await late).toBe('b');
   });
@@ -95,7 +92,7 @@ describe.skipIf(process.platform !== 'linux')('PeerNetwork', () => {
   test('a reset link breaks existing and new connections until it is healed', async () => {
     const socket = await dial();
     socket.write('a');
-    await answer(socket);
+    await receive(socket);
     const broken = closed(socket);
     network.cut('a', 'b', 'reset');
     await broken;
@@ -104,15 +101,15 @@ describe.skipIf(process.platform !== 'linux')('PeerNetwork', () => {
     network.healAll();
     const third = await dial();
     third.write('e');
-    expect(await answer(third)).toBe('f');
+    expect(await receive(third)).toBe('f');
   });
 
   test('closes connections from processes that aren’t members', async () => {
-    const strangers = new PeerNetwork(() => new Map([[1, 'a']]));
-    const nowhere = await strangers.listen({ name: 'b', port });
-    const socket = connect(nowhere, '127.0.0.1');
+    const otherNetwork = new PeerNetwork(() => new Map([[1, 'a']]));
+    const otherPort = await otherNetwork.listen({ name: 'b', port });
+    const socket = connect(otherPort, '127.0.0.1');
     sockets.push(socket);
     await closed(socket);
-    await strangers.close();
+    await otherNetwork.close();
   });
 });

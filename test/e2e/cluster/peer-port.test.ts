@@ -27,8 +27,8 @@ const LEARNER_URL = 'http://127.0.0.1:1';
 const WARNING = 'the peer port does not require a certificate';
 
 /** Calls each method of the peer port with this hello, and returns the first responses. */
-async function knock({ peerUrl }: ClusterMember, given: Partial<Hello>) {
-  const hello = Hello.fromPartial({ instance: 1n, protocol: 1, logVersion: 100, ...given });
+async function callPeerPort({ peerUrl }: ClusterMember, fields: Partial<Hello>) {
+  const hello = Hello.fromPartial({ instance: 1n, protocol: 1, logVersion: 100, ...fields });
   const ports = { clock: new NodeClock(), log: silentLog, tls: undefined, limits: DEFAULT_PEER_LIMITS };
   const session = await dial(peerUrl, ports, 10_000);
   const call = (kind: PeerRequest['kind']) => {
@@ -56,8 +56,8 @@ async function knock({ peerUrl }: ClusterMember, given: Partial<Hello>) {
   }
 }
 
-const clusterIdOf = async (member: ClusterMember) => (await member.status()).header?.clusterId ?? 0n;
-const membersOf = async (member: ClusterMember) =>
+const getClusterId = async (member: ClusterMember) => (await member.status()).header?.clusterId ?? 0n;
+const listMembers = async (member: ClusterMember) =>
   (await member.call(ClusterService.memberList, { linearizable: true })).members;
 
 /** Returns the entries in a member's log that contain this message. */
@@ -78,20 +78,23 @@ async function enableAuth({ endpoint }: ClusterMember): Promise<void> {
 
 describe('a single-member cluster', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   let cluster: Cluster;
-  let lone: ClusterMember;
+  let single: ClusterMember;
   beforeAll(async () => {
     cluster = await Cluster.start({ size: 1, args: () => ['--bcrypt-cost', '4'] });
-    lone = cluster.member('m1');
+    single = cluster.member('m1');
   });
   afterAll(() => cluster?.close());
 
   test('rejects all requests on its peer port', async () => {
-    const { described, refusals } = await knock(lone, { clusterId: await clusterIdOf(lone), memberId: 7n });
+    const { described, refusals } = await callPeerPort(single, {
+      clusterId: await getClusterId(single),
+      memberId: 7n,
+    });
     expect(described).toMatchObject({ refusal: Refusal.ALONE, kind: undefined });
     expect(refusals).toEqual(new Set(['ALONE']));
     for (const path of ['/members', '/version', '/'])
-      expect((await fetch(lone.peerUrl + path)).status, path).toBe(403);
-    expect(await membersOf(lone)).toHaveLength(1);
+      expect((await fetch(single.peerUrl + path)).status, path).toBe(403);
+    expect(await listMembers(single)).toHaveLength(1);
   });
 
   test('can be discovered by a proxy', async () => {
@@ -103,15 +106,15 @@ describe('a single-member cluster', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => 
   });
 
   test('warns about authentication without peer certificates only once it has a peer, and logs who added the peer', async () => {
-    await enableAuth(lone);
-    expect(logged(lone, WARNING)).toEqual([]);
+    await enableAuth(single);
+    expect(logged(single, WARNING)).toEqual([]);
     const second = await cluster.createMember('m2');
     const add = ['member', 'add', 'm2', '--peer-urls', second.peerUrl];
-    expect(await confetctl(['--endpoints', lone.endpoint, '--user', 'root:pw', ...add])).toMatchObject({
+    expect(await confetctl(['--endpoints', single.endpoint, '--user', 'root:pw', ...add])).toMatchObject({
       code: 0,
     });
     second.start('existing');
-    for (const member of [lone, second]) {
+    for (const member of [single, second]) {
       await member.process?.printed(WARNING, 30_000);
       expect(logged(member, 'a member was added')).toContainEqual(
         expect.objectContaining({ peerUrls: second.peerUrl, user: 'root', through: 'm1' }),
@@ -131,29 +134,31 @@ describe('a cluster', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
 
   test('rejects unknown IDs, ID 0, and an impostor with the ID of a member', async () => {
     const leader = await cluster.leader();
-    const clusterId = await clusterIdOf(leader);
+    const clusterId = await getClusterId(leader);
     for (const id of [7n, 0n]) {
-      const { refusals } = await knock(leader, { clusterId, memberId: id });
+      const { refusals } = await callPeerPort(leader, { clusterId, memberId: id });
       expect(refusals).toEqual(new Set(['UNKNOWN_MEMBER']));
     }
     for (const [name, urls] of parseMembers(cluster.initialCluster)) {
       if (name === leader.name) continue;
       await leader.process?.printed(new RegExp(`"peer":"${name}".*"connected to a member`));
-      const { refusals } = await knock(leader, { clusterId, memberId: memberId(urls, 'known') });
+      const { refusals } = await callPeerPort(leader, { clusterId, memberId: memberId(urls, 'known') });
       expect(refusals).toEqual(new Set(['OTHER_INSTANCE']));
     }
-    expect(await membersOf(leader)).toHaveLength(3);
+    expect(await listMembers(leader)).toHaveLength(3);
   });
 
   test('discloses the ID of an unstarted member only to a caller with its peer URL', async () => {
     const leader = await cluster.leader();
-    await eventually(async () => expect((await membersOf(leader)).map(({ name }) => name)).not.toContain(''));
+    await eventually(async () =>
+      expect((await listMembers(leader)).map(({ name }) => name)).not.toContain(''),
+    );
     const { member } = await leader.call(ClusterService.memberAdd, {
       peerURLs: [LEARNER_URL],
       isLearner: true,
     });
     const idsFor = async (peerUrls: string[]) => {
-      const { kind } = (await knock(leader, { peerUrls })).described;
+      const { kind } = (await callPeerPort(leader, { peerUrls })).described;
       return kind?.$case === 'description' ? kind.value.members.map(({ id }) => id) : [];
     };
     expect(await idsFor([leader.peerUrl])).not.toContain(member?.ID);
@@ -161,8 +166,8 @@ describe('a cluster', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
     expect(await (await fetch(`${leader.peerUrl}/members`)).text()).not.toContain(String(member?.ID));
     await leader.call(ClusterService.memberRemove, { ID: member?.ID ?? 0n });
     const removal = expect.objectContaining({ member: member?.ID.toString(16), peerUrls: LEARNER_URL });
-    for (const each of cluster.members)
-      await eventually(() => expect(logged(each, 'a member was removed')).toEqual([removal]));
+    for (const peerMember of cluster.members)
+      await eventually(() => expect(logged(peerMember, 'a member was removed')).toEqual([removal]));
   });
 
   test('lets a member rejoin after all the peers that it knew were replaced', async () => {
@@ -180,7 +185,7 @@ describe('a cluster', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
     }
     behind.start('new');
     await cluster.waitForStableLeader();
-    expect((await membersOf(behind)).map(({ name }) => name).sort()).toEqual(['m1', 'm4', 'm5']);
+    expect((await listMembers(behind)).map(({ name }) => name).sort()).toEqual(['m1', 'm4', 'm5']);
   });
 });
 

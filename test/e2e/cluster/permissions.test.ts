@@ -100,19 +100,19 @@ describe.skipIf(CLUSTER_KIND === 'etcd')(
           cwd: directories.get('other') ?? '',
         });
       const daemon = other();
-      const shows = (name: string, value: string) =>
+      const expectRendered = (name: string, value: string) =>
         waitForFile(files.get(name) ?? '', (text) => text === `${value}\n`, {
           timeoutMs: 20_000,
           what: () => daemon.output,
         });
-      await shows('other', 'none');
+      await expectRendered('other', 'none');
 
       const { root } = await prepare(endpoint);
       await eventually(() => expect(daemon.output).toContain('set --username and --password'));
       const rpc = new Rpc(endpoint);
       await rpc.outcome(KVService.put, put('/web/a', '1'), root);
-      await shows('m1', '1');
-      await shows('other', 'none');
+      await expectRendered('m1', '1');
+      await expectRendered('other', 'none');
       await daemon.end('SIGTERM');
 
       // `reader` may read /web/, but not the key /web.
@@ -122,7 +122,7 @@ describe.skipIf(CLUSTER_KIND === 'etcd')(
       );
       await reader.end('SIGTERM');
       const allowed = other('--username', 'root', '--password', 'root');
-      await shows('other', '1');
+      await expectRendered('other', '1');
       await allowed.end('SIGTERM');
       rpc.close();
     });

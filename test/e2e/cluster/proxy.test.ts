@@ -80,7 +80,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
           index = node.modifiedIndex + 1;
         } catch {
           // The member behind the proxy was killed, or none is available at the moment.
-          await new Promise((wake) => setTimeout(wake, 50));
+          await new Promise((resolve) => setTimeout(resolve, 50));
         }
       }
     }
@@ -151,10 +151,10 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
       async () => {
         await Promise.all(cluster.members.map((member) => member.kill()));
         await eventually(async () => expect((await get('/version')).status).toBe(503));
-        const beganMs = Date.now();
+        const startMs = Date.now();
         const { stderr } = await confetctl(['--endpoints', `127.0.0.1:${port}`, 'put', 'a', 'b']);
         expect(stderr).toContain("this proxy can't reach any member");
-        expect(Date.now() - beganMs).toBeLessThan(4_000);
+        expect(Date.now() - startMs).toBeLessThan(4_000);
         expect(readFileSync(out, 'utf8')).toContain('last');
 
         // The proxy must use the members that it has saved, because this address is unreachable.

@@ -20,7 +20,7 @@ const KINDS: Readonly<Record<string, Fault>> = {
   'kill twice': async (_, victim, random) => {
     await victim.kill();
     victim.start('existing');
-    await passed(random.below(600));
+    await sleep(random.below(600));
     await victim.kill();
     return () => victim.restart();
   },
@@ -80,30 +80,30 @@ describe.skipIf(process.platform !== 'linux')('a sequence of random faults under
     const random = new Prng(SEED);
     cluster = await Cluster.start({ proxied: true });
     const workload = await new Workload(cluster, { seed: SEED }).start();
-    const told: string[] = [];
+    const injected: string[] = [];
     const names = Object.keys(KINDS);
     for (let number = 0; number < FAULTS; number++) {
       const name = names[random.below(names.length)] ?? '';
       const leader = await cluster.leader();
       const victim = random.chance(0.6) ? leader : (cluster.members[random.below(3)] ?? leader);
-      told.push(`${name} ${victim.name}${victim === leader ? ' (the leader)' : ''}`);
+      injected.push(`${name} ${victim.name}${victim === leader ? ' (the leader)' : ''}`);
       try {
-        const undo = await KINDS[name]?.(cluster, victim, random);
+        const heal = await KINDS[name]?.(cluster, victim, random);
         await workload.writes(50 + random.below(100));
-        await undo?.();
+        await heal?.();
         await workload.writes(20);
         await cluster.waitForStableLeader();
       } catch (error) {
-        throw new Error(`after ${told.join(', ')}`, { cause: error });
+        throw new Error(`after ${injected.join(', ')}`, { cause: error });
       }
     }
     await workload.stop();
-    await verify(told.join(', '), cluster, workload);
+    await verify(injected.join(', '), cluster, workload);
     expect(cluster.members.every(({ running }) => running)).toBe(true);
   });
 });
 
 /** A plain delay is intended here: it randomizes the moment of the kill. */
-function passed(ms: number): Promise<void> {
-  return new Promise((wake) => setTimeout(wake, ms));
+function sleep(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms));
 }

@@ -28,7 +28,7 @@ describe('registrations survive a stall of the store', {
   });
 
   /** Expects a live server to keep its key unchanged, and one that dies during the stall to lose its key afterwards. */
-  async function survives(
+  async function expectRegistrationSurvives(
     options: ClusterOptions,
     stall: (stalled: Cluster) => Promise<void>,
   ): Promise<void> {
@@ -53,7 +53,7 @@ describe('registrations survive a stall of the store', {
   }
 
   test.each([1, 3])('all of %i members are suspended', (size) =>
-    survives({ size }, async ({ members }) => {
+    expectRegistrationSurvives({ size }, async ({ members }) => {
       for (const member of members) member.pause();
       await sleep(STALL_MS);
       for (const member of members) member.resume();
@@ -61,7 +61,7 @@ describe('registrations survive a stall of the store', {
   );
 
   test.skipIf(disk === undefined)('the disk is full', () =>
-    survives({ size: 1, dataDir: () => join(disk ?? '', 'data') }, async (stalled) => {
+    expectRegistrationSurvives({ size: 1, dataDir: () => join(disk ?? '', 'data') }, async (stalled) => {
       const filler = join(disk ?? '', 'filler');
       expect(() => {
         for (;;) appendFileSync(filler, Buffer.alloc(2 ** 20));

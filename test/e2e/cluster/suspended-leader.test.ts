@@ -25,18 +25,18 @@ describe('SIGSTOP of the leader', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
     await leader.call(KVService.put, put('/pause', 'after'));
     await workload.writes(200);
     // These requests queue in the socket, so the old leader sees them before any message from its peers.
-    const asked = Array.from({ length: 50 }, read);
+    const reads = Array.from({ length: 50 }, read);
     const writes = Array.from({ length: 5 }, (_, at) =>
       unary(channel, KVService.put, put(`/pause/${at}`, 'late'), 5_000),
     );
     // Give the connected channel a few iterations of the event loop to write them.
-    await new Promise((wake) => setTimeout(wake, 50));
+    await new Promise((resolve) => setTimeout(resolve, 50));
     old.resume();
-    const answers = await Promise.all(asked);
-    expect(answers.filter((answer) => answer !== 'after' && !answer.startsWith('failed'))).toEqual([]);
+    const results = await Promise.all(reads);
+    expect(results.filter((result) => result !== 'after' && !result.startsWith('failed'))).toEqual([]);
     // Writes sent during the suspension may fail, but acknowledged ones must be stored.
-    for (const [at, answer] of (await Promise.all(writes)).entries()) {
-      if (!('response' in answer)) continue;
+    for (const [at, result] of (await Promise.all(writes)).entries()) {
+      if (!('response' in result)) continue;
       const { kvs } = await leader.call(KVService.range, range(`/pause/${at}`));
       expect(kvs[0]?.value.toString()).toBe('late');
     }
@@ -50,7 +50,7 @@ describe('SIGSTOP of the leader', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
 });
 
 async function readValue(channel: Parameters<typeof unary>[0], key: string): Promise<string> {
-  const answered = await unary(channel, KVService.range, range(key), 5_000);
-  if (!('response' in answered)) return `failed: ${answered.details}`;
-  return answered.response.kvs[0]?.value.toString() ?? '';
+  const outcome = await unary(channel, KVService.range, range(key), 5_000);
+  if (!('response' in outcome)) return `failed: ${outcome.details}`;
+  return outcome.response.kvs[0]?.value.toString() ?? '';
 }

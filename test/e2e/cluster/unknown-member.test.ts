@@ -8,44 +8,44 @@ describe.skipIf(CLUSTER_KIND === 'etcd')(
   { timeout: CLUSTER_TEST_TIMEOUT_MS },
   () => {
     let cluster: Cluster;
-    let stranger: ClusterMember;
+    let outsider: ClusterMember;
     let flags: readonly string[] = [];
     beforeAll(async () => {
       cluster = await Cluster.start({ args: (name) => (name === 'stranger' ? flags : []) });
-      stranger = await cluster.createMember('stranger');
+      outsider = await cluster.createMember('stranger');
     });
     afterAll(() => cluster?.close());
 
     /** Expects the process to exit with the message, and the cluster to keep its leader and term. */
-    async function refused(
+    async function expectRejected(
       state: 'new' | 'existing',
-      given: readonly string[],
-      sentence: RegExp,
+      extraFlags: readonly string[],
+      message: RegExp,
     ): Promise<void> {
-      const three = cluster.others(stranger);
+      const three = cluster.others(outsider);
       const leader = await cluster.waitForStableLeader(three);
       const { raftTerm } = await leader.status();
-      flags = given;
-      const child = stranger.start(state);
+      flags = extraFlags;
+      const child = outsider.start(state);
       const { code } = await child.exited;
-      expect(child.output).toMatch(sentence);
+      expect(child.output).toMatch(message);
       expect(child.output).not.toContain('Node.js v');
       expect(code).toBeGreaterThan(0);
-      rmSync(stranger.dataDir, { recursive: true, force: true });
+      rmSync(outsider.dataDir, { recursive: true, force: true });
       expect(await cluster.waitForStableLeader(three)).toBe(leader);
       expect((await leader.status()).raftTerm).toBe(raftTerm);
     }
 
-    const named = (...members: readonly ClusterMember[]): string =>
+    const initialCluster = (...members: readonly ClusterMember[]): string =>
       members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',');
 
     test('if --initial-cluster doesn’t list it', async () => {
-      const without = named(...cluster.others(stranger));
-      await refused('new', ['--initial-cluster', without], /--initial-cluster/);
+      const without = initialCluster(...cluster.others(outsider));
+      await expectRejected('new', ['--initial-cluster', without], /--initial-cluster/);
     });
 
     test('if it was never added', async () => {
-      await refused('existing', [], /member add|not a member|--initial-cluster/);
+      await expectRejected('existing', [], /member add|not a member|--initial-cluster/);
     });
   },
 );

@@ -34,10 +34,13 @@ export async function verify(
   const [first] = histories;
   for (const [at, history] of histories.entries()) {
     expect([at, history.length]).toEqual([at, first?.length]);
-    expect([at, history.findIndex((change, index) => !same(change, first?.[index]))]).toEqual([at, -1]);
+    expect([at, history.findIndex((change, index) => !isSameChange(change, first?.[index]))]).toEqual([
+      at,
+      -1,
+    ]);
   }
   const missing = workload.acknowledged.filter(
-    ({ key, value, revision }) => !same(first?.[revision - 2], { key, value }),
+    ({ key, value, revision }) => !isSameChange(first?.[revision - 2], { key, value }),
   );
   expect(missing).toEqual([]);
   const hashes = await Promise.all(
@@ -46,11 +49,11 @@ export async function verify(
     ),
   );
   expect(new Set(hashes.map(({ hash }) => hash)).size).toBe(1);
-  tell(title, cluster, workload);
+  printStatistics(title, cluster, workload);
 }
 
 /** Prints the statistics of a workload. */
-function tell(
+function printStatistics(
   title: string,
   { kind, electionMs }: Cluster,
   { acknowledged, unknown, longestGapMs }: Workload,
@@ -81,6 +84,6 @@ async function newestRevision(members: readonly ClusterMember[]): Promise<number
   return newest;
 }
 
-function same(one: Change | undefined, other: Change | undefined): boolean {
-  return one !== undefined && one.key === other?.key && one.value === other.value;
+function isSameChange(first: Change | undefined, second: Change | undefined): boolean {
+  return first !== undefined && first.key === second?.key && first.value === second.value;
 }

@@ -30,7 +30,7 @@ export interface WorkloadOptions {
 }
 
 /** Codes that the server returns before it proposes anything, so the request has definitely had no effect. */
-const CERTAIN_REFUSALS: readonly number[] = [
+const DEFINITE_FAILURES: readonly number[] = [
   grpcStatus.FAILED_PRECONDITION,
   grpcStatus.INVALID_ARGUMENT,
   grpcStatus.RESOURCE_EXHAUSTED,
@@ -44,7 +44,7 @@ const CERTAIN_REFUSALS: readonly number[] = [
 const THINK_MS = NIGHTLY ? 0 : 10;
 
 /** The delay after a failure, so that a client that fails fast doesn't spin. */
-const AFTER_FAILURE_MS = 10;
+const RETRY_DELAY_MS = 10;
 
 /**
  * Concurrent clients that put, get, delete and compare-and-swap a few keys, and record their requests and responses.
@@ -59,7 +59,7 @@ export class Workload {
   readonly #channels = new Map<string, Client>();
   #clients: Promise<void>[] = [];
   #stopped = false;
-  #began = 0;
+  #startMs = 0;
   #lastWrite = 0;
   #longestGapMs = 0;
   /** Callers of {@link writes}, each with the number of acknowledged writes that it waits for. */
@@ -75,8 +75,8 @@ export class Workload {
   /** Starts the clients, and resolves once writes succeed. */
   async start(): Promise<this> {
     const { clients, seed } = this.#options;
-    this.#began = performance.now();
-    this.#lastWrite = this.#began;
+    this.#startMs = performance.now();
+    this.#lastWrite = this.#startMs;
     this.#clients = Array.from({ length: clients }, (_, index) =>
       this.#client(index, new Prng(seed + index)),
     );
@@ -127,26 +127,26 @@ export class Workload {
 
   async #client(index: number, random: Prng): Promise<void> {
     const { keys, prefix } = this.#options;
-    const patience = this.#cluster.electionMs * 2;
+    const requestTimeoutMs = this.#cluster.electionMs * 2;
     let at = index;
     // The last value read for each key, so that some compare-and-swaps succeed.
-    const believed = new Map<string, Value>();
+    const lastRead = new Map<string, Value>();
     while (!this.#stopped) {
       const key = `${prefix}${random.below(keys)}`;
-      const action = this.#anyAction(random, believed.get(key) ?? null, index);
-      const answer = await this.#call(`c${index}`, at, key, action, patience);
+      const action = this.#randomAction(random, lastRead.get(key) ?? null, index);
+      const answer = await this.#call(`c${index}`, at, key, action, requestTimeoutMs);
       if (answer === undefined) {
         at++;
-        await pause(AFTER_FAILURE_MS);
+        await sleep(RETRY_DELAY_MS);
         continue;
       }
-      if (answer.kind === 'found') believed.set(key, answer.value);
-      if (this.#waiting.size === 0) await pause(THINK_MS);
+      if (answer.kind === 'found') lastRead.set(key, answer.value);
+      if (this.#waiting.size === 0) await sleep(THINK_MS);
     }
   }
 
   async #probe(): Promise<void> {
-    const patience = this.#cluster.electionMs / 3;
+    const requestTimeoutMs = this.#cluster.electionMs / 3;
     let at = 0;
     while (!this.#stopped) {
       const value = `p${this.#number++}`;
@@ -155,19 +155,19 @@ export class Workload {
         at,
         `${this.#options.prefix}probe`,
         { kind: 'put', value },
-        patience,
+        requestTimeoutMs,
       );
       if (answer === undefined) at++;
-      await pause(AFTER_FAILURE_MS);
+      await sleep(RETRY_DELAY_MS);
     }
   }
 
-  #anyAction(random: Prng, believed: Value, index: number): Action {
+  #randomAction(random: Prng, lastRead: Value, index: number): Action {
     const value = `${index}/${this.#number++}`;
-    const dice = random.below(100);
-    if (dice < 40) return { kind: 'put', value };
-    if (dice < 80) return { kind: 'get' };
-    if (dice < 95) return { kind: 'compareAndSwap', expected: believed, value };
+    const roll = random.below(100);
+    if (roll < 40) return { kind: 'put', value };
+    if (roll < 80) return { kind: 'get' };
+    if (roll < 95) return { kind: 'compareAndSwap', expected: lastRead, value };
     return { kind: 'delete' };
   }
 
@@ -177,7 +177,7 @@ export class Workload {
     at: number,
     key: string,
     action: Action,
-    patienceMs: number,
+    timeoutMs: number,
   ): Promise<Output | undefined> {
     const { members } = this.#cluster;
     const endpoint = members[at % members.length]?.endpoint ?? '';
@@ -187,7 +187,7 @@ export class Workload {
       this.#channels.set(endpoint, channel);
     }
     const pending = this.history.call(client, key, action);
-    const done = await perform(channel, key, action, patienceMs);
+    const done = await perform(channel, key, action, timeoutMs);
     if ('response' in done) {
       const { answer, written } = done.response;
       pending.ok(answer);
@@ -200,7 +200,7 @@ export class Workload {
 
   #failed(pending: PendingCall, action: Action, { code, details }: { code: number; details: string }): void {
     const neverSent = details.includes('No connection established');
-    if (action.kind === 'get' || neverSent || CERTAIN_REFUSALS.includes(code)) {
+    if (action.kind === 'get' || neverSent || DEFINITE_FAILURES.includes(code)) {
       pending.fail();
       return;
     }
@@ -288,6 +288,6 @@ function map<A, B>(answered: UnaryResult<A>, to: (response: A) => B): UnaryResul
   return 'response' in answered ? { response: to(answered.response) } : answered;
 }
 
-function pause(ms: number): Promise<void> {
-  return new Promise((wake) => setTimeout(wake, ms));
+function sleep(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms));
 }

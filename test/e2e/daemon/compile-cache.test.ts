@@ -40,15 +40,15 @@ test.each(NODES)(
     expect(files(cache)).toEqual(first);
 
     const contents = [...first.values()];
-    const damages: readonly ((content: Buffer, at: number) => Buffer)[] = [
+    const corruptions: readonly ((content: Buffer, at: number) => Buffer)[] = [
       () => Buffer.alloc(0),
       (content) => content.subarray(0, content.length / 2),
       (content) => Buffer.alloc(content.length),
       (content) => content.map((byte, at) => (at % 64 === 40 ? byte ^ 1 : byte)) as Buffer,
       (_content, at) => contents[(at + 1) % contents.length] as Buffer,
     ];
-    for (const damage of damages) {
-      for (const [at, [path, content]] of [...first].entries()) writeFileSync(path, damage(content, at));
+    for (const corrupt of corruptions) {
+      for (const [at, [path, content]] of [...first].entries()) writeFileSync(path, corrupt(content, at));
       await version(cache, node);
       await version(cache, node);
       expect([...files(cache).keys()]).toEqual([...first.keys()]);
@@ -64,10 +64,10 @@ test('Node.js versions that share the cache don’t run each other’s code', as
 test('several processes can fill the cache concurrently', async () => {
   const cache = scratch();
   await Promise.all(Array.from({ length: 4 }, () => version(cache)));
-  const kept = files(cache);
-  expect([...kept.keys()].filter((path) => /\.\d+$/.test(path))).toEqual([]);
+  const cached = files(cache);
+  expect([...cached.keys()].filter((path) => /\.\d+$/.test(path))).toEqual([]);
   await version(cache);
-  expect(files(cache)).toEqual(kept);
+  expect(files(cache)).toEqual(cached);
 });
 
 test('nothing is read from a directory that others can write to', async () => {

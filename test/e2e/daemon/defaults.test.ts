@@ -5,19 +5,19 @@ import { expect, test } from 'vitest';
 import { confetctl, scratch, spawnConfetd } from '../../support/daemon.js';
 
 /** Returns whether the port is free. */
-async function free(port: number): Promise<boolean> {
+async function isFree(port: number): Promise<boolean> {
   const server = createServer();
   const listening = new Promise<boolean>((resolve) => {
     server.once('listening', () => resolve(true)).once('error', () => resolve(false));
   });
   server.listen(port, '127.0.0.1');
-  const taken = await listening;
+  const couldListen = await listening;
   await new Promise<void>((resolve) => server.close(() => resolve()));
-  return taken;
+  return couldListen;
 }
 
 test('without flags, uses etcd’s default ports, IDs and data directory', async (context) => {
-  if (!((await free(2379)) && (await free(2380)))) {
+  if (!((await isFree(2379)) && (await isFree(2380)))) {
     process.stderr.write('skipped: port 2379 or 2380 is in use\n');
     context.skip();
   }

@@ -18,20 +18,23 @@ function signalWhileLoading(signal: NodeJS.Signals): Readonly<Record<string, str
   return { NODE_OPTIONS: `--require ${join(directory, 'hook.cjs')}` };
 }
 
-test.each(['SIGTERM', 'SIGINT'] as const)('%s while the daemon is loading makes it exit with 0', async (signal) => {
-  const bin = join(import.meta.dirname, '../../../bin/confetd.cjs');
-  const urls = ['client', 'peer'].map(
-    async (kind) => `--listen-${kind}-urls=http://127.0.0.1:${await claimPort()}`,
-  );
-  const args = [
-    bin,
-    '--no-render',
-    '--advertise-client-urls=http://127.0.0.1:1',
-    ...(await Promise.all(urls)),
-  ];
-  const child = new Child(process.execPath, args, { cwd: scratch(), env: signalWhileLoading(signal) });
-  expect(await child.exited).toEqual({ code: 0, signal: null });
-});
+test.each(['SIGTERM', 'SIGINT'] as const)(
+  '%s while the daemon is loading makes it exit with 0',
+  async (signal) => {
+    const bin = join(import.meta.dirname, '../../../bin/confetd.cjs');
+    const urls = ['client', 'peer'].map(
+      async (kind) => `--listen-${kind}-urls=http://127.0.0.1:${await claimPort()}`,
+    );
+    const args = [
+      bin,
+      '--no-render',
+      '--advertise-client-urls=http://127.0.0.1:1',
+      ...(await Promise.all(urls)),
+    ];
+    const child = new Child(process.execPath, args, { cwd: scratch(), env: signalWhileLoading(signal) });
+    expect(await child.exited).toEqual({ code: 0, signal: null });
+  },
+);
 
 test('SIGHUP while the daemon is loading does not terminate it', async () => {
   const daemon = await Daemon.start({ args: ['--no-render'], env: signalWhileLoading('SIGHUP') });

@@ -24,17 +24,17 @@ test.each(['json', 'text'])(
     const daemon = await Daemon.start({
       args: ['--name', 'a', '--confdir', directory, '--log-format', format, '--log-outputs', log],
     });
-    const types = async (...args: readonly string[]): Promise<void> => {
+    const ctl = async (...args: readonly string[]): Promise<void> => {
       expect(await daemon.confetctl(...args)).toMatchObject({ code: 0, stderr: expect.any(String) });
     };
-    await types('put', '/services/web/3', '10.0.0.3:80');
-    await types('put', '--wait', '/services/web/4', '10.0.0.4:80');
-    await types('user', 'add', 'root:r');
-    await types('user', 'grant-role', 'root', 'root');
-    await types('auth', 'enable');
+    await ctl('put', '/services/web/3', '10.0.0.3:80');
+    await ctl('put', '--wait', '/services/web/4', '10.0.0.4:80');
+    await ctl('user', 'add', 'root:r');
+    await ctl('user', 'grant-role', 'root', 'root');
+    await ctl('auth', 'enable');
     const before = Date.now();
-    await types('--user', 'root:r', 'del', '/services/web/3');
-    await types('--user', 'root:r', 'render', 'wait');
+    await ctl('--user', 'root:r', 'del', '/services/web/3');
+    await ctl('--user', 'root:r', 'render', 'wait');
     const after = Date.now();
     expect(readFileSync(dest, 'utf8')).toBe('server 10.0.0.4:80;\n');
     await daemon.stop();

@@ -47,7 +47,7 @@ interface DashboardQuery {
 /** The queries of the dashboard's menus and panels, for all hosts of the job that the page configures. */
 function dashboardQueries(): readonly DashboardQuery[] {
   const { panels, templating } = JSON.parse(readFileSync(DASHBOARD, 'utf8'));
-  const asked = ({ expr, legendFormat = '' }: Target, columns: readonly string[] = []): DashboardQuery => ({
+  const toQuery = ({ expr, legendFormat = '' }: Target, columns: readonly string[] = []): DashboardQuery => ({
     query: expr
       .replaceAll(/\$__(rate_)?interval/g, '1m')
       .replaceAll('$job', 'confetd')
@@ -57,11 +57,11 @@ function dashboardQueries(): readonly DashboardQuery[] {
   return [
     ...templating.list.flatMap(({ query }: { readonly query: string }) => {
       const [, expr, label = ''] = /^label_values\((.+), (\w+)\)$/.exec(query) ?? [];
-      return expr === undefined ? [] : [asked({ expr }, [label])];
+      return expr === undefined ? [] : [toQuery({ expr }, [label])];
     }),
     ...panels.flatMap(({ targets = [], transformations = [] }: Panel) => {
       const columns = transformations.flatMap(({ options }) => options.include?.names ?? []);
-      return targets.map((target) => asked(target, columns));
+      return targets.map((target) => toQuery(target, columns));
     }),
   ];
 }
@@ -167,7 +167,10 @@ pid_file = "${directory}/pid"
         ['--config.file=prometheus.yml', '--storage.tsdb.path=data', `--web.listen-address=${endpoint}`],
         { cwd: directory },
       );
-      const ask = async <T>(path: string, parameters: Readonly<Record<string, string>> = {}): Promise<T> => {
+      const queryApi = async <T>(
+        path: string,
+        parameters: Readonly<Record<string, string>> = {},
+      ): Promise<T> => {
         const query = new URLSearchParams(parameters).toString();
         const response = await fetch(`http://${endpoint}/api/v1/${path}?${query}`);
         const { data, error } = (await response.json()) as { readonly data: T; readonly error?: string };
@@ -179,15 +182,15 @@ pid_file = "${directory}/pid"
       await eventually(
         async () => {
           await daemon.confetctl('put', '/a', 'b');
-          const lacking = queries.map(async ({ query, labels }) => {
-            const { result } = await ask<{ readonly result: readonly Series[] }>('query', { query });
+          const missing = queries.map(async ({ query, labels }) => {
+            const { result } = await queryApi<{ readonly result: readonly Series[] }>('query', { query });
             const isShown = result.every(({ metric }) =>
               labels.every((label) => metric[label] !== undefined),
             );
             return result.length > 0 && isShown ? [] : [query];
           });
-          expect((await Promise.all(lacking)).flat()).toEqual([]);
-          const { groups } = await ask<{ readonly groups: readonly RuleGroup[] }>('rules');
+          expect((await Promise.all(missing)).flat()).toEqual([]);
+          const { groups } = await queryApi<{ readonly groups: readonly RuleGroup[] }>('rules');
           const health = groups.flatMap(({ rules }) => rules.map((rule) => rule.health));
           expect(new Set(health)).toEqual(new Set(['ok']));
         },

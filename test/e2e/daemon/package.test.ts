@@ -6,7 +6,7 @@ import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon
 
 const ROOT = resolve(import.meta.dirname, '../../..');
 /** Absent from a clean checkout. Packing must build whatever it needs. */
-const MADE = ['.git', 'node_modules', 'dist', 'out'];
+const GENERATED = ['.git', 'node_modules', 'dist', 'out'];
 
 /** CI adds the oldest and the newest versions of Node that confetd supports. */
 const NODES = [process.execPath, ...(process.env.TEST_NODES ?? '').split(delimiter).filter(Boolean)];
@@ -22,7 +22,7 @@ describe('the npm package built from a clean checkout', () => {
   let installed: string;
   beforeAll(async () => {
     const checkout = join(scratch(), 'confetd');
-    cpSync(ROOT, checkout, { recursive: true, filter: (path) => !MADE.includes(basename(path)) });
+    cpSync(ROOT, checkout, { recursive: true, filter: (path) => !GENERATED.includes(basename(path)) });
     symlinkSync(join(ROOT, 'node_modules'), join(checkout, 'node_modules'));
     const { stdout } = await npm(['pack', '--silent'], checkout);
     const prefix = scratch();

@@ -12,19 +12,19 @@ describe('a daemon fails to start with', () => {
   });
   afterAll(() => first?.stop());
 
-  const refused = async (daemon: Daemon, exitCode = 1): Promise<string> => {
+  const startupError = async (daemon: Daemon, exitCode = 1): Promise<string> => {
     const { code } = await daemon.process.exited;
     expect([code, daemon.process.output]).toEqual([exitCode, expect.any(String)]);
-    const sentence = daemon.process.stderr.split('\n').find((line) => line.startsWith('confetd: '));
-    expect(sentence, daemon.process.output).toBeDefined();
-    return sentence ?? '';
+    const message = daemon.process.stderr.split('\n').find((line) => line.startsWith('confetd: '));
+    expect(message, daemon.process.output).toBeDefined();
+    return message ?? '';
   };
 
   test('a data directory that is in use, without disturbing its owner', async () => {
     const second = await Daemon.spawn({ dataDir: first.dataDir, args: ['--no-render'] });
-    const sentence = await refused(second);
-    expect(sentence).toContain(first.dataDir);
-    expect(sentence).toContain('in use');
+    const message = await startupError(second);
+    expect(message).toContain(first.dataDir);
+    expect(message).toContain('in use');
     expect((await first.confetctl('get', 'kept')).stdout).toBe('kept\nx\n');
   });
 
@@ -32,22 +32,22 @@ describe('a daemon fails to start with', () => {
     const second = await Daemon.spawn({
       args: ['--no-render', '--listen-client-urls', first.url, '--advertise-client-urls', first.url],
     });
-    const sentence = await refused(second);
-    expect(sentence).toContain(first.endpoint);
+    const message = await startupError(second);
+    expect(message).toContain(first.endpoint);
     const line = /confetd (--.*)$/m.exec(second.process.stderr)?.[1] ?? '';
     expect(line).toContain('--listen-client-urls');
     // The suggested command line must work.
     const args = line.split(/\s+/).map((word) => word.replace(/^'|'$/g, ''));
-    const typed = spawnConfetd(args);
-    await typed.printed('serving clients');
-    expect((await typed.end('SIGTERM')).code).toBe(0);
+    const suggested = spawnConfetd(args);
+    await suggested.printed('serving clients');
+    expect((await suggested.end('SIGTERM')).code).toBe(0);
   });
 
   test('a peer port in use, and leaves nothing listening', async () => {
     const second = await Daemon.spawn({
       args: ['--no-render', '--listen-peer-urls', `http://127.0.0.1:${first.peerPort}`],
     });
-    expect(await refused(second)).toContain(`127.0.0.1:${first.peerPort}`);
+    expect(await startupError(second)).toContain(`127.0.0.1:${first.peerPort}`);
     await expect(fetch(`${second.url}/health`)).rejects.toThrow();
   });
 
@@ -68,9 +68,9 @@ describe('a daemon fails to start with', () => {
     bytes[at] = (bytes[at] ?? 0) ^ 0x20;
     writeFileSync(file, bytes);
     await expect(daemon.restart()).rejects.toThrow('confetd ended');
-    const sentence = await refused(daemon, 78);
-    expect(sentence).toContain(file);
-    const offset = Number(/\b(?:byte|offset) (\d+)/.exec(sentence)?.[1]);
+    const message = await startupError(daemon, 78);
+    expect(message).toContain(file);
+    const offset = Number(/\b(?:byte|offset) (\d+)/.exec(message)?.[1]);
     expect(offset).toBeGreaterThan(0);
     expect(Math.abs(offset - at)).toBeLessThan(200);
     // After the repair nothing is missing, so the failed start wrote nothing.
@@ -104,15 +104,15 @@ describe('a daemon fails to start with', () => {
   });
 
   test('unknown or conflicting flags, and exits with 2', async () => {
-    const wrong = [
+    const invalid = [
       [['--no-such-flag'], /no-such-flag/],
       [['--listen-client-urls', 'http://127.0.0.1:1'], /--advertise-client-urls is required/],
       [['env', 'file'], /unexpected argument "file"/],
       [['--onetime', '--interval', 'soon'], /interval/],
     ] as const;
-    for (const [args, told] of wrong) {
+    for (const [args, expected] of invalid) {
       const { code, stderr } = await runConfetd(args);
-      expect([args, code, stderr]).toEqual([args, 2, expect.stringMatching(told)]);
+      expect([args, code, stderr]).toEqual([args, 2, expect.stringMatching(expected)]);
     }
     const { code, stdout } = await runConfetd(['--help']);
     expect([code, stdout]).toEqual([0, expect.stringContaining('--listen-client-urls')]);

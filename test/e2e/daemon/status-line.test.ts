@@ -8,12 +8,12 @@ const BIN = resolve(import.meta.dirname, '../../../bin');
 const CLEAR = '\r\u001b[2K';
 
 /** Runs a program on a new pseudo-terminal. */
-function shownBy(program: 'confetd' | 'confetctl', args: readonly string[], term = 'xterm'): Child {
+function spawnOnTerminal(program: 'confetd' | 'confetctl', args: readonly string[], term = 'xterm'): Child {
   const words = [process.execPath, join(BIN, `${program}.cjs`), ...args].map((word) => `'${word}'`);
   return onTerminal(`TERM=${term} exec ${words.join(' ')}`);
 }
 
-function directoryOf(command = 'sleep 2'): string {
+function createConfdir(command = 'sleep 2'): string {
   const directory = scratch();
   writeFiles(directory, {
     'templates/a.tmpl': '{{getv "/progress/a" "none"}}\n',
@@ -24,16 +24,16 @@ function directoryOf(command = 'sleep 2'): string {
 
 describe.skipIf(!hasTerminals)('the status line', () => {
   test('of a one-shot shows the running command, is erased at the end, and is omitted on a pipe', async () => {
-    const directory = directoryOf();
+    const directory = createConfdir();
     const args = ['--onetime', '--backend', 'env', '--confdir', directory];
-    const [shown, piped] = [
-      shownBy('confetd', args),
-      runConfetd([...args.slice(0, -1), directoryOf('sleep 1')], { cwd: directory }),
+    const [terminal, piped] = [
+      spawnOnTerminal('confetd', args),
+      runConfetd([...args.slice(0, -1), createConfdir('sleep 1')], { cwd: directory }),
     ];
-    expect((await shown.exited).code).toBe(0);
-    expect(shown.stdout).toMatch(/running check of \S*a\.out for 1 s/);
-    expect(remaining(shown.stdout)).not.toContain('running check');
-    expect(remaining(shown.stdout)).toContain('has been updated\n');
+    expect((await terminal.exited).code).toBe(0);
+    expect(terminal.stdout).toMatch(/running check of \S*a\.out for 1 s/);
+    expect(remaining(terminal.stdout)).not.toContain('running check');
+    expect(remaining(terminal.stdout)).toContain('has been updated\n');
     const { code, stdout, stderr } = await piped;
     expect(code).toBe(0);
     for (const mark of ['running check', '\r', '\u001b']) expect(stdout + stderr).not.toContain(mark);
@@ -43,54 +43,57 @@ describe.skipIf(!hasTerminals)('the status line', () => {
     ['with --log-format json', ['--log-format', 'json'], 'xterm'],
     ['with TERM=dumb', [], 'dumb'],
   ])('is omitted %s', async (_name, more, term) => {
-    const args = ['--onetime', '--backend', 'env', '--confdir', directoryOf('sleep 1'), ...more];
-    const shown = shownBy('confetd', args, term);
-    expect((await shown.exited).code).toBe(0);
-    for (const mark of ['running check', CLEAR]) expect(shown.stdout).not.toContain(mark);
+    const args = ['--onetime', '--backend', 'env', '--confdir', createConfdir('sleep 1'), ...more];
+    const terminal = spawnOnTerminal('confetd', args, term);
+    expect((await terminal.exited).code).toBe(0);
+    for (const mark of ['running check', CLEAR]) expect(terminal.stdout).not.toContain(mark);
   });
 
   test('of a one-shot shows which backend it is waiting for', async () => {
     const node = `http://127.0.0.1:${await claimPort()}`;
     const source = ['--backend', 'etcdv3', '--node', node, '--timeout', '2s'];
-    const shown = shownBy('confetd', ['--onetime', ...source, '--confdir', directoryOf()]);
-    expect((await shown.exited).code).toBe(1);
-    expect(shown.stdout).toContain(`waiting for the backend at ${node} for 1 s`);
-    expect(remaining(shown.stdout)).not.toContain('waiting for the backend');
-    expect(remaining(shown.stdout)).toMatch(/^confetd: .*(ECONNREFUSED|no answer)/m);
+    const terminal = spawnOnTerminal('confetd', ['--onetime', ...source, '--confdir', createConfdir()]);
+    expect((await terminal.exited).code).toBe(1);
+    expect(terminal.stdout).toContain(`waiting for the backend at ${node} for 1 s`);
+    expect(remaining(terminal.stdout)).not.toContain('waiting for the backend');
+    expect(remaining(terminal.stdout)).toMatch(/^confetd: .*(ECONNREFUSED|no answer)/m);
   });
 
   test('of render shows which backend it is waiting for, and is omitted with JSON output', async () => {
     const node = `http://127.0.0.1:${await claimPort()}`;
     const source = ['--backend', 'etcdv3', '--node', node, '--timeout', '2s'];
-    const args = ['render', ...source, '--confdir', directoryOf()];
-    const [shown, json] = [shownBy('confetd', args), shownBy('confetd', [...args, '--output', 'json'])];
-    expect((await shown.exited).code).toBe(1);
-    expect(shown.stdout).toContain(`waiting for the backend at ${node} for 1 s`);
-    expect(remaining(shown.stdout)).not.toContain('waiting for the backend');
-    expect(remaining(shown.stdout)).toMatch(/^confetd: .*(ECONNREFUSED|no answer)/m);
+    const args = ['render', ...source, '--confdir', createConfdir()];
+    const [terminal, json] = [
+      spawnOnTerminal('confetd', args),
+      spawnOnTerminal('confetd', [...args, '--output', 'json']),
+    ];
+    expect((await terminal.exited).code).toBe(1);
+    expect(terminal.stdout).toContain(`waiting for the backend at ${node} for 1 s`);
+    expect(remaining(terminal.stdout)).not.toContain('waiting for the backend');
+    expect(remaining(terminal.stdout)).toMatch(/^confetd: .*(ECONNREFUSED|no answer)/m);
     expect((await json.exited).code).toBe(1);
     expect(json.stdout).not.toContain('waiting for the backend');
   });
 
   test('of put --wait names the pending files, and that of lock names the lock', async () => {
-    const directory = directoryOf();
+    const directory = createConfdir();
     const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
     const at = ['--endpoints', daemon.endpoint];
-    const put = shownBy('confetctl', [...at, 'put', '--wait', '/progress/a', '1']);
+    const put = spawnOnTerminal('confetctl', [...at, 'put', '--wait', '/progress/a', '1']);
     expect((await put.exited).code).toBe(0);
     expect(put.stdout).toMatch(/waiting for revision 2 to be rendered for [12] s: \S*a\.out/);
     expect(remaining(put.stdout)).toMatch(/^OK\n\S*a\.out {2}rev 2 /m);
     expect(remaining(put.stdout)).not.toContain('waiting');
 
-    const cut = shownBy('confetctl', [...at, 'put', '--wait', '/progress/a', '2']);
-    await cut.printed('waiting for revision 3');
-    process.kill(await pidOf(cut), 'SIGINT');
-    await cut.exited;
-    expect(remaining(cut.stdout)).not.toContain('waiting');
+    const interrupted = spawnOnTerminal('confetctl', [...at, 'put', '--wait', '/progress/a', '2']);
+    await interrupted.printed('waiting for revision 3');
+    process.kill(await pidOf(interrupted), 'SIGINT');
+    await interrupted.exited;
+    expect(remaining(interrupted.stdout)).not.toContain('waiting');
 
-    const first = shownBy('confetctl', [...at, 'lock', 'progress']);
+    const first = spawnOnTerminal('confetctl', [...at, 'lock', 'progress']);
     await first.printed('progress/');
-    const second = shownBy('confetctl', [...at, 'lock', 'progress']);
+    const second = spawnOnTerminal('confetctl', [...at, 'lock', 'progress']);
     const pids = [await pidOf(first), await pidOf(second)];
     await second.printed('waiting for the lock progress for 1 s');
     process.kill(pids[0] ?? 0, 'SIGTERM');
@@ -103,21 +106,28 @@ describe.skipIf(!hasTerminals)('the status line', () => {
   });
 
   test('of a daemon shows what start-up is waiting for, without garbling the log', async () => {
-    const directory = directoryOf('true');
+    const directory = createConfdir('true');
     const store = await Daemon.start({ args: ['--no-render'] });
     await store.confetctl('put', '/progress/a', '1');
     await store.stop();
-    const shown = shownBy('confetd', ['--confdir', directory, '--backend', 'etcdv3', '--node', store.url]);
-    const pid = await pidOf(shown);
-    await shown.printed(`waiting for the keys from ${store.url} for 1 s`);
-    await shown.printed('ECONNREFUSED');
+    const terminal = spawnOnTerminal('confetd', [
+      '--confdir',
+      directory,
+      '--backend',
+      'etcdv3',
+      '--node',
+      store.url,
+    ]);
+    const pid = await pidOf(terminal);
+    await terminal.printed(`waiting for the keys from ${store.url} for 1 s`);
+    await terminal.printed('ECONNREFUSED');
     await store.restart();
-    await shown.printed('created');
+    await terminal.printed('created');
     process.kill(pid, 'SIGTERM');
-    expect((await shown.exited).code).toBe(0);
-    expect(remaining(shown.stdout)).not.toContain('waiting for the keys');
-    expect(remaining(shown.stdout)).toMatch(/etcdv3 lost\S* {2}.*ECONNREFUSED/);
-    expect(remaining(shown.stdout)).toMatch(/a\.out {2}\S*created/);
+    expect((await terminal.exited).code).toBe(0);
+    expect(remaining(terminal.stdout)).not.toContain('waiting for the keys');
+    expect(remaining(terminal.stdout)).toMatch(/etcdv3 lost\S* {2}.*ECONNREFUSED/);
+    expect(remaining(terminal.stdout)).toMatch(/a\.out {2}\S*created/);
     await store.stop();
   });
 });

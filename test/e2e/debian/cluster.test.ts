@@ -113,9 +113,9 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     expect(await c.sh('systemctl show --value --property MainPID confetd')).toBe('0\n');
 
     await expect.poll(() => c.sh('confetctl fleet status')).toMatch(/^ok +c /m);
-    const answers = await c.sh(operations.block('ask the renderer').replace('/web/', '/second/'));
-    expect(answers).toMatch(/^c +applied/m);
-    expect(answers).toMatch(/^ok +\/etc\/nginx\/nginx\.conf/m);
+    const output = await c.sh(operations.block('ask the renderer').replace('/web/', '/second/'));
+    expect(output).toMatch(/^c +applied/m);
+    expect(output).toMatch(/^ok +\/etc\/nginx\/nginx\.conf/m);
     await expectServed(c, 'second');
   });
 

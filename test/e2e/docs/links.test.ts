@@ -6,16 +6,16 @@ import { expect, test } from 'vitest';
 const pages = execFileSync('git', ['ls-files', '*.md'], { encoding: 'utf8' }).trim().split('\n');
 
 /** Returns the text of a page without code blocks, and without brackets in inline code. */
-function proseOf(page: string): string {
+function readProse(page: string): string {
   return readFileSync(page, 'utf8')
     .replace(/^( *)(`{3,})[^`\n]*\n[\s\S]*?\n\1\2$/gm, '')
     .replace(/(`+)[^`]+\1/g, (code) => code.replaceAll(/[[\]]/g, ''));
 }
 
 /** The anchors of a page's headings, as GitHub names them. */
-function anchorsOf(page: string): ReadonlySet<string> {
+function readAnchors(page: string): ReadonlySet<string> {
   const anchors = new Set<string>();
-  for (const [, heading = ''] of proseOf(page).matchAll(/^#+ (.*)$/gm)) {
+  for (const [, heading = ''] of readProse(page).matchAll(/^#+ (.*)$/gm)) {
     const name = heading
       .replace(/\[([^\]]*)\]\([^)]*\)/g, '$1')
       .toLowerCase()
@@ -30,11 +30,11 @@ function anchorsOf(page: string): ReadonlySet<string> {
 
 test.each(pages)('%s: every link points to an existing file and heading', (page) => {
   const broken: string[] = [];
-  for (const [, link = ''] of proseOf(page).matchAll(/\]\(([^)\s]+)\)/g)) {
+  for (const [, link = ''] of readProse(page).matchAll(/\]\(([^)\s]+)\)/g)) {
     if (/^\w+:/.test(link)) continue;
     const [path = '', anchor] = link.split('#');
     const target = path === '' ? page : normalize(join(dirname(page), path));
-    if (!existsSync(target) || (anchor !== undefined && !anchorsOf(target).has(anchor))) broken.push(link);
+    if (!existsSync(target) || (anchor !== undefined && !readAnchors(target).has(anchor))) broken.push(link);
   }
   expect(broken).toEqual([]);
 });

@@ -10,16 +10,16 @@ import { Rpc } from '../../compat/etcd/rpc.js';
 import { KINDS, type Server, startServer } from '../../compat/etcd/servers.js';
 import { run } from '../../support/child.js';
 import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { type Directory, directoriesOf, HERE, type Output, worldOf } from './migration-page.js';
+import { type Example, HERE, type Output, parseExamples, templateInput } from './migration-page.js';
 import { fencesOf } from './resource-page.js';
 
 const markdown = readFileSync('docs/migrating-from-confd.md', 'utf8');
-const directories = directoriesOf(markdown);
+const directories = parseExamples(markdown);
 const cases = directories.map((directory) => [directory.title, directory] as const);
 
 /** Runs an example from the page, with `confetd` substituted for `confd`. */
-async function follow(
-  directory: Directory,
+async function runExample(
+  directory: Example,
   endpoint = '',
 ): Promise<{ readonly root: string; readonly code: number | null; readonly stderr: string }> {
   const root = scratch();
@@ -43,8 +43,8 @@ async function follow(
   return { root, code, stderr };
 }
 
-async function comesOut(directory: Directory, endpoint?: string): Promise<void> {
-  const { root, code, stderr } = await follow(directory, endpoint);
+async function expectOutputs(directory: Example, endpoint?: string): Promise<void> {
+  const { root, code, stderr } = await runExample(directory, endpoint);
   expect(code, stderr).toBe(directory.exitCode);
   for (const { path, text, mode } of directory.outputs) {
     const file = join(root, path.slice(HERE.length));
@@ -57,7 +57,9 @@ async function comesOut(directory: Directory, endpoint?: string): Promise<void> 
 
 describe('each example in docs/migrating-from-confd.md renders as in confd', () => {
   const stored = cases.filter(([, { keys }]) => keys.size > 0);
-  test.each(cases.filter(([, { keys }]) => keys.size === 0))('%s', (_, directory) => comesOut(directory));
+  test.each(cases.filter(([, { keys }]) => keys.size === 0))('%s', (_, directory) =>
+    expectOutputs(directory),
+  );
 
   describe.each(KINDS)('from %s', (kind) => {
     let server: Server & { stop(): Promise<void> };
@@ -71,7 +73,7 @@ describe('each example in docs/migrating-from-confd.md renders as in confd', () 
       await rpc.del('\0', { rangeEnd: Buffer.from([0]) });
       for (const [key, value] of directory.keys) await rpc.put(key, value);
       rpc.close();
-      await comesOut(directory, server.endpoint);
+      await expectOutputs(directory, server.endpoint);
     });
   });
 
@@ -111,27 +113,27 @@ describe.skipIf(!go)('the outputs on the page match those of Go’s text/templat
     if (built.status !== 0) throw new Error(built.stderr);
   }, 120_000);
 
-  const made = directories.flatMap((directory) =>
+  const renderedOutputs = directories.flatMap((directory) =>
     directory.outputs
       .filter(({ template }) => template !== undefined)
       .map((output) => [directory.title, output.path, directory, output] as const),
   );
-  test.each(made)('%s: %s', (_title, _path, directory, output) => {
+  test.each(renderedOutputs)('%s: %s', (_title, _path, directory, output) => {
     expect(renderedByGo(directory, output)).toEqual({ out: output.text, err: null });
   });
 
   function renderedByGo(
-    directory: Directory,
+    directory: Example,
     output: Output,
   ): { readonly out: unknown; readonly err: unknown } {
     const data = join(scratch(), 'data.json');
-    writeFileSync(data, JSON.stringify(worldOf(directory, output)));
+    writeFileSync(data, JSON.stringify(templateInput(directory, output)));
     const input = `${JSON.stringify(directory.files[`${HERE}/confd/templates/${output.template}`])}\n`;
     const { stdout, stderr } = spawnSync(program, [data], { input, encoding: 'utf8' });
-    const answer: unknown = JSON.parse(stdout || JSON.stringify({ err: stderr }));
-    if (typeof answer !== 'object' || answer === null || !('out' in answer) || !('err' in answer))
+    const response: unknown = JSON.parse(stdout || JSON.stringify({ err: stderr }));
+    if (typeof response !== 'object' || response === null || !('out' in response) || !('err' in response))
       throw new Error(stderr);
-    return { out: answer.out, err: answer.err };
+    return { out: response.out, err: response.err };
   }
 });
 
@@ -159,9 +161,9 @@ describe('the page’s description of the command line', () => {
     '--%s has the documented default and configuration key',
     (flag, row) => {
       const spec = Object.entries(DAEMON_FLAGS).find(([name]) => name === flag)?.[1];
-      const said = row.ours.startsWith('the same') ? row.theirs : row.ours;
-      const shown = /^`(.*?)`/.exec(said)?.[1] ?? '';
-      if (said.startsWith('by backend')) expect(spec?.default).toEqual([]);
+      const documented = row.ours.startsWith('the same') ? row.theirs : row.ours;
+      const shown = /^`(.*?)`/.exec(documented)?.[1] ?? '';
+      if (documented.startsWith('by backend')) expect(spec?.default).toEqual([]);
       else if (spec?.kind === 'duration') expect(Number(shown) * 1000).toBe(spec.default);
       else expect(shown).toBe(String(spec?.default));
       const file = join(scratch(), 'confd.toml');
@@ -196,11 +198,11 @@ describe('the page’s description of the command line', () => {
         prefix: '/production',
         watch: true,
       });
-    const typed = [...markdown.matchAll(/confetd (render|validate) (--.*?)(?:; done)?$/gm)].filter(
+    const invocations = [...markdown.matchAll(/confetd (render|validate) (--.*?)(?:; done)?$/gm)].filter(
       ([, , flags = '']) => flags.includes('--confdir'),
     );
-    expect(typed).toHaveLength(3);
-    for (const [, word = '', flags = ''] of typed) {
+    expect(invocations).toHaveLength(3);
+    for (const [, word = '', flags = ''] of invocations) {
       const { stdout } = await runConfetd([word, '--help']);
       for (const [flag] of flags.matchAll(/--[\w-]+/g)) expect(stdout).toContain(`      ${flag}`);
     }

@@ -3,7 +3,7 @@ import { parse as parseYaml } from 'yaml';
 import { type Fence, fencesOf } from './resource-page.js';
 
 /** One example in docs/migrating-from-confd.md: its input files and keys, its command and its output files. */
-export interface Directory {
+export interface Example {
   readonly title: string;
   /** File contents by path, under {@link HERE}. */
   readonly files: Readonly<Record<string, string>>;
@@ -33,22 +33,22 @@ interface Template {
   readonly keys: readonly string[];
 }
 
-export function directoriesOf(markdown: string): readonly Directory[] {
+export function parseExamples(markdown: string): readonly Example[] {
   const [, ...sections] = markdown.slice(markdown.indexOf('## Examples')).split(/^### /m);
-  return sections.map((section) => directoryOf(section.split('\n')[0] ?? '', fencesOf(section)));
+  return sections.map((section) => parseExample(section.split('\n')[0] ?? '', fencesOf(section)));
 }
 
-function directoryOf(title: string, fences: readonly Fence[]): Directory {
+function parseExample(title: string, fences: readonly Fence[]): Example {
   const files = Object.fromEntries(
     fences.filter(({ info }) => info.startsWith(`${HERE}/`)).map(({ info, text }) => [info, text]),
   );
   const command = fences.find(({ language }) => language === 'sh');
   if (command === undefined) throw new Error(`${title}: nothing is typed`);
-  const resources = templatesOf(files);
+  const resources = parseResources(files);
   return {
     title,
     files,
-    keys: new Map(lines(fences.find(({ info }) => info === 'keys')?.text ?? '').map(pairOf)),
+    keys: new Map(lines(fences.find(({ info }) => info === 'keys')?.text ?? '').map(parsePair)),
     command: command.text.trim(),
     exitCode: Number(/^exit (\d+)$/.exec(command.info)?.[1] ?? 0),
     outputs: fences.flatMap(({ info, text }) => {
@@ -66,12 +66,12 @@ function lines(text: string): readonly string[] {
   return text.split('\n').filter((line) => line !== '');
 }
 
-function pairOf(line: string): [string, string] {
+function parsePair(line: string): [string, string] {
   const at = line.indexOf(' ');
   return [line.slice(0, at), line.slice(at + 1)];
 }
 
-function templatesOf(files: Directory['files']): readonly Template[] {
+function parseResources(files: Example['files']): readonly Template[] {
   return Object.entries(files)
     .filter(([path]) => path.startsWith(`${HERE}/confd/conf.d/`))
     .map(([, text]) => parseToml(text).template as unknown as Template);
@@ -81,11 +81,11 @@ function templatesOf(files: Directory['files']): readonly Template[] {
  * Computes the input of an output's template from confd's rules alone: the backend's keys under the resource's prefix
  * and keys, with the prefix removed, and the environment variables of the command.
  */
-export function worldOf(
-  directory: Directory,
+export function templateInput(
+  directory: Example,
   { path }: Output,
 ): { readonly keys: Readonly<Record<string, string>>; readonly env: Readonly<Record<string, string>> } {
-  const resource = templatesOf(directory.files).find(({ dest }) => dest === path);
+  const resource = parseResources(directory.files).find(({ dest }) => dest === path);
   if (resource === undefined) throw new Error(`nothing makes ${path}`);
   const env = Object.fromEntries(
     [...directory.command.matchAll(/(?:^|\s)([A-Z_]+)=(\S*)(?=\s)/g)].map(([, name = '', value = '']) => [
@@ -96,10 +96,10 @@ export function worldOf(
   const config = Object.entries(directory.files).find(([file]) => file.endsWith('/confd.toml'))?.[1] ?? '';
   const global = / -prefix (\S+)/.exec(directory.command)?.[1] ?? /^prefix = "(.*)"$/m.exec(config)?.[1];
   const prefix = clean(`/${global ?? resource.prefix ?? ''}`);
-  const wanted = resource.keys.map((key) => clean(`${prefix}/${key}`));
+  const subtrees = resource.keys.map((key) => clean(`${prefix}/${key}`));
   const keys: Record<string, string> = {};
-  for (const [key, value] of backendOf(directory, env)) {
-    if (wanted.some((one) => one === '' || key === one || key.startsWith(`${one}/`)))
+  for (const [key, value] of backendKeys(directory, env)) {
+    if (subtrees.some((subtree) => subtree === '' || key === subtree || key.startsWith(`${subtree}/`)))
       keys[key.slice(prefix.length)] = value;
   }
   return { keys, env };
@@ -110,7 +110,7 @@ function clean(key: string): string {
   return key.replace(/\/+/g, '/').replace(/\/$/, '');
 }
 
-function backendOf(directory: Directory, env: Readonly<Record<string, string>>): ReadonlyMap<string, string> {
+function backendKeys(directory: Example, env: Readonly<Record<string, string>>): ReadonlyMap<string, string> {
   if (directory.keys.size > 0) return directory.keys;
   const found = new Map<string, string>();
   if (/ -backend env /.test(directory.command)) {
@@ -121,14 +121,14 @@ function backendOf(directory: Directory, env: Readonly<Record<string, string>>):
   const named = [...directory.command.matchAll(/ -file (\S+)/g)].map(([, file = '']) => file);
   const data =
     named.length > 0 ? named : Object.keys(directory.files).filter((path) => /\/keys\.\w+$/.test(path));
-  for (const path of data) leaves(parseYaml(directory.files[path] ?? ''), '', found);
+  for (const path of data) flatten(parseYaml(directory.files[path] ?? ''), '', found);
   return found;
 }
 
-function leaves(value: unknown, key: string, into: Map<string, string>): void {
+function flatten(value: unknown, key: string, into: Map<string, string>): void {
   if (value === null || value === undefined) return;
   if (typeof value === 'object') {
-    for (const [name, child] of Object.entries(value)) leaves(child, `${key}/${name}`, into);
+    for (const [name, child] of Object.entries(value)) flatten(child, `${key}/${name}`, into);
   } else if (typeof value === 'string') into.set(key, value);
   else into.set(key, JSON.stringify(value));
 }

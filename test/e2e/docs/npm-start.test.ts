@@ -35,7 +35,7 @@ async function isServed(port: number): Promise<boolean> {
   );
 }
 
-const gone = (port: number) => eventually(async () => expect(await isServed(port)).toBe(false));
+const waitUntilDown = (port: number) => eventually(async () => expect(await isServed(port)).toBe(false));
 
 describe.skipIf(!hasTerminals)('npm start on an 80 × 24 terminal', () => {
   test('lists each new file and suggests a command; running that command shows the diff', async () => {
@@ -55,8 +55,8 @@ describe.skipIf(!hasTerminals)('npm start on an 80 × 24 terminal', () => {
     expect(before).toContain('out/haproxy.cfg');
     expect(hint).toBe(`--endpoints 127.0.0.1:${port} put --wait /services/web/a 127.0.0.1:8001\n`);
 
-    const typed = await run(process.execPath, [join(ROOT, 'bin/confetctl.cjs'), ...hint.trim().split(' ')]);
-    expect([typed.code, typed.stderr]).toEqual([0, '']);
+    const result = await run(process.execPath, [join(ROOT, 'bin/confetctl.cjs'), ...hint.trim().split(' ')]);
+    expect([result.code, result.stderr]).toEqual([0, '']);
     await screen.printed(/\+.*server a 127\.0\.0\.1:8001 check/);
     const after = remaining(screen.stdout).slice(remaining(screen.stdout).indexOf(hint) + hint.length);
     expect(after).toMatch(/^out\/nginx\.conf {2}written {2}rev 2 .*\n {2}\/services\/web\/a\n {2}@@/m);
@@ -65,7 +65,7 @@ describe.skipIf(!hasTerminals)('npm start on an 80 × 24 terminal', () => {
     // Ctrl+C signals both npm and confetd, and npm forwards the signal.
     process.kill(-(await pidOf(screen)), 'SIGINT');
     await screen.exited;
-    await gone(port);
+    await waitUntilDown(port);
   });
 
   test.each([
@@ -77,7 +77,7 @@ describe.skipIf(!hasTerminals)('npm start on an 80 × 24 terminal', () => {
     expect(await isServed(port)).toBe(true);
     await end(screen);
     await screen.exited;
-    await gone(port);
+    await waitUntilDown(port);
   });
 });
 

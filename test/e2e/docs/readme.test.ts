@@ -48,7 +48,7 @@ test('README.zh-CN.md has the same examples, commands and links', () => {
         .replace(/^```[\s\S]*?^```$/gm, '')
         .match(/`[^`]+`|\]\([^)]+\)|https?:[^ )]+|src(set)?="[^"]+"/g) ?? []
     )
-      .filter((one) => !one.startsWith('](README'))
+      .filter((item) => !item.startsWith('](README'))
       .sort();
   expect(named(translation)).toEqual(named(page));
 });
@@ -63,8 +63,8 @@ test('the setup commands come first, and match package.json', () => {
     const [major = 0, minor = 0] = version.split('.').map(Number);
     return major * 1_000 + minor;
   };
-  const asked = /Node\.js ([\d.]+) or newer/.exec(page)?.[1] ?? '';
-  expect(number(asked)).toBeGreaterThanOrEqual(number(engines.node.replace('>=', '')));
+  const required = /Node\.js ([\d.]+) or newer/.exec(page)?.[1] ?? '';
+  expect(number(required)).toBeGreaterThanOrEqual(number(engines.node.replace('>=', '')));
 });
 
 test('every block is used by a test of this file', () => {
@@ -124,13 +124,13 @@ describe.skipIf(!peers('nginx', 'haproxy'))('with a real nginx and HAProxy', () 
     const terminal = new Child('/bin/bash', ['-m'], { cwd: directory, env, open: true });
     const type = (text: string): void => terminal.write(here(text));
     const shown = { what: () => terminal.output };
-    const answers = async (): Promise<string> => (await shell(block('curl'))).stdout;
+    const responses = async (): Promise<string> => (await shell(block('curl'))).stdout;
     type(block('confetctl register'));
     // Either server may be the first.
-    await eventually(async () => expect(['a\nb\n', 'b\na\n']).toContain(await answers()), shown);
+    await eventually(async () => expect(['a\nb\n', 'b\na\n']).toContain(await responses()), shown);
     expect(terminal.output).not.toContain('emerg');
     type(`${/`(kill [^`]+)`/.exec(page)?.[1]}\n`);
-    await eventually(async () => expect(await answers()).toBe('a\na\n'), shown);
+    await eventually(async () => expect(await responses()).toBe('a\na\n'), shown);
     for (const name of ['nginx.conf', 'haproxy.cfg'])
       await waitForFile(join(directory, 'out', name), (text) => !text.includes(here('127.0.0.1:8002')));
     await eventually(async () =>
@@ -201,8 +201,8 @@ describe.skipIf(!peers('nginx', 'haproxy'))('with a real nginx and HAProxy', () 
     const { code, stderr } = await own.confetctl('put', '--wait', '/services/store/a', own.endpoint);
     expect([code, stderr]).toEqual([0, '']);
     await eventually(async () => {
-      const answer = await fetch(`http://127.0.0.1:${port}/store/health`);
-      expect(await answer.text()).toBe('{"health":"true"}');
+      const response = await fetch(`http://127.0.0.1:${port}/store/health`);
+      expect(await response.text()).toBe('{"health":"true"}');
     });
     expect((await run(join(host, 'bin/nginx'), ['-s', 'stop'])).code).toBe(0);
     await own.stop();

@@ -41,12 +41,12 @@ test.skipIf(!hasTerminals || peer('nginx') === undefined)(
         env: { ETCDCTL_ENDPOINTS: endpoint, ETCDCTL_DIAL_TIMEOUT: '30s', ETCDCTL_COMMAND_TIMEOUT: '30s' },
       });
       await terminal.exited;
-      const endOfNews = (): number => daemon.stdout.indexOf('\r', daemon.stdout.indexOf(last, shownBefore));
-      await daemon.until(() => endOfNews() > shownBefore, `${last} after ${terminal.output}`, 100_000);
-      const news = daemon.stdout.slice(shownBefore, endOfNews());
+      const endOfOutput = (): number => daemon.stdout.indexOf('\r', daemon.stdout.indexOf(last, shownBefore));
+      await daemon.until(() => endOfOutput() > shownBefore, `${last} after ${terminal.output}`, 100_000);
+      const newOutput = daemon.stdout.slice(shownBefore, endOfOutput());
       steps.push(
         { pane: 1, lines: [PROMPT + command], isTyped: true },
-        { pane: 0, lines: remainingLines(news) },
+        { pane: 0, lines: remainingLines(newOutput) },
         { pane: 1, lines: remainingLines(terminal.stdout).slice(1, -1) },
       );
     };

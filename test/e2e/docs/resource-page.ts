@@ -16,7 +16,7 @@ export interface Entry {
   /** `root` for top-level keys. */
   readonly table: string;
   readonly type: string;
-  readonly unsaid: string;
+  readonly defaultValue: string;
   readonly line: number;
 }
 
@@ -33,7 +33,7 @@ export function fencesOf(markdown: string): readonly Fence[] {
     if (line !== open.ticks) continue;
     const words = (lines[open.at] ?? '').slice(open.ticks.length);
     const [, language = '', info = ''] = /^(\S*) ?(.*)$/.exec(words) ?? [];
-    const text = lines.slice(open.at + 1, at).map((one) => `${one}\n`);
+    const text = lines.slice(open.at + 1, at).map((content) => `${content}\n`);
     fences.push({ language, info, text: text.join(''), line: open.at + 1 });
     open = undefined;
   }
@@ -42,19 +42,19 @@ export function fencesOf(markdown: string): readonly Fence[] {
 }
 
 /** Parses the entries: a heading with the key in backticks, followed by a line `TABLES · TYPE · DEFAULT`. */
-export function entriesOf(markdown: string): readonly Entry[] {
+export function parseEntries(markdown: string): readonly Entry[] {
   const lines = markdown.split('\n');
   return lines.flatMap((line, at) => {
     const key = /^#{3,4} `(\w+)`/.exec(line)?.[1];
     if (key === undefined) return [];
-    const [tables, type, unsaid] = (lines[at + 1] ?? '').split(' · ');
-    if (tables === undefined || type === undefined || unsaid === undefined)
+    const [tables, type, defaultValue] = (lines[at + 1] ?? '').split(' · ');
+    if (tables === undefined || type === undefined || defaultValue === undefined)
       throw new Error(`line ${at + 2}: expected TABLES · TYPE · DEFAULT`);
     return tables.split(', ').map((table) => ({
       key,
       table: table === 'at the top' ? 'root' : table.replace(/^`\[*|\]*`$/g, ''),
       type,
-      unsaid,
+      defaultValue,
       line: at + 1,
     }));
   });

@@ -9,23 +9,23 @@ import { Positions } from '../../../src/render/confdir/toml/positions.js';
 import type { Generation, Problem, Resource } from '../../../src/render/confdir/types.js';
 import { EXEC_DEFAULTS } from '../../../src/render/service/supervisor/settings.js';
 import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { type Entry, entriesOf, type Fence, fencesOf } from './resource-page.js';
+import { type Entry, type Fence, fencesOf, parseEntries } from './resource-page.js';
 
 const markdown = readFileSync('docs/resources.md', 'utf8');
 const errorsMarkdown = readFileSync('docs/resource-errors.md', 'utf8');
 const fences = [...fencesOf(markdown), ...fencesOf(errorsMarkdown)];
-const entries = entriesOf(markdown);
+const entries = parseEntries(markdown);
 
 /** The directory that the pages use for `--confdir`; the tests use a temporary one. */
 const HERE = '/srv';
 /** The three lines that the short examples omit. */
 const HEAD = '[template]\nsrc = "app.tmpl"\ndest = "/srv/out/app.conf"\n';
 
-function tomlOf({ info, text }: Fence): string {
+function completeToml({ info, text }: Fence): string {
   return info.startsWith('[template]') ? HEAD + text : text;
 }
 
-async function loaded(
+async function loadToml(
   toml: string,
 ): Promise<{ readonly generation: Generation; readonly directory: string }> {
   const directory = scratch();
@@ -35,7 +35,7 @@ async function loaded(
 }
 
 /** Formats problems as the log does, with the paths that the page uses. */
-function linesOf(problems: readonly Problem[], directory: string): string {
+function formatProblems(problems: readonly Problem[], directory: string): string {
   const level = { error: 'ERROR', warning: 'WARNING' } as const;
   return problems
     .map((problem) => `${level[problem.severity]} ${formatProblem(problem)}\n`)
@@ -57,23 +57,23 @@ function next(fence: Fence): Fence {
 }
 
 describe('examples', () => {
-  test.each(found('toml', /^(\[template\])?$/))(
-    'line %i loads without problems',
+  test.each(found('toml', /^(\[template\])?$/))('line %i loads without problems', async (_, fence) => {
+    const { generation, directory } = await loadToml(completeToml(fence));
+    expect(formatProblems(generation.problems, directory)).toBe('');
+    expect(
+      generation.resources.length + generation.hooks.length + generation.registers.length,
+    ).toBeGreaterThan(0);
+  });
+
+  test.each(found('toml', /\bwrong$/))(
+    'line %i: the loader reports the documented problems',
     async (_, fence) => {
-      const { generation, directory } = await loaded(tomlOf(fence));
-      expect(linesOf(generation.problems, directory)).toBe('');
-      expect(
-        generation.resources.length + generation.hooks.length + generation.registers.length,
-      ).toBeGreaterThan(0);
+      const { generation, directory } = await loadToml(completeToml(fence));
+      expect(next(fence)).toMatchObject({ language: 'text', info: '' });
+      expect(formatProblems(generation.problems, directory)).toBe(next(fence).text);
+      expect(generation.problems.length).toBeGreaterThan(0);
     },
   );
-
-  test.each(found('toml', /\bwrong$/))('line %i: the loader reports the documented problems', async (_, fence) => {
-    const { generation, directory } = await loaded(tomlOf(fence));
-    expect(next(fence)).toMatchObject({ language: 'text', info: '' });
-    expect(linesOf(generation.problems, directory)).toBe(next(fence).text);
-    expect(generation.problems.length).toBeGreaterThan(0);
-  });
 
   test.each(found('toml', /\bfails\b/))('line %i: confetd fails as documented', async (_, fence) => {
     const directory = scratch();
@@ -85,17 +85,17 @@ describe('examples', () => {
       'keys.yaml': 'app: {port: "8080"}\n',
       'templates/app.tmpl': 'port {{getv "/app/port"}}\n',
       'out/app.conf': 'before\n',
-      'conf.d/app.toml': tomlOf(fence).replaceAll(HERE, directory),
+      'conf.d/app.toml': completeToml(fence).replaceAll(HERE, directory),
       ...files,
     });
     const strict = fence.info.endsWith('--strict') ? ['--strict'] : [];
     const args = ['--onetime', '--backend', 'file', '--file', join(directory, 'keys.yaml'), ...strict];
     const { code, stderr } = await runConfetd([...args, '--confdir', directory], { cwd: directory });
-    const said = messagesOf(stderr).replaceAll(directory, HERE);
+    const messages = extractMessages(stderr).replaceAll(directory, HERE);
     const untouched = readFileSync(join(directory, 'out/app.conf'), 'utf8') === 'before\n';
     // Messages about different files may come in any order.
     const sorted = (text: string): string => text.split('\n').toSorted().join('\n').trim();
-    expect(`exit ${code}, ${untouched ? 'untouched' : 'replaced'}\n${sorted(said)}`).toBe(
+    expect(`exit ${code}, ${untouched ? 'untouched' : 'replaced'}\n${sorted(messages)}`).toBe(
       `${expected.info}\n${sorted(expected.text)}`,
     );
   });
@@ -111,7 +111,7 @@ describe('examples', () => {
 });
 
 /** Extracts the warnings and errors from a log, without timestamps and process names. */
-function messagesOf(log: string): string {
+function extractMessages(log: string): string {
   let shown = false;
   return log
     .split('\n')
@@ -153,26 +153,23 @@ function fileWith(table: string, keys: Readonly<Record<string, string>> = {}): s
   return `${head}${lines.join('')}${tail}`;
 }
 
-async function problemsOf(table: string, keys: Readonly<Record<string, string>>): Promise<string> {
-  const { generation, directory } = await loaded(fileWith(table, keys));
-  return linesOf(generation.problems, directory);
+async function loadProblems(table: string, keys: Readonly<Record<string, string>>): Promise<string> {
+  const { generation, directory } = await loadToml(fileWith(table, keys));
+  return formatProblems(generation.problems, directory);
 }
 
 /** Extracts the known keys of a table from the loader's error for an unknown one. */
 async function knownKeys(table: string): Promise<readonly string[]> {
-  const said = await problemsOf(table, { nobody_has_this_key: '1' });
-  const [, list = ''] = /unknown key nobody_has_this_key: known keys are (.*)$/m.exec(said) ?? [];
+  const messages = await loadProblems(table, { nobody_has_this_key: '1' });
+  const [, list = ''] = /unknown key nobody_has_this_key: known keys are (.*)$/m.exec(messages) ?? [];
   return list.split(', ');
 }
 
 describe('keys', () => {
-  test.each(Object.keys(TABLES))(
-    'the page documents exactly the keys of %s',
-    async (table) => {
-      const documented = entries.filter((entry) => entry.table === table).map(({ key }) => key);
-      expect(documented.toSorted()).toEqual([...(await knownKeys(table))].toSorted());
-    },
-  );
+  test.each(Object.keys(TABLES))('the page documents exactly the keys of %s', async (table) => {
+    const documented = entries.filter((entry) => entry.table === table).map(({ key }) => key);
+    expect(documented.toSorted()).toEqual([...(await knownKeys(table))].toSorted());
+  });
 
   /** The loader's error for a value of the wrong type, by documented type. */
   const EXPECTED: Readonly<Record<string, RegExp>> = {
@@ -192,10 +189,10 @@ describe('keys', () => {
   test.each(entries.map((entry) => [entry.table, entry.key, entry] as const))(
     '%s: %s has the documented type',
     async (table, key, { type }) => {
-      const said = await problemsOf(table, { [key]: '1979-05-27' });
+      const messages = await loadProblems(table, { [key]: '1979-05-27' });
       const choices = type.match(/`"\w+"`/g)?.map((choice) => choice.slice(1, -1));
-      if (choices === undefined) expect(said).toMatch(EXPECTED[type] ?? /^$/);
-      else expect(said).toContain(`expected ${choices.join(' or ')}`);
+      if (choices === undefined) expect(messages).toMatch(EXPECTED[type] ?? /^$/);
+      else expect(messages).toContain(`expected ${choices.join(' or ')}`);
     },
   );
 });
@@ -238,7 +235,7 @@ const FIELDS: Readonly<Record<string, (resource: Resource) => unknown>> = {
 };
 
 /** Formats a default as the page does. */
-function written(value: unknown): string {
+function formatDefault(value: unknown): string {
   if (value === undefined) return 'unset';
   if (typeof value === 'object' && value !== null && 'ms' in value)
     return `\`"${Number(value.ms) / 1000}s"\``;
@@ -246,7 +243,7 @@ function written(value: unknown): string {
 }
 
 async function onlyResource(toml: string): Promise<Resource> {
-  const [resource] = (await loaded(toml)).generation.resources;
+  const [resource] = (await loadToml(toml)).generation.resources;
   if (resource === undefined) throw new Error('it makes no resource');
   return resource;
 }
@@ -264,20 +261,20 @@ test('the overview table lists every key that has an entry', () => {
 
 describe('defaults', () => {
   const plain = entries.filter(
-    ({ key, table, unsaid }) =>
-      (table === 'template' || table === 'group') && key in FIELDS && unsaid !== 'required',
+    ({ key, table, defaultValue }) =>
+      (table === 'template' || table === 'group') && key in FIELDS && defaultValue !== 'required',
   );
 
   test.each(plain.map((entry) => [entry.table, entry.key, entry] as const))(
     '%s: %s has the documented default',
-    async (table, key, { unsaid }) => {
+    async (table, key, { defaultValue }) => {
       const resource = await onlyResource(fileWith(table));
-      expect(unsaid).toBe(written(FIELDS[key]?.(resource)));
+      expect(defaultValue).toBe(formatDefault(FIELDS[key]?.(resource)));
     },
   );
 
   test('required keys are reported when they are missing', async () => {
-    const required = entries.filter(({ unsaid }) => unsaid === 'required');
+    const required = entries.filter(({ defaultValue }) => defaultValue === 'required');
     expect(required.map(({ table, key }) => `${table}.${key}`)).toEqual([
       'template.src',
       'template.dest',
@@ -286,14 +283,14 @@ describe('defaults', () => {
       'register.key',
       'register.value',
     ]);
-    const { generation, directory } = await loaded('[template]\nwait = {}\n[[hook]]\n[[register]]\n');
-    const said = linesOf(generation.problems, directory);
-    for (const { key } of required) expect(said).toMatch(new RegExp(`${key} is missing|has no ${key}`));
+    const { generation, directory } = await loadToml('[template]\nwait = {}\n[[hook]]\n[[register]]\n');
+    const messages = formatProblems(generation.problems, directory);
+    for (const { key } of required) expect(messages).toMatch(new RegExp(`${key} is missing|has no ${key}`));
   });
 
   test('defaults that depend on other settings', async () => {
-    const rest = entries.filter((entry) => !plain.includes(entry) && entry.unsaid !== 'required');
-    expect(rest.map(({ table, key, unsaid }) => [`${table}.${key}`, unsaid])).toEqual([
+    const rest = entries.filter((entry) => !plain.includes(entry) && entry.defaultValue !== 'required');
+    expect(rest.map(({ table, key, defaultValue }) => [`${table}.${key}`, defaultValue])).toEqual([
       ['root.template', 'none'],
       ['group.template', 'none'],
       ['template.sensitive', 'unset'],
@@ -315,7 +312,7 @@ describe('defaults', () => {
       ['register.ttl', '`"10s"`'],
       ['register.probe_interval', '`"2s"`'],
     ]);
-    const [register] = (await loaded(fileWith('register'))).generation.registers;
+    const [register] = (await loadToml(fileWith('register'))).generation.registers;
     expect(register).toMatchObject({ key: '/a', ttl: 10, probe: undefined, checkIntervalMs: 2_000 });
     const prefixed = { env: {}, prefix: '/global' };
     const directory = scratch();
@@ -326,7 +323,7 @@ describe('defaults', () => {
     const { resources, hooks } = await load(directory, prefixed);
     expect(resources[0]).toMatchObject({ prefix: '/global', wait: { minMs: 2000, maxMs: 8000 } });
     expect(hooks[0]).toMatchObject({ prefix: '/global', timeoutMs: 60_000 });
-    const [hook] = (await loaded(fileWith('hook'))).generation.hooks;
+    const [hook] = (await loadToml(fileWith('hook'))).generation.hooks;
     expect(hook).toMatchObject({ prefix: '', subtrees: [''] });
     const each = await onlyResource(
       '[template]\nsrc = "a"\ndest = "/srv/out/{{name}}"\nfor_each = "/sites/*"\n',
@@ -340,10 +337,10 @@ describe('defaults', () => {
 describe('[exec]', () => {
   const section = markdown.slice(markdown.indexOf('## A supervised command'));
   const rows = [...section.matchAll(/^\| `(\w+)` \| (\w+) \| (.*?) \| (.+) \|$/gm)].map(
-    ([, key, type, unsaid]) => [key, type, unsaid],
+    ([, key, type, defaultValue]) => [key, type, defaultValue],
   );
 
-  function fieldsOf(toml: string): { readonly fields: Fields; readonly problems: Problem[] } {
+  function parseExec(toml: string): { readonly fields: Fields; readonly problems: Problem[] } {
     const { table } = parseToml(toml);
     const problems: Problem[] = [];
     const root = new Fields(table ?? {}, [], 'confd.toml', new Positions(toml), problems);
@@ -357,12 +354,12 @@ describe('[exec]', () => {
     const exec = rows.slice(0, 5);
     expect(exec).toEqual([
       ['command', 'command', 'required, unless given after `--`'],
-      ['reload_signal', 'text', written(reloadSignal)],
-      ['kill_signal', 'text', written(killSignal)],
-      ['kill_timeout', 'duration', written({ ms: killTimeoutMs })],
-      ['splay', 'duration', written({ ms: splayMs })],
+      ['reload_signal', 'text', formatDefault(reloadSignal)],
+      ['kill_signal', 'text', formatDefault(killSignal)],
+      ['kill_timeout', 'duration', formatDefault({ ms: killTimeoutMs })],
+      ['splay', 'duration', formatDefault({ ms: splayMs })],
     ]);
-    const { fields, problems } = fieldsOf('[exec]\nnobody_has_this_key = 1\n');
+    const { fields, problems } = parseExec('[exec]\nnobody_has_this_key = 1\n');
     readExec(fields, ['true']);
     expect(problems[0]?.message).toBe(
       `unknown key nobody_has_this_key: known keys are ${exec.map(([key]) => key).join(', ')}`,
@@ -371,7 +368,7 @@ describe('[exec]', () => {
 
   test('the example is valid', () => {
     const [[, fence] = []] = found('toml', /^confd\.toml$/);
-    const { fields, problems } = fieldsOf(fence?.text ?? '');
+    const { fields, problems } = parseExec(fence?.text ?? '');
     expect(readExec(fields)).toMatchObject({ reloadSignal: 'SIGHUP', killTimeoutMs: 10_000 });
     expect(problems).toEqual([]);
   });

@@ -40,20 +40,20 @@ function row(recipe: Recipe): string {
     recipe.title,
     `[\`${recipe.name}\`](#${recipe.name})`,
     check === undefined ? '' : code(substitute(check, { src: 'FILE', dest: 'FILE' }), recipe.programs),
-    reloadOf(filled),
-    proofOf(filled),
+    describeReload(filled),
+    describeProof(filled),
     recipe.limits,
     recipe.tested.join(', '),
   ]);
 }
 
-function reloadOf({ spec: { reload, programs } }: FilledRecipe): string {
+function describeReload({ spec: { reload, programs } }: FilledRecipe): string {
   if (reload === undefined) return 'notices a change by itself';
   if (reload === 'restart') return 'restart';
   return 'signal' in reload ? reload.signal : code(reload.command, programs);
 }
 
-function proofOf({ spec: { proof, reload, programs } }: FilledRecipe): string {
+function describeProof({ spec: { proof, reload, programs } }: FilledRecipe): string {
   switch (proof.type) {
     case 'exit':
       return reload === 'restart' ? 'it runs after the restart' : 'exit code of the reload';
@@ -66,13 +66,13 @@ function proofOf({ spec: { proof, reload, programs } }: FilledRecipe): string {
     case 'haproxy':
       return "the master process's count of reloads";
     case 'query':
-      return `${questionOf(proof.query, programs)} reports the reload`;
+      return `${describeQuery(proof.query, programs)} reports the reload`;
   }
 }
 
-function questionOf(ask: ProofQuery, programs: readonly string[]): string {
-  if ('command' in ask) return code(ask.command, programs);
-  return 'http' in ask ? `\`${ask.http}\`` : `\`${ask.send}\` on \`${ask.socket}\``;
+function describeQuery(query: ProofQuery, programs: readonly string[]): string {
+  if ('command' in query) return code(query.command, programs);
+  return 'http' in query ? `\`${query.http}\`` : `\`${query.send}\` on \`${query.socket}\``;
 }
 
 /** A script is named by its first line if that is a comment, and otherwise by the service's program in it. */
@@ -80,7 +80,7 @@ function code(spec: CommandSpec, programs: readonly string[]): string {
   const text = commandText(spec).trim();
   const [, name] = /^# (.*)\n/.exec(text) ?? [];
   if (name !== undefined || !/[\n|;{]/.test(text)) return `\`${name ?? text}\``;
-  const program = programs.find((one) => text.includes(one));
+  const program = programs.find((candidate) => text.includes(candidate));
   return program === undefined ? 'a script' : `a script with \`${program}\``;
 }
 

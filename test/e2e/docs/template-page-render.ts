@@ -19,7 +19,7 @@ function fenced(info: string): string {
   return `${fence.lines.join('\n')}\n`;
 }
 
-export const keys = keysOf(fenced('yaml keys.yaml'));
+export const keys = parseKeys(fenced('yaml keys.yaml'));
 const host = parse(fenced('yaml host.yaml')) as {
   readonly time: string;
   readonly hostname: string;
@@ -31,7 +31,7 @@ const host = parse(fenced('yaml host.yaml')) as {
   readonly files: Record<string, string>;
 };
 
-function keysOf(yaml: string): Record<string, string> {
+function parseKeys(yaml: string): Record<string, string> {
   const flat = new Map<string, string>();
   flatten(parse(yaml), flat);
   return Object.fromEntries(flat);
@@ -40,10 +40,10 @@ function keysOf(yaml: string): Record<string, string> {
 /** Resolves lookups from the page's fictional host instead of this machine. */
 class PageHost implements Resolver {
   async resolve<T extends Lookup['type']>(lookup: Lookup & { type: T }): Promise<LookupResults[T]> {
-    return this.#answer(lookup) as LookupResults[T];
+    return this.#result(lookup) as LookupResults[T];
   }
 
-  #answer(lookup: Lookup): LookupResults[Lookup['type']] {
+  #result(lookup: Lookup): LookupResults[Lookup['type']] {
     switch (lookup.type) {
       case 'address':
         return this.#found(host.addresses[lookup.host] ?? []);
@@ -63,9 +63,9 @@ class PageHost implements Resolver {
     }
   }
 
-  #found(answer: readonly string[] | string): readonly string[] {
-    if (typeof answer === 'string') throw new Error(answer);
-    return answer;
+  #found(result: readonly string[] | string): readonly string[] {
+    if (typeof result === 'string') throw new Error(result);
+    return result;
   }
 }
 
@@ -93,7 +93,7 @@ export async function render(
 }
 
 /** Builds the render setup for an info string such as `text missing_key = "zero"`, which sets a key of the resource. */
-export function worldOf(info: string): RenderSetup {
+export function renderSetup(info: string): RenderSetup {
   const setup = { keys, env: host.environment };
   const [, key, value] = /^text (\w+) = "(.*)"$/.exec(info) ?? [];
   if (info === '') return setup;

@@ -9,7 +9,7 @@ import { BUILT_IN_DEFAULTS } from '../../../src/render/confdir/reloading.js';
 import { DEFAULT_PASS } from '../../../src/render/engine/pass/context.js';
 import { peer } from '../../support/peers.js';
 import type { Language } from './template-page.js';
-import { files, keys, markdown, page, render, worldOf } from './template-page-render.js';
+import { files, keys, markdown, page, render, renderSetup } from './template-page-render.js';
 
 /** Returns the value in a row of the table of limits. */
 function limit(what: string): string {
@@ -80,9 +80,9 @@ describe('a template at a documented limit renders, and one just above it is rej
     ],
     ['bytes', 'go', (over) => ({ source: times(mebibytes * 1024 * 1024 + over, 'x') })],
     ['bytes', 'hbs', (over) => ({ source: times(mebibytes * 1024 * 1024 + over, 'x') })],
-  ])('%s, in %s', async (_, language, made) => {
+  ])('%s, in %s', async (_, language, build) => {
     const rendered = (over: number): Promise<string> => {
-      const { source, others = {} } = made(over);
+      const { source, others = {} } = build(over);
       return render(language, source, { keys: {}, maxBytes: 1 << 26 }, others);
     };
     expect(await rendered(0)).toContain('x');
@@ -123,8 +123,8 @@ describe('the complete example files', () => {
     }
   });
 
-  test.each(complete)('%s renders as documented', async (name, wanted) => {
-    expect(await render(languageOf(name), source(name), worldOf(''))).toBe(wanted);
+  test.each(complete)('%s renders as documented', async (name, expected) => {
+    expect(await render(languageOf(name), source(name), renderSetup(''))).toBe(expected);
   });
 
   test.each(complete.map(([name]) => name).filter((name) => name.endsWith('.hbs')))(
@@ -136,14 +136,17 @@ describe('the complete example files', () => {
     },
   );
 
-  test.skipIf(!existsSync('/bin/sh'))('a shell that sources app.env gets the values in the store', async () => {
-    const path = join(directory, 'app.env');
-    await writeFile(path, await render('hbs', source('app.env.hbs'), worldOf('')));
-    const names = Object.keys(keys).filter((key) => key.startsWith('/app/'));
-    const script = names.map((key) => `printf '%s\\0' "$APP_${key.slice(5).toUpperCase()}"`).join(';');
-    const { stdout } = await run('/bin/sh', ['-c', `. ${path}; ${script}`], { env: {} });
-    expect(stdout.split('\0').slice(0, -1)).toEqual(names.map((key) => keys[key]));
-  });
+  test.skipIf(!existsSync('/bin/sh'))(
+    'a shell that sources app.env gets the values in the store',
+    async () => {
+      const path = join(directory, 'app.env');
+      await writeFile(path, await render('hbs', source('app.env.hbs'), renderSetup('')));
+      const names = Object.keys(keys).filter((key) => key.startsWith('/app/'));
+      const script = names.map((key) => `printf '%s\\0' "$APP_${key.slice(5).toUpperCase()}"`).join(';');
+      const { stdout } = await run('/bin/sh', ['-c', `. ${path}; ${script}`], { env: {} });
+      expect(stdout.split('\0').slice(0, -1)).toEqual(names.map((key) => keys[key]));
+    },
+  );
 
   const stores = [
     ["the page's", keys],

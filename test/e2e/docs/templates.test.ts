@@ -7,11 +7,11 @@ import { helperNames } from '../../../src/render/template/engines/handlebars/hel
 import { functions } from '../../../src/render/template/functions/registry.js';
 import { renderError } from '../../unit/render/template/support.js';
 import { blockNames, type Entry, type Example, type Language, signatures } from './template-page.js';
-import { markdown, page, render, worldOf } from './template-page-render.js';
+import { markdown, page, render, renderSetup } from './template-page-render.js';
 
 async function outcome(language: Language, text: string, { info }: Example): Promise<Example['outcome']> {
   try {
-    return { type: 'out', text: await render(language, text, worldOf(info)) };
+    return { type: 'out', text: await render(language, text, renderSetup(info)) };
   } catch (error) {
     return { type: 'err', text: error instanceof Error ? error.message : String(error) };
   }
@@ -23,15 +23,15 @@ describe('every example in docs/templates.md renders as documented', () => {
   );
   test.each(cases)('line %i, %s: %s', async (_, language, text, example) => {
     const got = await outcome(language, text, example);
-    const { type, text: wanted } = example.outcome;
+    const { type, text: expected } = example.outcome;
     // The page shows only the end of an error, without the file and position.
-    if (type === 'err' && got.type === 'err' && got.text.endsWith(`: ${wanted}`)) return;
+    if (type === 'err' && got.type === 'err' && got.text.endsWith(`: ${expected}`)) return;
     expect(got).toEqual(example.outcome);
   });
 });
 
 /** Returns the code inside a template's tags, with string literals emptied. */
-function codeOf(source: string): string {
+function extractCode(source: string): string {
   return (source.match(/\{\{.*?\}\}/gs) ?? []).join(' ').replace(/"(?:\\.|[^"\\])*"|`[^`]*`|'[^']*'/g, '""');
 }
 
@@ -107,7 +107,7 @@ describe('every function is documented', () => {
       expect(prose.trim()).not.toBe('');
       const sources = examples
         .flatMap((example) => example.sources)
-        .map(({ language, text }) => ({ language, code: codeOf(text) }));
+        .map(({ language, text }) => ({ language, code: extractCode(text) }));
       for (const { name } of signatures(heading)) {
         const called = new RegExp(`(?<![\\w"./$@])${name}(?![\\w"/])`);
         for (const [language, exists, label] of [
@@ -157,8 +157,8 @@ describe('every block and action is documented', () => {
 });
 
 test('every variable that begins with @ is on the page', async () => {
-  const sentence = await renderError('{{@nothing}}');
-  const known = sentence.slice(sentence.indexOf('there are ')).match(/@\w+/g) ?? [];
+  const errorText = await renderError('{{@nothing}}');
+  const known = errorText.slice(errorText.indexOf('there are ')).match(/@\w+/g) ?? [];
   expect(known.length).toBeGreaterThan(8);
   for (const name of known) expect(markdown).toContain(`\`${name}\``);
 });

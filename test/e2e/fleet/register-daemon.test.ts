@@ -33,23 +33,23 @@ test('a member registers its services, also with authentication, and follows cha
   const user = ['--user', 'root:secret'];
   const get = async (key: string): Promise<string> =>
     (await daemon.confetctl(...user, 'get', '--print-value-only', key)).stdout;
-  const shown = { what: () => daemon.process.output };
+  const waitOptions = { what: () => daemon.process.output };
   for (const args of [
     ['user', 'add', 'root:secret'],
     ['user', 'grant-role', 'root', 'root'],
     ['auth', 'enable'],
   ])
     expect(await daemon.confetctl(...args)).toMatchObject({ code: 0 });
-  await eventually(async () => expect(await get('/services/web/a')).toBe(`127.0.0.1:${port}\n`), shown);
+  await eventually(async () => expect(await get('/services/web/a')).toBe(`127.0.0.1:${port}\n`), waitOptions);
   const { stdout } = await daemon.confetctl(...user, 'render', 'status');
   expect(stdout).toContain('ok      /services/web/a  registered\n');
 
   await daemon.confetctl(...user, 'del', '/services/web/a');
-  await eventually(async () => expect(await get('/services/web/a')).toBe(`127.0.0.1:${port}\n`), shown);
+  await eventually(async () => expect(await get('/services/web/a')).toBe(`127.0.0.1:${port}\n`), waitOptions);
   writeFiles(directory, { 'conf.d/other.toml': register('/services/web/b') });
-  await eventually(async () => expect(await get('/services/web/b')).not.toBe(''), shown);
+  await eventually(async () => expect(await get('/services/web/b')).not.toBe(''), waitOptions);
   rmSync(join(directory, 'conf.d/other.toml'));
-  await eventually(async () => expect(await get('/services/web/b')).toBe(''), shown);
+  await eventually(async () => expect(await get('/services/web/b')).toBe(''), waitOptions);
   const history = await daemon.confetctl(...user, 'history', '/services/web/a');
   expect(history.stdout).toContain('default itself');
   await daemon.stop();
@@ -101,11 +101,11 @@ test(
       const { kvs } = await witness.call(KVService.range, request);
       return kvs.map(({ key }) => key.toString().replace('/services/web/', ''));
     };
-    const shown = { timeoutMs: 30_000, what: () => proxy.output + cluster.output };
-    await eventually(async () => expect(await names()).toEqual(['m1', 'm2', 'm3', 'proxy']), shown);
+    const waitOptions = { timeoutMs: 30_000, what: () => proxy.output + cluster.output };
+    await eventually(async () => expect(await names()).toEqual(['m1', 'm2', 'm3', 'proxy']), waitOptions);
     await dead.kill();
     const rest = ['m1', 'm2', 'm3', 'proxy'].filter((name) => name !== dead.name);
-    await eventually(async () => expect(await names()).toEqual(rest), shown);
+    await eventually(async () => expect(await names()).toEqual(rest), waitOptions);
     await proxy.end('SIGTERM');
     await cluster.close();
   },

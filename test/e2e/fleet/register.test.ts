@@ -49,7 +49,7 @@ describe('registered web servers', () => {
 
   const files = (): string =>
     ['nginx.conf', 'haproxy.cfg'].map((name) => readFileSync(join(directory, 'out', name), 'utf8')).join('');
-  const times = (port: number): number => files().split(`127.0.0.1:${port}`).length - 1;
+  const occurrences = (port: number): number => files().split(`127.0.0.1:${port}`).length - 1;
 
   /** Starts a registered server, and resolves when it is in both files. */
   async function start(name: string, ttl: number): Promise<{ child: Child; port: number; pid: number }> {
@@ -63,7 +63,7 @@ describe('registered web servers', () => {
       { cwd: directory },
     );
     const pid = Number((await child.printed(/server \d+/)).split(' ')[1]);
-    await eventually(() => expect(times(port)).toBe(2), { what: () => child.output + files() });
+    await eventually(() => expect(occurrences(port)).toBe(2), { what: () => child.output + files() });
     return { child, port, pid };
   }
 
@@ -88,28 +88,30 @@ describe('registered web servers', () => {
       cwd: ROOT,
     });
     const pid = Number((await npx.printed(/server \d+/)).split(' ')[1]);
-    await eventually(() => expect(times(port)).toBe(2));
+    await eventually(() => expect(occurrences(port)).toBe(2));
     await npx.end('SIGTERM');
-    await eventually(() => expect(times(port)).toBe(0));
+    await eventually(() => expect(occurrences(port)).toBe(0));
     await eventually(() => expect(() => process.kill(pid, 0)).toThrow('ESRCH'));
   });
 
   test('a killed server is removed at once, and the exit code reports the signal', async () => {
     const [a, b] = [await start('a', 60), await start('b', 60)];
     process.kill(a.pid, 'SIGKILL');
-    await eventually(() => expect([times(a.port), times(b.port)]).toEqual([0, 2]), { timeoutMs: 5_000 });
+    await eventually(() => expect([occurrences(a.port), occurrences(b.port)]).toEqual([0, 2]), {
+      timeoutMs: 5_000,
+    });
     expect(await a.child.exited).toEqual({ code: 137, signal: null });
     await b.child.end('SIGTERM');
   });
 
   test('a server whose host dies is removed within its TTL plus a second', async () => {
     const [a, b] = [await start('a', 3), await start('b', 3)];
-    const began = Date.now();
+    const startMs = Date.now();
     a.child.signal('SIGKILL');
     process.kill(a.pid, 'SIGKILL');
-    await eventually(() => expect(times(a.port)).toBe(0));
-    expect(Date.now() - began).toBeLessThan(4_000);
-    expect(times(b.port)).toBe(2);
+    await eventually(() => expect(occurrences(a.port)).toBe(0));
+    expect(Date.now() - startMs).toBeLessThan(4_000);
+    expect(occurrences(b.port)).toBe(2);
     await b.child.end('SIGTERM');
   });
 
@@ -117,13 +119,13 @@ describe('registered web servers', () => {
     await daemon.confetctl('put', '/services/web/c', '10.0.0.6:8001');
     const register = (value: string): Child =>
       spawnConfetctl(['--endpoints', daemon.endpoint, 'register', '/services/web/c', value, '--ttl', '60s']);
-    const refused = register('127.0.0.1:9');
-    await refused.printed(
+    const blocked = register('127.0.0.1:9');
+    await blocked.printed(
       '/services/web/c: not registered: the key has the value "10.0.0.6:8001" without a lease',
     );
     await daemon.confetctl('del', '/services/web/c');
-    await refused.printed('/services/web/c: registered');
-    await refused.end('SIGKILL');
+    await blocked.printed('/services/web/c: registered');
+    await blocked.end('SIGKILL');
     const next = register('127.0.0.1:10');
     await next.printed('/services/web/c: registered', 5_000);
     await next.end('SIGTERM');
@@ -142,17 +144,17 @@ test(
     const child = spawnConfetctl(['--endpoints', endpoints, 'register', '/a', 'b', '--ttl', '3s']);
     const request = RangeRequest.fromPartial({ key: Buffer.from('/a') });
     const read = async () => (await second.call(KVService.range, request)).kvs[0];
-    const ttlPasses = (): Promise<void> => new Promise((wake) => setTimeout(wake, 4_000));
+    const waitForTtl = (): Promise<void> => new Promise((wake) => setTimeout(wake, 4_000));
     const lastLine = (): string => child.stderr.trimEnd().split('\n').at(-1) ?? '';
     await child.printed('/a: registered');
     const before = await read();
     expect(before?.lease).toBeGreaterThan(0n);
     await leader.kill();
-    await ttlPasses();
+    await waitForTtl();
     expect(await read()).toEqual(before);
 
     third.pause();
-    await ttlPasses();
+    await waitForTtl();
     await child.until(() => lastLine().includes("the store doesn't respond"), 'the loss');
     third.resume();
     await child.until(() => lastLine() === '/a: registered', 'its return');

@@ -22,47 +22,47 @@ describe.skipIf(!canEnterMachine())(
     /** Starts a cluster, saves a snapshot on each host, and then makes an unwanted change. */
     async function clusterWithMistake(): Promise<void> {
       await lan.cluster(HOSTS);
-      await lan.type('a', 'confetctl put --wait /app/a 1');
-      await lan.each(HOSTS, page.section('### Save a snapshot from another host').block('daily'));
-      await lan.each(HOSTS, `mv /var/backups/confetd/*.db ${FILE}`);
-      const copy = await lan.type('a', `base64 ${FILE}`);
+      await lan.run('a', 'confetctl put --wait /app/a 1');
+      await lan.runOnAll(HOSTS, page.section('### Save a snapshot from another host').block('daily'));
+      await lan.runOnAll(HOSTS, `mv /var/backups/confetd/*.db ${FILE}`);
+      const copy = await lan.run('a', `base64 ${FILE}`);
       for (const host of ['b', 'c']) {
         await lan.write(host, '/home/copy', copy);
-        await lan.type(host, `base64 -d /home/copy >${FILE}`);
+        await lan.run(host, `base64 -d /home/copy >${FILE}`);
       }
       // A file is blocked only if its revision is above the store's, which host reports raise after the restore.
-      await lan.type(
+      await lan.run(
         'a',
         "curl -sS -X PUT -d value=1 'http://127.0.0.1:2379/v2/keys/later/[1-200]' >/dev/null",
       );
-      await lan.type('a', 'confetctl put --wait /app/a mistake');
-      for (const host of HOSTS) await lan.shows(host, 'cat /etc/app.conf', 'mistake ');
+      await lan.run('a', 'confetctl put --wait /app/a mistake');
+      for (const host of HOSTS) await lan.expectOutput(host, 'cat /etc/app.conf', 'mistake ');
     }
 
     test('hosts with data are restored from the snapshot, and their files are blocked until they are released', async () => {
       await clusterWithMistake();
       const check = page.section('### Check a snapshot').block('check');
-      expect(await lan.type('b', check)).toContain('| REVISION |');
+      expect(await lan.run('b', check)).toContain('| REVISION |');
       for (const step of ['stop on each host', 'restore on each host', 'start on each host'])
-        await lan.each(HOSTS, restore.block(step));
-      await lan.shows(
+        await lan.runOnAll(HOSTS, restore.block(step));
+      await lan.expectOutput(
         'a',
         restore.block('check the cluster'),
         /(.*is healthy.*\n){3}(.*started.*\n){3}(.*\n)*\/app\/a\n/,
       );
-      await lan.shows('a', 'confetctl render status', /^HELD +\/etc\/app\.conf/m);
-      expect(await lan.type('a', 'cat /etc/app.conf')).toBe('mistake \n');
-      await lan.each(HOSTS, restore.block('release on each host'));
-      for (const host of HOSTS) await lan.shows(host, 'cat /etc/app.conf', /^1 \n$/);
+      await lan.expectOutput('a', 'confetctl render status', /^HELD +\/etc\/app\.conf/m);
+      expect(await lan.run('a', 'cat /etc/app.conf')).toBe('mistake \n');
+      await lan.runOnAll(HOSTS, restore.block('release on each host'));
+      for (const host of HOSTS) await lan.expectOutput(host, 'cat /etc/app.conf', /^1 \n$/);
     });
 
     test('new hosts get the keys, their history and the files', async () => {
       await clusterWithMistake();
-      await lan.each(HOSTS, 'kill -KILL $(cat /run/confetd.pid); rm -r /var/lib/confetd /etc/app.conf');
+      await lan.runOnAll(HOSTS, 'kill -KILL $(cat /run/confetd.pid); rm -r /var/lib/confetd /etc/app.conf');
       for (const step of ['restore on each host', 'start on each host'])
-        await lan.each(HOSTS, restore.block(step));
-      for (const host of HOSTS) await lan.shows(host, 'cat /etc/app.conf', /^1 \n$/);
-      expect(await lan.type('c', 'confetctl history /app/a')).toMatch(
+        await lan.runOnAll(HOSTS, restore.block(step));
+      for (const host of HOSTS) await lan.expectOutput(host, 'cat /etc/app.conf', /^1 \n$/);
+      expect(await lan.run('c', 'confetctl history /app/a')).toMatch(
         /^\d+ {2}\S+ \S+ {2}anonymous through .+ {2}created: "1"\n$/,
       );
     });
@@ -73,22 +73,22 @@ describe.skipIf(!canEnterMachine())(
       await Promise.all(
         HOSTS.map(async (host, at) => {
           const own = `--name ${host} --initial-advertise-peer-urls http://10.0.0.${at + 1}:2380`;
-          await lan.type(host, 'systemctl stop confetd');
-          await lan.type(
+          await lan.run(host, 'systemctl stop confetd');
+          await lan.run(
             host,
             script.replace('--name a --initial-advertise-peer-urls http://10.0.0.1:2380', own),
           );
           const urls = `--listen-peer-urls http://10.0.0.${at + 1}:2380 --listen-client-urls http://127.0.0.1:2379`;
           const cluster = /--initial-cluster \S+/.exec(script)?.[0];
-          await lan.type(
+          await lan.run(
             host,
             `setsid etcd --data-dir /var/lib/etcd ${own} ${cluster} ${urls} \
             --advertise-client-urls http://127.0.0.1:2379 >/var/log/etcd.log 2>&1 </dev/null &`,
           );
         }),
       );
-      for (const host of HOSTS) await lan.shows(host, 'etcdctl get /app/a', /^\/app\/a\n1\n$/);
-      await lan.each(HOSTS, 'pkill -x etcd');
+      for (const host of HOSTS) await lan.expectOutput(host, 'etcdctl get /app/a', /^\/app\/a\n1\n$/);
+      await lan.runOnAll(HOSTS, 'pkill -x etcd');
     });
   },
 );

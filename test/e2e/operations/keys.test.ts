@@ -15,22 +15,22 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: keys', { timeout: LAN_T
   test('the author of a change can be found, and the change undone', async () => {
     const section = page.section('## Find out who changed a key');
     await lan.cluster(['a']);
-    await lan.type('a', 'confetctl put /app/a 1; confetctl put /app/b 2; confetctl del --prefix /app/a');
-    await lan.shows('a', 'cat /etc/app.conf', /^2 \n$/);
+    await lan.run('a', 'confetctl put /app/a 1; confetctl put /app/b 2; confetctl del --prefix /app/a');
+    await lan.expectOutput('a', 'cat /etc/app.conf', /^2 \n$/);
     const here = (script: string): string =>
       script
         .replace('/etc/nginx/nginx.conf', '/etc/app.conf')
         .replace('/web/servers/3', '/app/a')
         .replaceAll('/web', '/app');
-    expect(await lan.type('a', here(section.block('why')))).toMatch(
+    expect(await lan.run('a', here(section.block('why')))).toMatch(
       /^ +delete +\/app\/a +revision 4, by anonymous/m,
     );
-    const history = await lan.type('a', here(section.block('history')));
+    const history = await lan.run('a', here(section.block('history')));
     expect(history).toMatch(/^4 {2}\S+ \S+ {2}anonymous through a {2}deleted: "1"$/m);
     expect(history.match(/ through a /g)).toHaveLength(5);
     const undo = page.section('### Undo a change').block('undo').replaceAll('56', '3');
-    await lan.type('a', here(undo));
-    await lan.shows('a', 'cat /etc/app.conf', /^1 2 \n$/);
+    await lan.run('a', here(undo));
+    await lan.expectOutput('a', 'cat /etc/app.conf', /^1 2 \n$/);
   });
 
   test.each(['space', 'space with etcdctl'])(
@@ -41,14 +41,14 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: keys', { timeout: LAN_T
       await lan.cluster(['a'], 'ETCD_QUOTA_BACKEND_BYTES=500000\n');
       const fill = `value=$(head -c 100000 /dev/zero | tr '\\0' x)
       for at in 1 2 3 4 5 6 7 8 9 10; do confetctl put /old/$at "$value" || exit 0; done 2>&1`;
-      expect(await lan.type('a', fill)).toContain('database space exceeded');
-      if (block !== 'space') await lan.type('a', 'confetctl del --prefix /old/');
-      await lan.type('a', section.block(block));
-      if (block !== 'space') await lan.type('a', 'confetctl alarm disarm');
+      expect(await lan.run('a', fill)).toContain('database space exceeded');
+      if (block !== 'space') await lan.run('a', 'confetctl del --prefix /old/');
+      await lan.run('a', section.block(block));
+      if (block !== 'space') await lan.run('a', 'confetctl alarm disarm');
       const defrag = page.section('### Give space back to the disk').block('defrag');
-      expect(await lan.type('a', defrag)).toContain('Finished defragmenting etcd member');
+      expect(await lan.run('a', defrag)).toContain('Finished defragmenting etcd member');
       expect(
-        await lan.type(
+        await lan.run(
           'a',
           'confetctl put /new "$(head -c 100000 /dev/zero | tr "\\0" x)"; confetctl alarm list',
         ),
@@ -62,31 +62,31 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: keys', { timeout: LAN_T
       const section = page.section('## Moving to an external etcd cluster');
       const here = (text: string): string => text.replaceAll('10.0.0.4', '10.0.0.3');
       const url = 'http://10.0.0.3:2379';
-      await lan.type(
+      await lan.run(
         'etcd',
         `setsid etcd --data-dir /var/lib/etcd --listen-client-urls ${url} --advertise-client-urls ${url} \
         >/var/log/etcd.log 2>&1 </dev/null &`,
       );
       const hosts = ['a', 'b'];
       await lan.cluster(hosts);
-      await lan.type('a', 'confetctl put --wait /app/a 1');
-      await lan.type(
+      await lan.run('a', 'confetctl put --wait /app/a 1');
+      await lan.run(
         'a',
         `setsid ${here(section.block('copy the keys')).trim()} >/home/mirror 2>&1 </dev/null &`,
       );
       const get = `etcdctl --endpoints ${url} get --prefix /app --print-value-only`;
-      await lan.shows('etcd', get, /^1\n$/);
-      await lan.type('a', 'confetctl put --wait /app/b 2');
-      await lan.shows('etcd', get, /^1\n2\n$/);
+      await lan.expectOutput('etcd', get, /^1\n$/);
+      await lan.run('a', 'confetctl put --wait /app/b 2');
+      await lan.expectOutput('etcd', get, /^1\n2\n$/);
       for (const host of hosts) {
         await lan.append(host, here(section.block('the source')));
-        await lan.type(host, section.block('switch each host'));
-        await lan.shows(host, 'confetctl render status', /^HELD +\/etc\/app\.conf/m);
-        const released = await lan.type(host, here(section.block('release each host')));
+        await lan.run(host, section.block('switch each host'));
+        await lan.expectOutput(host, 'confetctl render status', /^HELD +\/etc\/app\.conf/m);
+        const released = await lan.run(host, here(section.block('release each host')));
         expect(released).toContain('/app/a\n\n/app/b\n');
       }
-      await lan.type('etcd', `etcdctl --endpoints ${url} put /app/c 3`);
-      for (const host of hosts) await lan.shows(host, 'cat /etc/app.conf', /^1 2 3 \n$/);
+      await lan.run('etcd', `etcdctl --endpoints ${url} put /app/c 3`);
+      for (const host of hosts) await lan.expectOutput(host, 'cat /etc/app.conf', /^1 2 3 \n$/);
     },
   );
 });

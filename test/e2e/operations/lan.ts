@@ -28,7 +28,7 @@ export class Page {
   }
 
   block(info: string): string {
-    const fence = fencesOf(this.#text).find((one) => one.info === info);
+    const fence = fencesOf(this.#text).find((candidate) => candidate.info === info);
     if (fence === undefined) throw new Error(`${this.#name} has no block "${info}"`);
     return fence.text;
   }
@@ -66,7 +66,7 @@ export class Lan {
   }
 
   /** Runs a script as root, and returns its standard output. Rejects if any command fails. */
-  async type(host: string, script: string, timeoutMs = COMMAND_TIMEOUT_MS): Promise<string> {
+  async run(host: string, script: string, timeoutMs = COMMAND_TIMEOUT_MS): Promise<string> {
     const { pid } = this.#switch;
     const first = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim();
     const enter = ['--target', first, '--mount', '--net', '--pid', '--'];
@@ -80,32 +80,32 @@ export class Lan {
   }
 
   /** Runs a script on several hosts concurrently. */
-  async each(hosts: readonly string[], script: string): Promise<readonly string[]> {
-    return await Promise.all(hosts.map((host) => this.type(host, script)));
+  async runOnAll(hosts: readonly string[], script: string): Promise<readonly string[]> {
+    return await Promise.all(hosts.map((host) => this.run(host, script)));
   }
 
   /** Retries a script until it succeeds and its output matches. */
-  async shows(host: string, script: string, expected: string | RegExp): Promise<void> {
-    await eventually(async () => expect(await this.type(host, script)).toMatch(expected), {
+  async expectOutput(host: string, script: string, expected: string | RegExp): Promise<void> {
+    await eventually(async () => expect(await this.run(host, script)).toMatch(expected), {
       timeoutMs: COMMAND_TIMEOUT_MS,
     });
   }
 
   log(host: string): Promise<string> {
-    return this.type(host, 'touch /var/log/confetd.log; tail -n 20 /var/log/confetd.log');
+    return this.run(host, 'touch /var/log/confetd.log; tail -n 20 /var/log/confetd.log');
   }
 
   async write(host: string, path: string, text: string): Promise<void> {
-    await this.type(host, `mkdir -p ${dirname(path)}; cat >${path} <<'END OF FILE'\n${text}\nEND OF FILE`);
+    await this.run(host, `mkdir -p ${dirname(path)}; cat >${path} <<'END OF FILE'\n${text}\nEND OF FILE`);
   }
 
   append(host: string, settings: string): Promise<string> {
-    return this.type(host, `cat >>/etc/default/confetd <<'END OF FILE'\n${settings}\nEND OF FILE`);
+    return this.run(host, `cat >>/etc/default/confetd <<'END OF FILE'\n${settings}\nEND OF FILE`);
   }
 
   /** Wipes a host, and gives it these settings and a resource that renders the keys under /app to /etc/app.conf. */
   async configure(host: string, settings: string): Promise<void> {
-    await this.type(
+    await this.run(
       host,
       'systemctl stop confetd; rm -rf /var/lib/confetd /var/backups/confetd/* /etc/confetd /etc/app.conf',
     );
@@ -127,6 +127,6 @@ export class Lan {
         return this.configure(host, `${settings}${more}`);
       }),
     );
-    await this.each(hosts, 'systemctl start confetd');
+    await this.runOnAll(hosts, 'systemctl start confetd');
   }
 }

@@ -17,23 +17,23 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: members', { timeout: LA
   /** Runs a script that replaces a member, and appends the output of `member add` to the new member's settings. */
   async function replace(host: string, script: string): Promise<void> {
     const at = script.indexOf('confetctl member add');
-    await lan.type('a', script.slice(0, at));
+    await lan.run('a', script.slice(0, at));
     // The request is rejected until the other members have been connected for five seconds, and this cluster is new.
-    const printed = await eventually(() => lan.type('a', script.slice(at)));
+    const printed = await eventually(() => lan.run('a', script.slice(at)));
     await lan.append(host, printed.replace(/^(?!ETCD_).*\n/gm, ''));
   }
   const replacing = page.section('### Replace one member');
 
   test('a new cluster lists its members', async () => {
-    const status = await lan.type('a', new Page('clusters.md').block('check the new cluster'));
+    const status = await lan.run('a', new Page('clusters.md').block('check the new cluster'));
     expect(status.match(/http:\/\/10\.0\.0\.\d:2379/g)).toHaveLength(3);
   });
 
   test('a rolling upgrade loses no write', async () => {
     const upgrade = page.section('## Upgrading');
-    await lan.type('a', upgrade.block('before the upgrade'));
+    await lan.run('a', upgrade.block('before the upgrade'));
     const endpoints = [1, 2, 3].map((number) => `10.0.0.${number}:2379`).join();
-    const writer = lan.type(
+    const writer = lan.run(
       'b',
       `at=0
       until [ -e /home/done ]; do at=$((at + 1)); confetctl --endpoints ${endpoints} put /app/a $at >/dev/null; done
@@ -41,51 +41,51 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: members', { timeout: LA
       LAN_TEST_TIMEOUT_MS,
     );
     for (const host of HOSTS) {
-      await lan.type(host, upgrade.block('upgrade'));
-      const checked = await lan.type(host, upgrade.block('after each host'));
+      await lan.run(host, upgrade.block('upgrade'));
+      const checked = await lan.run(host, upgrade.block('after each host'));
       expect(checked.match(/is healthy/g)).toHaveLength(3);
       expect(checked).toMatch(/^ok +\/etc\/app\.conf/m);
     }
-    await lan.type('b', 'touch /home/done');
+    await lan.run('b', 'touch /home/done');
     const last = (await writer).trim();
-    for (const host of HOSTS) await lan.shows(host, 'cat /etc/app.conf', `${last} `);
+    for (const host of HOSTS) await lan.expectOutput(host, 'cat /etc/app.conf', `${last} `);
   });
 
   test('a member with a stale copy of its data explains what to do, and can be replaced', async () => {
-    await lan.type('c', 'systemctl stop confetd; cp -a /var/lib/confetd /home/copy; systemctl start confetd');
-    await lan.type('a', 'confetctl put --wait /app/a new');
-    await lan.type('c', 'systemctl stop confetd; rm -r /var/lib/confetd; mv /home/copy /var/lib/confetd');
-    await expect(lan.type('c', 'systemctl start confetd')).rejects.toThrow(
+    await lan.run('c', 'systemctl stop confetd; cp -a /var/lib/confetd /home/copy; systemctl start confetd');
+    await lan.run('a', 'confetctl put --wait /app/a new');
+    await lan.run('c', 'systemctl stop confetd; rm -r /var/lib/confetd; mv /home/copy /var/lib/confetd');
+    await expect(lan.run('c', 'systemctl start confetd')).rejects.toThrow(
       /^confetd: the data directory is older than what this member .*member remove/m,
     );
     await replace('c', replacing.block('on a'));
-    expect(await lan.type('c', replacing.block('on c'))).toContain('http://10.0.0.3:2379');
-    await lan.shows('c', 'cat /etc/app.conf', 'new ');
+    expect(await lan.run('c', replacing.block('on c'))).toContain('http://10.0.0.3:2379');
+    await lan.expectOutput('c', 'cat /etc/app.conf', 'new ');
   });
 
   test('after the loss of quorum, one member continues alone at a new address, and others can be added', async () => {
-    await lan.type('a', 'confetctl put --wait /app/a kept');
-    await lan.each(['b', 'c'], 'kill -KILL $(cat /run/confetd.pid); rm -r /var/lib/confetd');
-    await lan.shows('a', 'journalctl -u confetd', 'no leader: writes fail');
+    await lan.run('a', 'confetctl put --wait /app/a kept');
+    await lan.runOnAll(['b', 'c'], 'kill -KILL $(cat /run/confetd.pid); rm -r /var/lib/confetd');
+    await lan.expectOutput('a', 'journalctl -u confetd', 'no leader: writes fail');
     await lan.append(
       'a',
       'ETCD_LISTEN_PEER_URLS=http://10.0.0.1:2480\nETCD_INITIAL_ADVERTISE_PEER_URLS=http://10.0.0.1:2480',
     );
-    await lan.type('a', page.section('### Go on after the majority is lost').block('on a'));
-    expect(await lan.type('a', 'confetctl member list')).toMatch(
+    await lan.run('a', page.section('### Go on after the majority is lost').block('on a'));
+    expect(await lan.run('a', 'confetctl member list')).toMatch(
       /^\w+, started, a, http:\/\/10.0.0.1:2480, .*\n$/,
     );
 
     const add = replacing.block('on a').replace(/^(ID=.*|.*member remove.*)\n/gm, '');
     await replace('c', add);
-    await lan.type('c', 'systemctl start confetd');
+    await lan.run('c', 'systemctl start confetd');
     // The cluster is forced only once: the next start keeps the members that were added since.
-    await lan.type('a', 'systemctl restart confetd');
-    await lan.shows(
+    await lan.run('a', 'systemctl restart confetd');
+    await lan.expectOutput(
       'a',
       'confetctl member list',
       /^\w+, started, a.*\n\w+, started, c|^\w+, started, c.*\n\w+, started, a/,
     );
-    await lan.shows('c', 'cat /etc/app.conf', 'kept ');
+    await lan.expectOutput('c', 'cat /etc/app.conf', 'kept ');
   });
 });

@@ -17,7 +17,7 @@ test('docs/clusters.md: three members on one machine render each put', {
     const command = `${definition.replace('&& node', '&& exec node')}member ${name} 127.0.0.${at + 1}`;
     return new Child('bash', ['-c', command.replaceAll('127.0.0.', `${network}.`)], { cwd: root });
   });
-  const patience = {
+  const waitOptions = {
     timeoutMs: 60_000,
     what: (): string => hosts.map(({ output }) => output.slice(-2_000)).join('\n---\n'),
   };
@@ -26,9 +26,13 @@ test('docs/clusters.md: three members on one machine render each put', {
     await eventually(async () => {
       const { code } = await confetctl(['put', '/services/web/a', value], { env: { ETCDCTL_ENDPOINTS } });
       expect(code).toBe(0);
-    }, patience);
+    }, waitOptions);
     for (const name of names)
-      await waitForFile(join(root, 'out', name, 'out/nginx.conf'), (text) => text.includes(value), patience);
+      await waitForFile(
+        join(root, 'out', name, 'out/nginx.conf'),
+        (text) => text.includes(value),
+        waitOptions,
+      );
   };
   await rendered('127.0.0.9:8001', 'a', 'b', 'c');
   await hosts[0]?.end('SIGKILL');

@@ -7,7 +7,7 @@ import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 describe('confetd --diff', () => {
   const noop = (directory: string, ...args: readonly string[]): Promise<Result> =>
     runConfetd(['file', '--file', 'keys.yaml', '--confdir', directory, ...args], { cwd: directory });
-  const directoryOf = (): string => {
+  const createConfdir = (): string => {
     const directory = scratch();
     writeFiles(directory, {
       'templates/app.tmpl': '{{range gets "/*"}}{{base .Key}}={{.Value}}\n{{end}}',
@@ -19,7 +19,7 @@ describe('confetd --diff', () => {
   };
 
   test('implies --noop; --diff-context and --color control the format', async () => {
-    const directory = directoryOf();
+    const directory = createConfdir();
     const whole = await noop(directory, '--diff');
     expect([whole.code, whole.stdout]).toEqual([
       0,
@@ -27,13 +27,13 @@ describe('confetd --diff', () => {
     ]);
     const bare = await noop(directory, '--onetime', '--noop', '--diff-context', '0');
     expect(bare.stdout).toContain('@@ -3,1 +3,1 @@\n-c=3\n+c=three\n');
-    const painted = await noop(directory, '--noop', '--color', 'always');
-    expect(painted.stdout).toContain('\u001b[32m+c=three\u001b[39m\n');
+    const colored = await noop(directory, '--noop', '--color', 'always');
+    expect(colored.stdout).toContain('\u001b[32m+c=three\u001b[39m\n');
     expect(readFileSync(join(directory, 'app.out'), 'utf8')).toBe('a=1\nb=2\nc=3\nd=4\n');
   });
 
   test('noop in confd.toml writes nothing either, logs confd’s line, and exits 1 if a file fails', async () => {
-    const directory = directoryOf();
+    const directory = createConfdir();
     writeFiles(directory, {
       'confd.toml': 'noop = true\n',
       'templates/bad.tmpl': '{{getv "/none"}}',

@@ -59,8 +59,8 @@ describe('confetd render --mock', () => {
 
   test('--color always colors the output, which a pipe otherwise doesn’t get', async () => {
     const directory = confdir();
-    const painted = await render(directory, '--mock', 'keys.yaml', '--diff', '--color', 'always', 'app.out');
-    expect(painted.stdout).toContain('\u001b[32m+port=80\u001b[39m');
+    const colored = await render(directory, '--mock', 'keys.yaml', '--diff', '--color', 'always', 'app.out');
+    expect(colored.stdout).toContain('\u001b[32m+port=80\u001b[39m');
     const piped = await render(directory, '--mock', 'keys.yaml', '--diff', 'app.out');
     expect(piped.stdout).toContain('\n+port=80\n');
     expect(piped.stdout).not.toContain('\u001b');

@@ -1,13 +1,13 @@
-import { askHttp } from './query.js';
-import { trial } from './recipe-suite.js';
+import { queryHttp } from './query.js';
+import { describeRecipe } from './recipe-suite.js';
 
-trial({
+describeRecipe({
   recipe: 'nginx',
   program: 'nginx',
   prepare: ({ directory, file, program }) => ({
     settings: { config: file, pid_file: `${directory}/nginx.pid`, log_file: `${directory}/error.log` },
     start: [program, '-c', file, '-g', 'daemon off;'],
-    config: ({ answer, port, include }) => `
+    config: ({ serial, port, include }) => `
 worker_processes 2;
 pid ${directory}/nginx.pid;
 error_log ${directory}/error.log;
@@ -22,10 +22,10 @@ http {
   ${include === undefined ? '' : `include ${include};`}
   server {
     listen 127.0.0.1:${port};
-    return 200 ${answer};
+    return 200 ${serial};
   }
 }
 `,
-    ask: askHttp,
+    query: queryHttp,
   }),
 });

@@ -5,7 +5,7 @@ import { onTestFinished } from 'vitest';
 import { claimPort } from '../../support/daemon.js';
 
 /** Occupies a loopback port for TCP and UDP until the end of the test, and returns it. */
-export async function takenPort(): Promise<number> {
+export async function occupyPort(): Promise<number> {
   const port = await claimPort();
   const server = createServer((socket) => socket.destroy());
   server.listen(port, '127.0.0.1');

@@ -1,30 +1,30 @@
-const PAUSE_MS = 20;
+const POLL_INTERVAL_MS = 20;
 
 /** Polls a service while `action` runs, and returns the longest interval without a successful response. */
 export async function longestOutage<T>(
-  ask: () => Promise<void>,
+  query: () => Promise<void>,
   action: () => Promise<T>,
 ): Promise<{ readonly result: T; readonly outageMs: number }> {
   let isDone = false;
-  let lastGood = Date.now();
+  let lastSuccessMs = Date.now();
   let outageMs = 0;
-  const asking = async (): Promise<void> => {
+  const poll = async (): Promise<void> => {
     while (!isDone) {
-      const began = Date.now();
-      await ask().then(
+      const startMs = Date.now();
+      await query().then(
         () => {
-          outageMs = Math.max(outageMs, began - lastGood);
-          lastGood = began;
+          outageMs = Math.max(outageMs, startMs - lastSuccessMs);
+          lastSuccessMs = startMs;
         },
         () => {},
       );
-      await new Promise((wake) => setTimeout(wake, PAUSE_MS));
+      await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
     }
   };
-  const asked = asking();
+  const polling = poll();
   const result = await action().finally(() => {
     isDone = true;
   });
-  await asked;
-  return { result, outageMs: Math.max(outageMs, Date.now() - lastGood) };
+  await polling;
+  return { result, outageMs: Math.max(outageMs, Date.now() - lastSuccessMs) };
 }

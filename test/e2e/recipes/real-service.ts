@@ -16,13 +16,13 @@ export interface RealService {
   readonly harmless?: readonly BadChange[];
   /** Set if changing the port needs a restart, which the recipe rejects as too disruptive. */
   readonly keepsPort?: true;
-  prepare(place: Place): Setup | Promise<Setup>;
+  prepare(context: ServiceContext): Setup | Promise<Setup>;
 }
 
-export type BadChange = 'syntax error' | 'missing include' | 'taken port';
+export type BadChange = 'syntax error' | 'missing include' | 'port in use';
 
 /** The files and port that a test allocates for a daemon. */
-export interface Place {
+export interface ServiceContext {
   /** A new directory that every user may read. */
   readonly directory: string;
   /** The file in it that confetd writes. */
@@ -39,14 +39,14 @@ export interface Setup {
   /** Command that runs the daemon in the foreground. */
   readonly start: readonly [program: string, ...args: string[]];
   /** Returns the contents of the configuration file. */
-  config(wanted: Wanted): string;
+  config(parameters: ConfigParameters): string;
   /** Queries the daemon on this port for the serial number of its configuration. Rejects if it doesn't respond. */
-  ask(port: number): Promise<number>;
+  query(port: number): Promise<number>;
 }
 
-export interface Wanted {
+export interface ConfigParameters {
   /** A number from 1 to 250 that identifies the configuration in the daemon's responses. */
-  readonly answer: number;
+  readonly serial: number;
   readonly port: number;
   /** Path of another file to include. */
   readonly include?: string;

@@ -10,13 +10,13 @@ import { Daemon, runConfetd, scratch, waitForFile, writeFiles } from '../../supp
 import { startEtcd } from '../../support/etcd.js';
 import { peer } from '../../support/peers.js';
 
-interface Bad {
+interface BadInput {
   /** The lines of the resource's [template] table. Alternatively, `file` is the whole file in conf.d. */
   readonly lines?: readonly string[];
   readonly file?: string | Buffer;
   readonly templates?: Readonly<Record<string, string | Buffer>>;
   /** The expected error, with file, position and cause. */
-  readonly told: RegExp;
+  readonly expected: RegExp;
 }
 
 const servers: ReturnType<typeof createServer>[] = [];
@@ -25,7 +25,7 @@ afterAll(() => {
 });
 
 /** Writes one resource for each kind of invalid input, next to a valid one. */
-async function badDirectory(directory: string): Promise<Readonly<Record<string, Bad>>> {
+async function badDirectory(directory: string): Promise<Readonly<Record<string, BadInput>>> {
   const out = (name: string) => `dest = "${directory}/out/${name}"`;
   mkdirSync(join(directory, 'out/a-directory'), { recursive: true });
   mkdirSync(join(directory, 'real'));
@@ -37,106 +37,109 @@ async function badDirectory(directory: string): Promise<Readonly<Record<string, 
   await new Promise<void>((resolve) => {
     server.listen(join(directory, 'out/a-socket'), resolve);
   });
-  const bad: Record<string, Bad> = {
+  const bad: Record<string, BadInput> = {
     'recursion-go': {
       lines: ['src = "r.tmpl"', out('recursion-go')],
       templates: { 'r.tmpl': '{{define "r"}}\n{{template "r" .}}{{end}}{{template "r" .}}' },
-      told: /template: r\.tmpl:2:11: executing "r" at <\{\{template "r" \.\}\}>: exceeded maximum template depth \(500\)/,
+      expected:
+        /template: r\.tmpl:2:11: executing "r" at <\{\{template "r" \.\}\}>: exceeded maximum template depth \(500\)/,
     },
     'recursion-hbs': {
       lines: ['src = "r.hbs"', out('recursion-hbs')],
       templates: { 'r.hbs': 'x\n{{> r}}' },
-      told: /r\.hbs:2:\d+: .*(?:itself|nested partials)/,
+      expected: /r\.hbs:2:\d+: .*(?:itself|nested partials)/,
     },
     'include-cycle': {
       lines: ['src = "ia.tmpl"', out('include-cycle')],
       templates: { 'ia.tmpl': '{{include "ib.tmpl"}}', 'ib.tmpl': '{{include (print "ia" ".tmpl")}}' },
-      told: /ib\.tmpl:1:2: .*include cycle detected: ia\.tmpl is already being processed/,
+      expected: /ib\.tmpl:1:2: .*include cycle detected: ia\.tmpl is already being processed/,
     },
     'partial-cycle': {
       lines: ['src = "pa.hbs"', out('partial-cycle')],
       templates: { 'pa.hbs': '{{> pb}}', 'pb.hbs': '{{> pa}}' },
-      told: /p[ab]\.hbs:1:\d+: .*(?:itself|nested partials)/,
+      expected: /p[ab]\.hbs:1:\d+: .*(?:itself|nested partials)/,
     },
     'not-utf8-go': {
       lines: ['src = "latin1.tmpl"', out('not-utf8-go')],
       templates: { 'latin1.tmpl': Buffer.from('one\ncaf\xe9', 'latin1') },
-      told: /latin1\.tmpl, is not UTF-8: see line 2/,
+      expected: /latin1\.tmpl, is not UTF-8: see line 2/,
     },
     'not-utf8-hbs': {
       lines: ['src = "latin1.hbs"', out('not-utf8-hbs')],
       templates: { 'latin1.hbs': Buffer.from('one\ncaf\xe9', 'latin1') },
-      told: /latin1\.hbs:2:4: not UTF-8 text/,
+      expected: /latin1\.hbs:2:4: not UTF-8 text/,
     },
     'src-outside': {
       lines: ['src = "../../etc/passwd"', out('src-outside')],
-      told: /src-outside\.toml:2:7: src = "\.\.\/\.\.\/etc\/passwd" must be a file under/,
+      expected: /src-outside\.toml:2:7: src = "\.\.\/\.\.\/etc\/passwd" must be a file under/,
     },
     'include-outside': {
       lines: ['src = "io.tmpl"', out('include-outside')],
       templates: { 'io.tmpl': '\n{{include "../x"}}' },
-      told: /io\.tmpl:2: include path "\.\.\/x" is outside template directory/,
+      expected: /io\.tmpl:2: include path "\.\.\/x" is outside template directory/,
     },
     'partial-outside': {
       lines: ['src = "po.hbs"', out('partial-outside')],
       templates: { 'po.hbs': '\n{{> ../x}}' },
-      told: /po\.hbs:2:\d+: /,
+      expected: /po\.hbs:2:\d+: /,
     },
     'src-pipe': {
       lines: ['src = "pipe.tmpl"', out('src-pipe')],
-      told: /pipe\.tmpl, can't be read: not a regular file/,
+      expected: /pipe\.tmpl, can't be read: not a regular file/,
     },
     'dest-directory': {
       lines: ['src = "good.tmpl"', out('a-directory')],
-      told: /dest-directory\.toml:1: dest \S+a-directory is not a regular file but a directory, a device, a pipe or a socket/,
+      expected:
+        /dest-directory\.toml:1: dest \S+a-directory is not a regular file but a directory, a device, a pipe or a socket/,
     },
     'dest-device': {
       lines: ['src = "good.tmpl"', 'dest = "/dev/null"'],
-      told: /dest-device\.toml:1: dest \/dev\/null is not a regular file/,
+      expected: /dest-device\.toml:1: dest \/dev\/null is not a regular file/,
     },
     'dest-pipe': {
       lines: ['src = "good.tmpl"', out('a-pipe')],
-      told: /dest-pipe\.toml:1: dest \S+a-pipe is not a regular file/,
+      expected: /dest-pipe\.toml:1: dest \S+a-pipe is not a regular file/,
     },
     'dest-socket': {
       lines: ['src = "good.tmpl"', out('a-socket')],
-      told: /dest-socket\.toml:1: dest \S+a-socket is not a regular file/,
+      expected: /dest-socket\.toml:1: dest \S+a-socket is not a regular file/,
     },
     'dest-twice': {
       lines: ['src = "good.tmpl"', `dest = "${directory}/real/one"`],
-      told: /dest-twice\.toml:1:1: dest \S+ is claimed by \S+dest-thrice\.toml:1, \S+dest-via-link\.toml:1 too/,
+      expected:
+        /dest-twice\.toml:1:1: dest \S+ is claimed by \S+dest-thrice\.toml:1, \S+dest-via-link\.toml:1 too/,
     },
     'dest-thrice': {
       lines: ['src = "good.tmpl"', out('linked-directory/one')],
-      told: /dest-thrice\.toml:1:1: dest \S+ is claimed by /,
+      expected: /dest-thrice\.toml:1:1: dest \S+ is claimed by /,
     },
     'dest-via-link': {
       lines: ['src = "good.tmpl"', out('linked-file')],
-      told: /dest-via-link\.toml:1:1: dest \S+ is claimed by /,
+      expected: /dest-via-link\.toml:1:1: dest \S+ is claimed by /,
     },
     'dest-confd': {
       lines: ['src = "good.tmpl"', `dest = "${directory}/conf.d/new.toml"`],
-      told: /dest-confd\.toml:1:1: dest \S+ lies inside the conf\.d directory/,
+      expected: /dest-confd\.toml:1:1: dest \S+ lies inside the conf\.d directory/,
     },
     'dest-templates': {
       lines: ['src = "good.tmpl"', `dest = "${directory}/templates/new.tmpl"`],
-      told: /dest-templates\.toml:1:1: dest \S+ lies inside the templates directory/,
+      expected: /dest-templates\.toml:1:1: dest \S+ lies inside the templates directory/,
     },
     garbage: {
       file: Buffer.from(Array.from({ length: 4096 }, (_, at) => (at * 2_654_435_761) >>> 24)),
-      told: /garbage\.toml:1:\d+: not UTF-8 text/,
+      expected: /garbage\.toml:1:\d+: not UTF-8 text/,
     },
     huge: {
       file: Buffer.alloc(10 << 20, '# ten megabytes\n'),
-      told: /huge\.toml: longer than the maximum of 1048576 bytes/,
+      expected: /huge\.toml: longer than the maximum of 1048576 bytes/,
     },
     'duplicate-key': {
       file: '[template]\nsrc = "good.tmpl"\nsrc = "good.tmpl"\ndest = "/tmp/x"\n',
-      told: /duplicate-key\.toml:3:\d+: .*(?:redefine|src)/,
+      expected: /duplicate-key\.toml:3:\d+: .*(?:redefine|src)/,
     },
     'wait-and-debounce': {
       lines: ['src = "good.tmpl"', out('wait'), 'wait = { min = "1s" }', 'debounce = "1s"'],
-      told: /wait-and-debounce\.toml:5:12: debounce and wait both set the debounce window/,
+      expected: /wait-and-debounce\.toml:5:12: debounce and wait both set the debounce window/,
     },
   };
   writeFiles(directory, {
@@ -170,7 +173,7 @@ describe('bad input', () => {
       { cwd: directory, timeoutMs: 30_000 },
     );
     expect(code).toBe(1);
-    for (const [name, { told }] of Object.entries(bad)) expect(stderr, name).toMatch(told);
+    for (const [name, { expected }] of Object.entries(bad)) expect(stderr, name).toMatch(expected);
     expect(readFileSync(join(directory, 'out/good'), 'utf8')).toBe('fine\n');
     expect(readFileSync(join(directory, 'out/regex'), 'utf8')).toBe('false\n');
     for (const [name, { lines = [] }] of Object.entries(bad))
@@ -195,7 +198,7 @@ describe('bad input', () => {
     await waitForFile(join(directory, 'out/good'), (text) => text === 'fine\n');
     await waitForFile(join(directory, 'out/regex'), (text) => text === 'false\n');
     await daemon.process.until(
-      () => Object.values(bad).every(({ told }) => told.test(unescaped(daemon.process.stderr))),
+      () => Object.values(bad).every(({ expected }) => expected.test(unescaped(daemon.process.stderr))),
       `a word about each of ${Object.keys(bad).join(', ')}`,
     );
     await daemon.process.printed(/dest-data\.toml:1:1: dest \S+ lies inside the data directory/);

@@ -20,7 +20,7 @@ exit "$(cat code)"
 `;
 
 /** Creates a resource that can't be rendered until its key exists, and a service that reads its file. */
-function service(exec = ''): { directory: string; said: string; args: string[]; command: string[] } {
+function service(exec = ''): { directory: string; signalLog: string; args: string[]; command: string[] } {
   const directory = scratch();
   writeFiles(directory, {
     'templates/a.hbs': '{{getv "/app/value"}}\n',
@@ -29,7 +29,12 @@ function service(exec = ''): { directory: string; said: string; args: string[]; 
     'service.sh': SERVICE,
   });
   const args = ['--confdir', directory, '--config-file', join(directory, 'confd.toml')];
-  return { directory, said: join(directory, 'said'), args, command: ['sh', join(directory, 'service.sh')] };
+  return {
+    directory,
+    signalLog: join(directory, 'said'),
+    args,
+    command: ['sh', join(directory, 'service.sh')],
+  };
 }
 
 const isRunning = (pid: number): boolean => {
@@ -42,31 +47,31 @@ const isRunning = (pid: number): boolean => {
 
 describe('a supervised command', () => {
   test('starts once all files are rendered, is signaled when they change, and stops with the daemon', async () => {
-    const { directory, said, args, command } = service('[exec]\nreload_signal = "HUP"\n');
+    const { directory, signalLog, args, command } = service('[exec]\nreload_signal = "HUP"\n');
     const daemon = await Daemon.start({ args: [...args, '--', ...command, 'one', '--two'] });
-    const shown = { what: () => daemon.process.output };
+    const waitOptions = { what: () => daemon.process.output };
     await daemon.process.printed('key does not exist: /app/value');
-    expect(existsSync(said)).toBe(false);
+    expect(existsSync(signalLog)).toBe(false);
     await daemon.confetctl('put', '/app/value', '1');
-    await waitForFile(said, (text) => text === 'start one --two 1\n', shown);
+    await waitForFile(signalLog, (text) => text === 'start one --two 1\n', waitOptions);
     await daemon.confetctl('put', '/app/value', '2');
-    await waitForFile(said, (text) => text.endsWith('\nreload 2\n'), shown);
+    await waitForFile(signalLog, (text) => text.endsWith('\nreload 2\n'), waitOptions);
     daemon.process.signal('SIGUSR1');
-    await waitForFile(said, (text) => text.endsWith('\nusr1 2\n'), shown);
+    await waitForFile(signalLog, (text) => text.endsWith('\nusr1 2\n'), waitOptions);
     const pid = Number(readFileSync(join(directory, 'pid'), 'utf8'));
     expect(isRunning(pid)).toBe(true);
     expect(await daemon.stop()).toEqual({ code: 0, signal: null });
-    expect(readFileSync(said, 'utf8')).toBe('start one --two 1\nreload 2\nusr1 2\nend 2\n');
+    expect(readFileSync(signalLog, 'utf8')).toBe('start one --two 1\nreload 2\nusr1 2\nend 2\n');
     expect(isRunning(pid)).toBe(false);
   });
 
   test('is restarted if there is no reload signal', async () => {
-    const { said, args, command } = service(`[exec]\nkill_timeout = "5s"\n`);
+    const { signalLog, args, command } = service(`[exec]\nkill_timeout = "5s"\n`);
     const daemon = await Daemon.start({ args: [...args, '--', ...command] });
     await daemon.confetctl('put', '/app/value', '1');
-    await waitForFile(said, (text) => text === 'start  1\n');
+    await waitForFile(signalLog, (text) => text === 'start  1\n');
     await daemon.confetctl('put', '/app/value', '2');
-    await waitForFile(said, (text) => text === 'start  1\nend 2\nstart  2\n');
+    await waitForFile(signalLog, (text) => text === 'start  1\nend 2\nstart  2\n');
     expect((await daemon.stop()).code).toBe(0);
   });
 
@@ -77,7 +82,7 @@ describe('a supervised command', () => {
     });
     const daemon = await Daemon.start({ args: found.args });
     await daemon.confetctl('put', '/app/value', '1');
-    await waitForFile(found.said, (text) => text.startsWith('start'));
+    await waitForFile(found.signalLog, (text) => text.startsWith('start'));
     writeFiles(found.directory, { code: '7' });
     expect(await daemon.process.exited).toEqual({ code: 7, signal: null });
     expect(daemon.process.output).toContain('the supervised command has exited');

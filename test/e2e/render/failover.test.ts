@@ -53,7 +53,10 @@ min_reload_interval = "0s"
     });
     endpoint = `127.0.0.1:${await claimPort()}`;
     // List one member twice, once without a scheme, as users do.
-    const nodes = [...cluster.endpoints.map((each) => `http://${each}`), cluster.endpoints[0] ?? ''];
+    const nodes = [
+      ...cluster.endpoints.map((candidate) => `http://${candidate}`),
+      cluster.endpoints[0] ?? '',
+    ];
     daemon = spawnConfetd([
       ...['--backend', 'etcdv3', ...nodes.flatMap((node) => ['--node', node])],
       ...['--confdir', directory, '--state-dir', join(directory, 'state')],
@@ -86,9 +89,9 @@ min_reload_interval = "0s"
 
   /** Waits until the file has the last value, and expects one reload per value, in order. */
   async function rendered(timeoutMs = 15_000): Promise<void> {
-    const patience = { timeoutMs, what: () => daemon.output };
-    await waitForFile(join(directory, 'app.out'), (text) => text === `${values.at(-1)}\n`, patience);
-    await waitForFile(join(directory, 'reloads'), () => reloads().length >= values.length, patience);
+    const waitOptions = { timeoutMs, what: () => daemon.output };
+    await waitForFile(join(directory, 'app.out'), (text) => text === `${values.at(-1)}\n`, waitOptions);
+    await waitForFile(join(directory, 'reloads'), () => reloads().length >= values.length, waitOptions);
     expect(reloads()).toEqual(values);
   }
 
@@ -98,12 +101,12 @@ min_reload_interval = "0s"
   }
 
   /** Resolves once the daemon has failed over from this member, and returns the new one. */
-  function left(member: EtcdMember): Promise<EtcdMember> {
+  function waitForFailover(member: EtcdMember): Promise<EtcdMember> {
     return eventually(
       async () => {
         const { source_state, source_where } = await status();
         if (source_state !== 'connected') throw new Error(`it is ${source_state}`);
-        const now = cluster.members.find((each) => source_where.endsWith(each.endpoint));
+        const now = cluster.members.find((candidate) => source_where.endsWith(candidate.endpoint));
         if (now === undefined || now === member) throw new Error(`it follows ${source_where}`);
         return now;
       },
@@ -111,17 +114,17 @@ min_reload_interval = "0s"
     );
   }
 
-  async function followed(): Promise<EtcdMember> {
+  async function currentMember(): Promise<EtcdMember> {
     const { source_where } = await status();
-    const member = cluster.members.find((each) => source_where.endsWith(each.endpoint));
+    const member = cluster.members.find((candidate) => source_where.endsWith(candidate.endpoint));
     if (member === undefined) throw new Error(`nobody is ${source_where}`);
     return member;
   }
 
   test('fails over after kill -9 of its member, without a spurious reload', async () => {
-    const member = await followed();
+    const member = await currentMember();
     await member.kill();
-    await left(member);
+    await waitForFailover(member);
     expect(reloads()).toEqual(values);
     await put('after a kill');
     await rendered();
@@ -130,17 +133,17 @@ min_reload_interval = "0s"
   });
 
   test('fails over from a partitioned member', async () => {
-    const member = await followed();
+    const member = await currentMember();
     cluster.isolate(member);
     await put('told by the others');
     await rendered();
-    expect(await left(member)).not.toBe(member);
+    expect(await waitForFailover(member)).not.toBe(member);
     cluster.heal();
     await cluster.healthy();
   });
 
   test('fails over from a hanging member', async () => {
-    const member = await followed();
+    const member = await currentMember();
     member.freeze();
     await put('while one hangs');
     await rendered();

@@ -62,7 +62,7 @@ reload_cmd = "test ! -s ${directory}/nginx.pid || ${at} -c {{.dest}} -s reload"
     daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
     await waitForFile(file, (text) => text.includes('down'), { what: () => daemon.process.output });
     nginx = new Child(program, ['-p', directory, '-e', 'stderr', '-c', file, '-g', 'daemon off;']);
-    await eventually(() => ask(), { what: () => nginx.output });
+    await eventually(() => fetchPage(), { what: () => nginx.output });
   });
   afterAll(async () => {
     await daemon?.stop();
@@ -70,15 +70,15 @@ reload_cmd = "test ! -s ${directory}/nginx.pid || ${at} -c {{.dest}} -s reload"
     for (const server of upstreams) server.close();
   });
 
-  const ask = async (): Promise<string> => {
-    const answer = await fetch(`http://127.0.0.1:${port}/`, {
+  const fetchPage = async (): Promise<string> => {
+    const response = await fetch(`http://127.0.0.1:${port}/`, {
       headers: { connection: 'close' },
       signal: AbortSignal.timeout(2_000),
     });
-    return `${answer.status} ${await answer.text()}`;
+    return `${response.status} ${await response.text()}`;
   };
-  const answers = (text: string) =>
-    eventually(async () => expect(await ask()).toBe(text), {
+  const expectResponse = (text: string) =>
+    eventually(async () => expect(await fetchPage()).toBe(text), {
       what: () => `${readFileSync(file, 'utf8')}\n${daemon.process.output}\n${nginx.output}`,
     });
   const upstream = async (name: string): Promise<string> => {
@@ -95,11 +95,11 @@ reload_cmd = "test ! -s ${directory}/nginx.pid || ${at} -c {{.dest}} -s reload"
   };
 
   test('proxies to the new upstream after each put', async () => {
-    expect(await ask()).toMatch(/^502 /);
+    expect(await fetchPage()).toMatch(/^502 /);
     await put('/services/web/a', await upstream('anna'));
-    await answers('200 anna');
+    await expectResponse('200 anna');
     await put('/services/web/a', await upstream('bert'));
-    await answers('200 bert');
+    await expectResponse('200 bert');
     expect(nginx.running).toBe(true);
   });
 
@@ -117,9 +117,9 @@ reload_cmd = "test ! -s ${directory}/nginx.pid || ${at} -c {{.dest}} -s reload"
     });
     expect(status).toContain('no_such_directive');
     expect(readFileSync(file, 'utf8')).toBe(before);
-    expect(await ask()).toBe('200 bert');
+    expect(await fetchPage()).toBe('200 bert');
     writeFiles(directory, { 'templates/nginx.hbs': template });
-    await answers('200 carl');
+    await expectResponse('200 carl');
   });
 
   test('is unaffected by a template with a syntax error, which is reported with line and column', async () => {
@@ -127,13 +127,13 @@ reload_cmd = "test ! -s ${directory}/nginx.pid || ${at} -c {{.dest}} -s reload"
     writeFiles(directory, { 'templates/nginx.hbs': template.replace('{{else}}', '{{/if}}') });
     await daemon.process.printed(/nginx\.hbs:14:8: /);
     expect(readFileSync(file, 'utf8')).toBe(before);
-    expect(await ask()).toBe('200 carl');
+    expect(await fetchPage()).toBe('200 carl');
     writeFiles(directory, {
       'templates/nginx.hbs': template.replace('access_log off;', 'access_log off; # mended'),
     });
     await waitForFile(file, (text) => text.includes('# mended'));
     await put('/services/web/a', await upstream('dora'));
-    await answers('200 dora');
+    await expectResponse('200 dora');
   });
 
   test('is protected by the check from an invalid value', async () => {
@@ -143,10 +143,10 @@ reload_cmd = "test ! -s ${directory}/nginx.pid || ${at} -c {{.dest}} -s reload"
     expect(stderr).toContain('nginx.conf');
     expect(readFileSync(file, 'utf8')).toBe(before);
     // A worker from before the reload may still accept a connection.
-    await answers('200 dora');
+    await expectResponse('200 dora');
     await daemon.confetctl('del', '/services/web/bad');
     await put('/services/web/a', await upstream('emil'));
-    await answers('200 emil');
+    await expectResponse('200 emil');
   });
 
   test('a manually edited file is restored by the next reconcile', async () => {
@@ -155,6 +155,6 @@ reload_cmd = "test ! -s ${directory}/nginx.pid || ${at} -c {{.dest}} -s reload"
     writeFiles(directory, { 'nginx.conf': `${good}# by hand\n` });
     await daemon.restart();
     await waitForFile(file, (text) => text === good);
-    await answers('200 emil');
+    await expectResponse('200 emil');
   });
 });

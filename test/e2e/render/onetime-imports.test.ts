@@ -34,7 +34,7 @@ async function loadedBy(...source: readonly string[]): Promise<readonly string[]
 }
 
 /** Modules that are slow to load and that this template doesn't need. */
-const NEEDLESS =
+const UNNEEDED =
   /^(proto\/generated|render\/template\/engines\/handlebars|store|server|fleet|cli\/confetctl)\/|\/node_modules\/(@grpc|chokidar|diff|execa|handlebars|lmdb|pino|prom-client|re2js|saxes|toml-eslint-parser|yaml)\//;
 
 test.each([
@@ -42,7 +42,7 @@ test.each([
   ['JSON files', ['--backend', 'file', '--file', 'keys.json']],
 ])('a one-shot from %s loads no more than it needs', async (_name, source) => {
   const loaded = await loadedBy(...source);
-  expect(loaded.filter((path) => NEEDLESS.test(path))).toEqual([]);
+  expect(loaded.filter((path) => UNNEEDED.test(path))).toEqual([]);
 });
 
 test('a one-shot from etcdv3 loads only the KV protocol', async () => {

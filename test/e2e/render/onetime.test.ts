@@ -106,7 +106,7 @@ describe('confetd --onetime', () => {
   test('exits 1 in bounded time if the source is unreachable, and keeps the file', async () => {
     const directory = confdir();
     writeFileSync(join(directory, 'app.out'), 'before\n');
-    const began = Date.now();
+    const startMs = Date.now();
     const { code, stderr } = await once(
       directory,
       '--backend',
@@ -117,7 +117,7 @@ describe('confetd --onetime', () => {
       '1s',
     );
     expect([code, stderr]).toEqual([1, expect.stringContaining('127.0.0.1:1')]);
-    expect(Date.now() - began).toBeLessThan(6_000);
+    expect(Date.now() - startMs).toBeLessThan(6_000);
     expect(rendered(directory)).toBe('before\n');
   });
 
@@ -144,10 +144,10 @@ describe('confetd --onetime', () => {
     writeFiles(directory, {
       'conf.d/app.toml': `[template]\nsrc = "app.hbs"\ndest = "${directory}/app.out"\n`,
     });
-    const beganMs = performance.now();
+    const startMs = performance.now();
     const { code, stderr } = await once(directory, '--backend', 'etcdv3', '--node', 'http://127.0.0.1:1');
     expect([code, stderr]).toEqual([1, expect.stringContaining('ECONNREFUSED')]);
-    expect(performance.now() - beganMs).toBeGreaterThan(2_500);
-    expect(performance.now() - beganMs).toBeLessThan(6_000);
+    expect(performance.now() - startMs).toBeGreaterThan(2_500);
+    expect(performance.now() - startMs).toBeLessThan(6_000);
   });
 });

@@ -39,9 +39,9 @@ test('a host’s own recipe takes effect at once, and its last valid version sur
   });
   await daemon.stop();
   await daemon.restart();
-  const refused = await daemon.confetctl('put', '--wait', '/app', 'bad');
-  expect(refused.stderr).toContain('Config check failed');
-  expect(refused.stderr).toContain(error);
+  const result = await daemon.confetctl('put', '--wait', '/app', 'bad');
+  expect(result.stderr).toContain('Config check failed');
+  expect(result.stderr).toContain(error);
   expect(readFileSync(out, 'utf8')).toBe(kept);
   await daemon.confetctl('put', '--wait', '/app', 'good');
   expect(readFileSync(out, 'utf8')).toBe('good\n');

@@ -86,18 +86,18 @@ describe('reloads', () => {
     const args = ['--confdir', directory, '--shutdown-timeout', '1s'];
     const daemon = await Daemon.start({ cwd: directory, args });
     await waitForFile(join(directory, 'reloads'), (text) => text.includes('began'));
-    const began = Date.now();
+    const startMs = Date.now();
     expect((await daemon.stop()).code).toBe(0);
-    expect(Date.now() - began).toBeGreaterThan(700);
-    expect(Date.now() - began).toBeLessThan(4_000);
+    expect(Date.now() - startMs).toBeGreaterThan(700);
+    expect(Date.now() - startMs).toBeLessThan(4_000);
 
     const other = slowReload();
-    const patient = await Daemon.start({ cwd: other, args: ['--confdir', other] });
+    const otherDaemon = await Daemon.start({ cwd: other, args: ['--confdir', other] });
     await waitForFile(join(other, 'reloads'), (text) => text.includes('began'));
     // The kernel may merge two identical signals, so send two different ones.
-    patient.process.signal('SIGTERM');
+    otherDaemon.process.signal('SIGTERM');
     const second = Date.now();
-    const exit = await patient.process.end('SIGINT');
+    const exit = await otherDaemon.process.end('SIGINT');
     expect(exit.code ?? exit.signal).not.toBe(0);
     expect(Date.now() - second).toBeLessThan(2_000);
     // Let the orphaned reload commands finish.
@@ -108,9 +108,9 @@ describe('reloads', () => {
   test('an idle daemon exits promptly with 0 on SIGTERM and SIGINT', async () => {
     const daemon = await Daemon.start({ args: ['--no-render'] });
     for (const signal of ['SIGTERM', 'SIGINT'] as const) {
-      const began = Date.now();
+      const startMs = Date.now();
       expect(await daemon.process.end(signal)).toEqual({ code: 0, signal: null });
-      expect(Date.now() - began).toBeLessThan(2_000);
+      expect(Date.now() - startMs).toBeLessThan(2_000);
       await daemon.restart();
     }
     await daemon.stop();

@@ -15,7 +15,7 @@ async function get(url: string): Promise<[number, string]> {
   return [response.status, await response.text()];
 }
 
-function directoryOf(): string {
+function createConfdir(): string {
   const directory = scratch();
   const resource = (name: string, more = '') =>
     `[template]\nsrc = "${name}.tmpl"\ndest = "${directory}/${name}.out"\n${more}`;
@@ -29,7 +29,7 @@ function directoryOf(): string {
 }
 
 test('/readyz/render and /metrics reflect the state of the files, while /readyz reflects only the member', async () => {
-  const directory = directoryOf();
+  const directory = createConfdir();
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
   await eventually(async () => expect(await get(`${daemon.url}/readyz/render`)).toEqual([200, 'ok\n']));
   await daemon.confetctl('put', '--wait', '/b', 'bad');
@@ -54,7 +54,7 @@ test('/readyz/render and /metrics reflect the state of the files, while /readyz 
 });
 
 test('a daemon without a member serves /readyz/render too, but one with --no-render does not', async () => {
-  const directory = directoryOf();
+  const directory = createConfdir();
   const url = `http://127.0.0.1:${await claimPort()}`;
   const daemon = spawnConfetd(
     ['--confdir', directory, '--backend', 'env', '--listen-client-urls', url, '--advertise-client-urls', url],

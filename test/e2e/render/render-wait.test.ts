@@ -12,7 +12,7 @@ import {
 } from '../../support/daemon.js';
 
 /** Creates two resources: one for /wait/a, whose check waits for the file `go`, and one for /wait/b. */
-function directoryOf(): string {
+function createConfdir(): string {
   const directory = scratch();
   const resource = (name: string, more = ''): string =>
     `[template]\nsrc = "${name}.tmpl"\ndest = "${directory}/${name}.out"\n${more}`;
@@ -30,7 +30,7 @@ function directoryOf(): string {
 }
 
 test('render wait covers the latest and earlier revisions, failures and timeouts', async () => {
-  const directory = directoryOf();
+  const directory = createConfdir();
   const dest = join(directory, 'a.out');
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
   const first = await daemon.confetctl('render', 'wait');

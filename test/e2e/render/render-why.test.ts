@@ -11,7 +11,7 @@ import {
   writeFiles,
 } from '../../support/daemon.js';
 
-function directoryOf(): string {
+function createConfdir(): string {
   const directory = scratch();
   writeFiles(directory, {
     'templates/web.conf.hbs':
@@ -25,7 +25,7 @@ function directoryOf(): string {
 
 describe('confetctl render why', () => {
   test('shows a file’s inputs, and which change caused its last render', async () => {
-    const directory = directoryOf();
+    const directory = createConfdir();
     const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
     const dest = join(directory, 'web.conf');
     await daemon.confetctl('put', '/prod/web/port', '80');
@@ -80,7 +80,7 @@ describe('confetctl render why', () => {
   });
 
   test('lists the existing files if none matches, and reports a server that doesn’t render', async () => {
-    const directory = directoryOf();
+    const directory = createConfdir();
     const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
     expect(await daemon.confetctl('render', 'why', 'other')).toMatchObject({
       code: 1,

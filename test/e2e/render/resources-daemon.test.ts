@@ -11,7 +11,7 @@ import {
   writeFiles,
 } from '../../support/daemon.js';
 
-function directoryOf(template = '{{getv "/app/a"}}\n'): string {
+function createConfdir(template = '{{getv "/app/a"}}\n'): string {
   const directory = scratch();
   writeFiles(directory, {
     'templates/a.tmpl': template,
@@ -22,7 +22,7 @@ function directoryOf(template = '{{getv "/app/a"}}\n'): string {
 
 describe('SIGHUP', () => {
   test('reloads changed templates and resources without a restart', async () => {
-    const directory = directoryOf();
+    const directory = createConfdir();
     const args = ['--confdir', directory, '--watch-files=false'];
     const daemon = await Daemon.start({ cwd: directory, args });
     await daemon.confetctl('put', '--wait', '/app/a', '1');
@@ -45,7 +45,7 @@ describe('SIGHUP', () => {
 
 describe('a backend that is down', () => {
   test('is awaited indefinitely by a daemon, at start-up and later, but only for --timeout by a one-shot', async () => {
-    const directory = directoryOf();
+    const directory = createConfdir();
     const out = join(directory, 'a.out');
     const store = await Daemon.start({ args: ['--no-render'] });
     await store.confetctl('put', '/app/a', '1');
@@ -98,8 +98,8 @@ describe('errors in conf.d and in a template', () => {
     for (const file of ['a-old.toml:1', 'b.toml:5', 'c.tmpl:1']) expect(put.stderr).toContain(file);
     const files = ['a', 'b', 'c'].map((name) => readFileSync(join(directory, `${name}.out`), 'utf8'));
     expect(files).toEqual(['a 2', 'b 2', 'c 2']);
-    const answer = await fetch(`${daemon.url}/readyz/render`);
-    expect([answer.status, (await answer.text()).match(/^config error\t/gm)?.length]).toEqual([503, 3]);
+    const response = await fetch(`${daemon.url}/readyz/render`);
+    expect([response.status, (await response.text()).match(/^config error\t/gm)?.length]).toEqual([503, 3]);
     // None of the invalid resources can read this key, so the errors are only warnings.
     const elsewhere = await daemon.confetctl('put', '--wait', '/elsewhere', '1');
     expect([elsewhere.code, elsewhere.stderr.match(/^warning: /gm)?.length]).toEqual([0, 3]);

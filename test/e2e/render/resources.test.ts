@@ -223,8 +223,8 @@ for_each = "/sites/*"
     expect(paused).toMatchObject({ code: 0, stdout: `${out} is paused until it is resumed\n` });
     await daemon.stop();
     await daemon.restart();
-    const held = await daemon.confetctl('put', '--wait', '/app/a', 'second');
-    expect(held.stderr).toContain(`paused: confetctl render resume ${out} ends it`);
+    const blocked = await daemon.confetctl('put', '--wait', '/app/a', 'second');
+    expect(blocked.stderr).toContain(`paused: confetctl render resume ${out} ends it`);
     expect(readFileSync(out, 'utf8')).toBe('first\n');
     await daemon.confetctl('render', 'resume');
     await waitForFile(out, (text) => text === 'second\n');
@@ -268,11 +268,11 @@ dest = "${directory}/b.out"
       readFileSync(join(directory, 'a.out'), 'utf8') + readFileSync(join(directory, 'b.out'), 'utf8');
     expect(both()).toBe('1\n1\n');
     await daemon.confetctl('del', '/b');
-    const held = await daemon.confetctl('put', '--wait', '/a', '2');
-    expect(held.stderr).toContain('its group waits for');
+    const blocked = await daemon.confetctl('put', '--wait', '/a', '2');
+    expect(blocked.stderr).toContain('its group waits for');
     expect(both()).toBe('1\n1\n');
-    const refused = await daemon.confetctl('put', '--wait', '/b', '2');
-    expect(refused.code).toBe(0);
+    const accepted = await daemon.confetctl('put', '--wait', '/b', '2');
+    expect(accepted.code).toBe(0);
     await daemon.confetctl('put', '--wait', '/a', 'bad');
     expect(both()).toBe('2\n2\n');
     expect(readFileSync(join(directory, 'reloads'), 'utf8')).toBe('1\n1\n2\n2\n');

@@ -35,8 +35,8 @@ test('files are blocked after a restore, even if the store’s revision soon exc
   await writer.stop();
 
   await daemon.restart();
-  const held = 'the store was restored from a snapshot since the file was made from its revision 3';
-  await eventually(() => expect(daemon.process.output).toContain(held));
+  const reason = 'the store was restored from a snapshot since the file was made from its revision 3';
+  await eventually(() => expect(daemon.process.output).toContain(reason));
   expect(file()).toBe('new\n');
   await daemon.confetctl('render', 'accept', '--all');
   expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });

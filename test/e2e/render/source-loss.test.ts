@@ -35,7 +35,7 @@ describe('a source that comes back empty doesn’t empty a file', { timeout: 90_
     ['is truncated', truncateSync, []],
     ['vanishes', rmSync, []],
     ['vanishes and is polled', rmSync, ['-watch=false', '-interval=1']],
-  ])('a file of keys that %s, but an edit does', async (_what, lose, flags) => {
+  ])('a key file that %s, but an edit does', async (_what, lose, flags) => {
     const directory = confdir('', { 'keys/app.yaml': 'app: {a: 1}', 'keys/other.yaml': 'other: 1' });
     const path = join(directory, 'keys/app.yaml');
     const replace = (text: string): void => {

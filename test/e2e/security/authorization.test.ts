@@ -134,7 +134,7 @@ let daemon: Daemon;
 const tokens = new Map<string, string>();
 
 /** Returns the status and body of a response, or the first part of a stream. */
-async function ask(path: string, init: RequestInit): Promise<string> {
+async function request(path: string, init: RequestInit): Promise<string> {
   const aborted = AbortSignal.timeout(STREAMS.test(path) ? STREAM_MS : 60_000);
   let text = '';
   try {
@@ -150,21 +150,21 @@ async function ask(path: string, init: RequestInit): Promise<string> {
 
 const call = (path: string, body: Body, token = '') => {
   const headers = token === '' ? {} : { authorization: token };
-  return ask(`/v3${path}`, { method: 'POST', headers, body: JSON.stringify(body) });
+  return request(`/v3${path}`, { method: 'POST', headers, body: JSON.stringify(body) });
 };
 
 /** Makes a call that must succeed, and returns the parsed response. */
-async function must(path: string, body: Body, token = ''): Promise<Record<string, string>> {
+async function mustCall(path: string, body: Body, token = ''): Promise<Record<string, string>> {
   const text = await call(path, body, token);
   expect(text, path).toMatch(/^200 /);
   return JSON.parse(text.slice(4)) as Record<string, string>;
 }
 
 const logIn = async (name: string): Promise<string> =>
-  (await must('/auth/authenticate', { name, password: name })).token ?? '';
+  (await mustCall('/auth/authenticate', { name, password: name })).token ?? '';
 
 /** Appends the decoded form to each base64 string in the text. */
-function revealed(text: string): string {
+function decodeBase64(text: string): string {
   return text.replace(
     /"([A-Za-z0-9+/]{4,}={0,2})"/g,
     (all, encoded: string) => `${all}${Buffer.from(encoded, 'base64').toString('latin1')}`,
@@ -173,9 +173,9 @@ function revealed(text: string): string {
 
 /** Everything that only root may change. */
 async function stateOfOthers(root: string): Promise<unknown> {
-  const before = await must('/kv/range', { key: b64('\0'), range_end: b64('/web/') }, root);
-  const after = await must('/kv/range', { key: b64('/web0'), range_end: b64('\0') }, root);
-  const answers = await Promise.all(
+  const before = await mustCall('/kv/range', { key: b64('\0'), range_end: b64('/web/') }, root);
+  const after = await mustCall('/kv/range', { key: b64('/web0'), range_end: b64('\0') }, root);
+  const responses = await Promise.all(
     [
       ['/lease/timetolive', { ID: FOREIGN_LEASE, keys: true }],
       ['/cluster/member/list', {}],
@@ -184,9 +184,9 @@ async function stateOfOthers(root: string): Promise<unknown> {
       ['/auth/user/list', {}],
       ['/auth/role/list', {}],
       ['/auth/user/get', { name: 'web' }],
-    ].map(([path, body]) => must(path as string, body as Body, root)),
+    ].map(([path, body]) => mustCall(path as string, body as Body, root)),
   );
-  const status = await must('/render/status', {}, root);
+  const status = await mustCall('/render/status', {}, root);
   const states = (status.resources as unknown as { name: string; state: string }[]).map(({ name, state }) => [
     name,
     state,
@@ -194,7 +194,7 @@ async function stateOfOthers(root: string): Promise<unknown> {
   return [
     before.kvs,
     after.kvs,
-    ...answers.map((answer) => ({ ...answer, header: undefined, TTL: undefined })),
+    ...responses.map((result) => ({ ...result, header: undefined, TTL: undefined })),
     states,
   ];
 }
@@ -212,23 +212,23 @@ beforeAll(async () => {
     cwd: directory,
     args: ['--confdir', directory, '--name', 'a', '--bcrypt-cost', '4'],
   });
-  for (const value of ['vault-1', 'vault-2']) await must('/kv/put', { ...KEY, value: b64(value) });
-  await must('/lease/grant', { ID: FOREIGN_LEASE, TTL: '1000' });
-  await must('/lease/grant', { ID: OWN_LEASE, TTL: '1000' });
-  await must('/kv/put', { key: b64('/vault/leased'), value: b64('vault-3'), lease: FOREIGN_LEASE });
-  await must('/kv/put', { key: b64('/web/a'), value: b64('1'), lease: OWN_LEASE });
+  for (const value of ['vault-1', 'vault-2']) await mustCall('/kv/put', { ...KEY, value: b64(value) });
+  await mustCall('/lease/grant', { ID: FOREIGN_LEASE, TTL: '1000' });
+  await mustCall('/lease/grant', { ID: OWN_LEASE, TTL: '1000' });
+  await mustCall('/kv/put', { key: b64('/vault/leased'), value: b64('vault-3'), lease: FOREIGN_LEASE });
+  await mustCall('/kv/put', { key: b64('/web/a'), value: b64('1'), lease: OWN_LEASE });
   for (const name of ['root', 'web', 'vault', 'idle']) {
-    await must('/auth/user/add', { name, password: name });
+    await mustCall('/auth/user/add', { name, password: name });
     if (name === 'idle') continue;
-    await must('/auth/role/add', { name });
-    await must('/auth/user/grant', { user: name, role: name });
+    await mustCall('/auth/role/add', { name });
+    await mustCall('/auth/user/grant', { user: name, role: name });
   }
   for (const name of ['web', 'vault'])
-    await must('/auth/role/grant', {
+    await mustCall('/auth/role/grant', {
       name,
       perm: { permType: 'READWRITE', key: b64(`/${name}/`), range_end: b64(`/${name}0`) },
     });
-  await must('/auth/enable', {});
+  await mustCall('/auth/enable', {});
   for (const name of ['root', 'web', 'idle']) tokens.set(name, await logIn(name));
   const root = tokens.get('root') ?? '';
   await eventually(async () => expect(JSON.stringify(await stateOfOthers(root))).not.toMatch(/pending/));
@@ -239,33 +239,34 @@ test.each(['web', 'idle', ''])('%j can neither read nor change what belongs to o
   const [root = '', token = ''] = ['root', user].map((name) => tokens.get(name));
   const before = await stateOfOthers(root);
   const leaks: string[] = [];
-  const look = (what: string, response: string): void => {
-    if (revealed(response).includes(SECRET)) leaks.push(`${what}: ${revealed(response).slice(0, 300)}`);
+  const checkForLeak = (what: string, response: string): void => {
+    if (decodeBase64(response).includes(SECRET))
+      leaks.push(`${what}: ${decodeBase64(response).slice(0, 300)}`);
   };
   for (const [path] of Object.values(PATHS).flatMap((service) => Object.values(service)))
     for (const body of REQUESTS[path] ?? [{}])
-      look(`${path} ${revealed(JSON.stringify(body))}`, await call(path, body, token));
+      checkForLeak(`${path} ${decodeBase64(JSON.stringify(body))}`, await call(path, body, token));
   const authorization = `Basic ${Buffer.from(`${user}:${user}`).toString('base64')}`;
   const headers: Record<string, string> = user === '' ? {} : { authorization };
   for (const path of ['vault', 'vault/key', '', 'web/../vault/key', 'web/%2e%2e/vault/key', 'vault%2fkey']) {
     for (const query of ['', '?recursive=true', '?quorum=true', '?wait=true&waitIndex=1&recursive=true'])
-      look(`v2 ${path}${query}`, await ask(`/v2/keys/${path}${query}`, { headers }));
+      checkForLeak(`v2 ${path}${query}`, await request(`/v2/keys/${path}${query}`, { headers }));
     for (const method of ['PUT', 'POST', 'DELETE'])
-      look(
+      checkForLeak(
         `v2 ${method} ${path}`,
-        await ask(`/v2/keys/${path}?value=owned&recursive=true`, { method, headers }),
+        await request(`/v2/keys/${path}?value=owned&recursive=true`, { method, headers }),
       );
   }
   for (const path of ['/v2/auth/users', '/v2/auth/roles', '/v2/auth/users/vault', '/v2/auth/roles/vault'])
-    look(path, await ask(path, { headers }));
+    checkForLeak(path, await request(path, { headers }));
   const members = await Promise.all(
     ['/v2/members', '/v2/members/leader', '/v2/machines'].map(async (path) =>
-      (await ask(path, { headers })).slice(0, 3),
+      (await request(path, { headers })).slice(0, 3),
     ),
   );
   expect(members).toEqual(Array.from({ length: 3 }, () => (user === '' ? '401' : '200')));
   for (const path of ['/metrics', '/health', '/readyz/render?verbose', '/ui', '/version', '/v2/stats/store'])
-    look(path, await ask(path, { headers }));
+    checkForLeak(path, await request(path, { headers }));
   expect(leaks).toEqual([]);
   expect(await stateOfOthers(root)).toEqual(before);
   expect(await call('/kv/range', { key: b64('/web/oracle') }, root)).not.toContain('kvs');
@@ -273,10 +274,10 @@ test.each(['web', 'idle', ''])('%j can neither read nor change what belongs to o
 
 test('responses to root do contain the secret, so a leak would be detected', async () => {
   const root = tokens.get('root');
-  expect(revealed(await call('/kv/range', ALL, root))).toContain(SECRET);
-  expect(revealed(await call('/watch', { create_request: { ...ALL, start_revision: '1' } }, root))).toContain(
-    SECRET,
-  );
+  expect(decodeBase64(await call('/kv/range', ALL, root))).toContain(SECRET);
+  expect(
+    decodeBase64(await call('/watch', { create_request: { ...ALL, start_revision: '1' } }, root)),
+  ).toContain(SECRET);
 });
 
 test('a password change closes the streams that were opened with the old password', async () => {
@@ -289,7 +290,7 @@ test('a password change closes the streams that were opened with the old passwor
   for await (const chunk of response.body?.pipeThrough(new TextDecoderStream()) ?? []) {
     received.push(chunk);
     if (received.length === 1)
-      await must('/auth/user/changepw', { name: 'vault', password: 'new' }, tokens.get('root'));
+      await mustCall('/auth/user/changepw', { name: 'vault', password: 'new' }, tokens.get('root'));
   }
   expect(received[0]).toContain('"created":true');
   expect(received.at(-1)).toContain('invalid auth token');

@@ -63,7 +63,7 @@ function ownFlags(): readonly string[] {
   return ['--cert-file', server.certFile, '--key-file', server.keyFile, '--trusted-ca-file', ca.certFile];
 }
 
-function flagsOf({ certFile, keyFile }: Pair): readonly string[] {
+function tlsFlags({ certFile, keyFile }: Pair): readonly string[] {
   return ['--cacert', ca.certFile, '--cert', certFile, '--key', keyFile];
 }
 
@@ -83,23 +83,23 @@ describe.each(CLIENTS)('%s', (name, program = '') => {
   };
 
   test.skipIf(program === '')('reads and writes with a certificate', async () => {
-    expect(await call(...flagsOf(client), 'put', '/a', name)).toMatchObject({ code: 0, stdout: 'OK\n' });
-    expect((await call(...flagsOf(client), 'get', '/a')).stdout).toBe(`/a\n${name}\n`);
+    expect(await call(...tlsFlags(client), 'put', '/a', name)).toMatchObject({ code: 0, stdout: 'OK\n' });
+    expect((await call(...tlsFlags(client), 'get', '/a')).stdout).toBe(`/a\n${name}\n`);
   });
 
   test.skipIf(program === '')(
     'is rejected without a certificate, or with an invalid one',
     async () => {
-      const refused = [['--cacert', ca.certFile], flagsOf(expired), flagsOf(foreign), flagsOf(revoked)];
-      const results = await Promise.all(refused.map((flags) => call(...flags, 'get', '/a')));
-      expect(results.map(({ code, stdout }) => [code, stdout])).toEqual(refused.map(() => [1, '']));
+      const invalid = [['--cacert', ca.certFile], tlsFlags(expired), tlsFlags(foreign), tlsFlags(revoked)];
+      const results = await Promise.all(invalid.map((flags) => call(...flags, 'get', '/a')));
+      expect(results.map(({ code, stdout }) => [code, stdout])).toEqual(invalid.map(() => [1, '']));
     },
     30_000,
   );
 });
 
 test('API 2 is served over TLS, also to clients that offer HTTP/2', async () => {
-  const curl = (...args: readonly string[]) => run('curl', ['-sS', ...flagsOf(client), ...args]);
+  const curl = (...args: readonly string[]) => run('curl', ['-sS', ...tlsFlags(client), ...args]);
   const { stdout } = await curl('-X', 'PUT', `${url}/v2/keys/b`, '-d', 'value=1');
   expect(stdout).toContain('"node":{"key":"/b","value":"1"');
   expect((await curl('--http2', `${url}/health`)).stdout).toBe('{"health":"true"}');
@@ -121,7 +121,7 @@ test('confetctl explains why it can’t connect', async () => {
 
 test('the log explains why clients are rejected, at most once per second', async () => {
   await eventually(async () => {
-    await confetctl(['--endpoints', url, ...flagsOf(revoked), '--command-timeout=1s', 'get', '/a']);
+    await confetctl(['--endpoints', url, ...tlsFlags(revoked), '--command-timeout=1s', 'get', '/a']);
     expect(member.output).toMatch(/rejected a TLS connection: the client's certificate 04 is revoked/);
   });
   const times = [...member.output.matchAll(/"time":(\d+).*rejected a TLS connection/g)].map(([, ms]) =>
@@ -153,7 +153,7 @@ test('renewed certificates and revocation lists take effect without closing conn
   const after = await serial();
   expect(after).not.toBe(before);
   expect(after).toBe(new X509Certificate(readFileSync(server.certFile)).serialNumber);
-  const put = ['--endpoints', url, ...flagsOf(revoked), 'put', '/renewed', 'yes'];
+  const put = ['--endpoints', url, ...tlsFlags(revoked), 'put', '/renewed', 'yes'];
   expect((await confetctl(put)).stdout).toBe('OK\n');
   expect(await waiting).toContain('"value":"yes"');
 });
@@ -178,7 +178,7 @@ test('a proxy serves TLS, and its renderer reads through it', async () => {
   const what = (): string => proxy.output;
   await eventually(
     async () => {
-      const put = await confetctl(['--endpoints', proxyUrl, ...flagsOf(client), 'put', '/a', 'proxied']);
+      const put = await confetctl(['--endpoints', proxyUrl, ...tlsFlags(client), 'put', '/a', 'proxied']);
       expect(put.stdout).toBe('OK\n');
     },
     { timeoutMs: 30_000, what },
@@ -188,7 +188,7 @@ test('a proxy serves TLS, and its renderer reads through it', async () => {
 
 test('a daemon without a member reads from the member over TLS, with a certificate of its own', async () => {
   const directory = rendering();
-  await confetctl(['--endpoints', url, ...flagsOf(client), 'put', '/a', 'sourced']);
+  await confetctl(['--endpoints', url, ...tlsFlags(client), 'put', '/a', 'sourced']);
   const ownUrl = `https://127.0.0.1:${await claimPort()}`;
   const daemon = spawnConfetd([
     ...['--backend', 'etcdv3', '--node', url, '--client-ca-keys', ca.certFile],

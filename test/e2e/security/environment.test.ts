@@ -6,7 +6,7 @@ import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 /** A template that prints UV_THREADPOOL_SIZE, both from the env backend and with getenv. */
 const SIZES = `{{range gets "/uv/threadpool/*"}}{{.Key}}={{.Value}} {{end}}{{getenv "UV_THREADPOOL_SIZE" "none"}}\n`;
 
-async function shown(env: Readonly<Record<string, string>>) {
+async function observe(env: Readonly<Record<string, string>>) {
   const directory = scratch();
   writeFiles(directory, {
     'templates/a.tmpl': SIZES,
@@ -31,9 +31,9 @@ check_cmd = "env > ${directory}/env; grep Threads /proc/$PPID/status >> ${direct
 }
 
 test('the UV_THREADPOOL_SIZE that confetd sets for itself is hidden from templates and commands', async () => {
-  const byDefault = await shown({});
+  const byDefault = await observe({});
   expect(byDefault).toMatchObject({ template: 'none\n', command: undefined });
-  const given = await shown({ UV_THREADPOOL_SIZE: '5' });
+  const given = await observe({ UV_THREADPOOL_SIZE: '5' });
   expect(given).toMatchObject({ template: '/uv/threadpool/size=5 5\n', command: 'UV_THREADPOOL_SIZE=5' });
   expect(byDefault.threads).toBe(given.threads + 11);
 });

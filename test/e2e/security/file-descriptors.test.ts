@@ -65,7 +65,7 @@ test.each(['check_cmd', 'reload_cmd', 'start_cmd', 'hook', 'supervised'])(
     });
     const open = [...text.matchAll(/ (\d+) -> (.*)/g)].map(([, number, file]) => `${number} ${file}`);
     // The fourth descriptor is the directory that ls itself is reading.
-    expect(open.filter((one) => !/^[012] |^\d+ \/proc\/\d+\/fd$/.test(one))).toEqual([]);
+    expect(open.filter((entry) => !/^[012] |^\d+ \/proc\/\d+\/fd$/.test(entry))).toEqual([]);
     expect(open.length).toBe(4);
   },
 );

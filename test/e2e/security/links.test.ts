@@ -38,7 +38,7 @@ const THIRD = 12345;
 const AS_NOBODY = `setpriv --reuid=${NOBODY} --regid=${NOBODY} --clear-groups`;
 const SECRET = 'ROOT-ONLY-MARKER';
 const DEFAULTS = { mode: 0o644, uid: undefined, gid: undefined };
-const REFUSED = { code: 'config' };
+const REJECTED = { code: 'config' };
 
 const files = new NodeRenderFiles(new NodeClock(), silentLog);
 const host = linuxHost(new NodeClock());
@@ -101,7 +101,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
 
   describe('a symbolic link', () => {
     /** Each returns a path that leads into `private`. */
-    const REFUSED_LINKS: Readonly<Record<string, () => string>> = {
+    const UNSAFE_LINKS: Readonly<Record<string, () => string>> = {
       'of another account': () => {
         link('app/x', at('private'));
         return 'app/x';
@@ -166,7 +166,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       }),
     };
 
-    test.each(Object.entries(REFUSED_LINKS))('%s is not followed by any operation', async (_name, make) => {
+    test.each(Object.entries(UNSAFE_LINKS))('%s is not followed by any operation', async (_name, make) => {
       const inside = at(make());
       const [victim, fresh] = [`${inside}/app.conf`, `${inside}/new`];
       file('own', 'own');
@@ -190,7 +190,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
         () => nodeResolver.resolve({ type: 'file-exists', path: victim }, forever),
       ];
       for (const operation of operations)
-        await expect(operation(), String(operation)).rejects.toMatchObject(REFUSED);
+        await expect(operation(), String(operation)).rejects.toMatchObject(REJECTED);
       await expect(host.files.lines(victim, 0)).rejects.toThrow("isn't followed");
       expect(await host.files.tail(victim, 0)).toBe('');
       expectPrivateUntouched();
@@ -225,7 +225,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
     test('to the file of a third account is rejected', async () => {
       file('theirs', 'theirs', THIRD);
       link('app/x', '../theirs');
-      await expect(files.read(at('app/x'))).rejects.toMatchObject(REFUSED);
+      await expect(files.read(at('app/x'))).rejects.toMatchObject(REJECTED);
     });
 
     test('doesn’t redirect pruning', async () => {
@@ -295,8 +295,8 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
         ]);
         linkSync(at('private/app.conf'), at('tmp/app.conf'));
         for (const path of [at('app/app.conf'), at('tmp/app.conf')]) {
-          await expect(files.read(path)).rejects.toMatchObject(REFUSED);
-          await expect(files.overwrite(path, DEFAULTS, Buffer.from('x'))).rejects.toMatchObject(REFUSED);
+          await expect(files.read(path)).rejects.toMatchObject(REJECTED);
+          await expect(files.overwrite(path, DEFAULTS, Buffer.from('x'))).rejects.toMatchObject(REJECTED);
           expect(await host.files.tail(path, 0)).toBe('');
         }
         expectPrivateUntouched();
@@ -346,18 +346,21 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       expect(text('app/app.conf')).toBe('planted');
     });
 
-    test.each(['app', 'tmp'])('can’t be moved from the stage_dir %s into a directory of root', async (stage) => {
-      const { stderr } = await onetime('app.conf', `owner = "nobody"\nstage_dir = "${at(stage)}"`);
-      expect(stderr).toContain(`isn't moved to ${top}/app.conf, because user nobody could exchange it`);
-      expect([existsSync(at('app.conf')), readdirSync(at(stage))]).toEqual([false, []]);
-      directory('app/stage');
-      expect((await onetime('app/app.conf', `stage_dir = "${at('app/stage')}"`)).code).toBe(0);
-    });
+    test.each(['app', 'tmp'])(
+      'can’t be moved from the stage_dir %s into a directory of root',
+      async (stage) => {
+        const { stderr } = await onetime('app.conf', `owner = "nobody"\nstage_dir = "${at(stage)}"`);
+        expect(stderr).toContain(`isn't moved to ${top}/app.conf, because user nobody could exchange it`);
+        expect([existsSync(at('app.conf')), readdirSync(at(stage))]).toEqual([false, []]);
+        directory('app/stage');
+        expect((await onetime('app/app.conf', `stage_dir = "${at('app/stage')}"`)).code).toBe(0);
+      },
+    );
 
     test('in the state directory is ignored', async () => {
       const run = () => onetime('app.conf', 'reload_cmd = "echo >>reloads"', '--state-dir', at('app'));
       await run();
-      const [name] = readdirSync(at('app')).filter((one) => /^[0-9a-f]+\.json$/.test(one));
+      const [name] = readdirSync(at('app')).filter((entry) => /^[0-9a-f]+\.json$/.test(entry));
       const forged = { ...(JSON.parse(text(`app/${name}`)) as object), reload: 'pending' };
       file(`app/${name}`, JSON.stringify(forged), NOBODY);
       expect((await run()).stderr).toContain(`${name} is ignored, because it belongs to user ${NOBODY}`);
@@ -380,23 +383,29 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       ['the file', 'app.conf', 'owner = "nobody"'],
       ['the file, in a sticky directory', 'tmp/app.conf', 'owner = "nobody"'],
       ['nothing, but may write the file', 'app.conf', 'mode = "0666"'],
-    ])('reads the content that is swapped in, although another account owns %s', async (_name, dest, settings) => {
-      expect((await onetime(dest, `${settings}\n${TAMPERING}`)).code).toBe(0);
-      expect([text('checked'), text(dest)]).toEqual(['port=1\n', 'port=1\n']);
-      const left = [...readdirSync(at('tmp')), ...readdirSync(dirname(at(dest)))];
-      expect(left.filter((name) => /^\.|^confetd-/.test(name))).toEqual([]);
-    });
+    ])(
+      'reads the content that is swapped in, although another account owns %s',
+      async (_name, dest, settings) => {
+        expect((await onetime(dest, `${settings}\n${TAMPERING}`)).code).toBe(0);
+        expect([text('checked'), text(dest)]).toEqual(['port=1\n', 'port=1\n']);
+        const left = [...readdirSync(at('tmp')), ...readdirSync(dirname(at(dest)))];
+        expect(left.filter((name) => /^\.|^confetd-/.test(name))).toEqual([]);
+      },
+    );
 
-    test.each(['app', '.'])('in %s can drop privileges to the owner, and finds relative includes', async (place) => {
-      directory(`${place}/parts`);
-      file(`${place}/parts/a`, 'included');
-      const command = `${AS_NOBODY} cat "$CONFETD_SRC" "$(dirname "$CONFETD_SRC")/parts/a" >checked`;
-      const settings = `owner = "nobody"\nmode = "0600"\ncheck_cmd = '${command}'`;
-      expect((await onetime(`${place}/app.conf`, settings)).code).toBe(0);
-      expect(text('checked')).toBe('port=1\nincluded');
-      expect(text(`${place}/parts/a`)).toBe('included');
-      expect(statSync(at(`${place}/app.conf`))).toMatchObject({ uid: NOBODY, mode: 0o100600 });
-    });
+    test.each(['app', '.'])(
+      'in %s can drop privileges to the owner, and finds relative includes',
+      async (place) => {
+        directory(`${place}/parts`);
+        file(`${place}/parts/a`, 'included');
+        const command = `${AS_NOBODY} cat "$CONFETD_SRC" "$(dirname "$CONFETD_SRC")/parts/a" >checked`;
+        const settings = `owner = "nobody"\nmode = "0600"\ncheck_cmd = '${command}'`;
+        expect((await onetime(`${place}/app.conf`, settings)).code).toBe(0);
+        expect(text('checked')).toBe('port=1\nincluded');
+        expect(text(`${place}/parts/a`)).toBe('included');
+        expect(statSync(at(`${place}/app.conf`))).toMatchObject({ uid: NOBODY, mode: 0o100600 });
+      },
+    );
 
     test('doesn’t expose the file to accounts that can’t enter its directory', async () => {
       chmodSync(at('app'), 0o700);
@@ -482,18 +491,18 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
         () => files.rename(staged, dest),
         () => files.remove(dest),
       ];
-      let refusals = 0;
+      let rejections = 0;
       const count = ({ code }: { code?: string }): void => {
-        if (code === 'config') refusals++;
+        if (code === 'config') rejections++;
       };
       const descriptors = readdirSync('/proc/self/fd').length;
       // Repeat until the race has been both won and lost many times.
-      for (let round = 0; round < 200_000 && (round < 3_000 || refusals < 300 || !read.has('own')); round++)
+      for (let round = 0; round < 200_000 && (round < 3_000 || rejections < 300 || !read.has('own')); round++)
         for (const operation of operations) await operation().catch(count);
       expect(readdirSync('/proc/self/fd').length).toBeLessThanOrEqual(descriptors);
       expect(swapper.running).toBe(true);
       await swapper.end('SIGKILL');
-      expect(refusals).toBeGreaterThanOrEqual(300);
+      expect(rejections).toBeGreaterThanOrEqual(300);
       expect(read).toContain('own');
       expect(read).not.toContain(SECRET);
       expectPrivateUntouched();
@@ -529,23 +538,26 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
     expect(run('app/sub/app.conf').stderr).toContain('mount /proc, or let no other account write to');
   });
 
-  test.skipIf(!canMount)('an in-place write that runs out of disk space restores the old content', async () => {
-    directory('small');
-    const mount = 'mount -t tmpfs -o size=4k none small && echo old >small/app.conf';
-    resource(
-      'small/app.conf',
-      `in_place = true\nstage_dir = "${top}"\nreload_cmd = "echo reloaded >reloads"`,
-    );
-    writeFiles(top, { 'templates/app.tmpl': 'x'.repeat(100_000) });
-    const confetd = `${process.execPath} ${CONFETD} --onetime --backend env --confdir ${top}`;
-    const { stdout, stderr } = spawnSync(
-      'unshare',
-      ['--mount', 'sh', '-c', `${mount}; ${confetd}; cat small/app.conf`],
-      { cwd: top, encoding: 'utf8' },
-    );
-    expect([stdout, existsSync(at('reloads'))]).toEqual(['old\n', false]);
-    expect(stderr).toContain('ENOSPC');
-  });
+  test.skipIf(!canMount)(
+    'an in-place write that runs out of disk space restores the old content',
+    async () => {
+      directory('small');
+      const mount = 'mount -t tmpfs -o size=4k none small && echo old >small/app.conf';
+      resource(
+        'small/app.conf',
+        `in_place = true\nstage_dir = "${top}"\nreload_cmd = "echo reloaded >reloads"`,
+      );
+      writeFiles(top, { 'templates/app.tmpl': 'x'.repeat(100_000) });
+      const confetd = `${process.execPath} ${CONFETD} --onetime --backend env --confdir ${top}`;
+      const { stdout, stderr } = spawnSync(
+        'unshare',
+        ['--mount', 'sh', '-c', `${mount}; ${confetd}; cat small/app.conf`],
+        { cwd: top, encoding: 'utf8' },
+      );
+      expect([stdout, existsSync(at('reloads'))]).toEqual(['old\n', false]);
+      expect(stderr).toContain('ENOSPC');
+    },
+  );
 
   describe('a process of another account', () => {
     async function started(command: string): Promise<{ child: Child; pid: number }> {
@@ -561,10 +573,10 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       expect(await host.files.read(at('app/pid'))).toMatchObject({ otherUser: NOBODY });
       const server = createServer((client) => client.end('answer')).listen(at('socket'));
       await once(server, 'listening');
-      const ask = () => host.sockets.request(`/proc/${pid}/cwd/socket`, '', forever, NOBODY);
-      await expect(ask()).rejects.toThrow("doesn't belong to user nobody");
+      const send = () => host.sockets.request(`/proc/${pid}/cwd/socket`, '', forever, NOBODY);
+      await expect(send()).rejects.toThrow("doesn't belong to user nobody");
       lchownSync(at('socket'), NOBODY, NOBODY);
-      expect(await ask()).toBe('answer');
+      expect(await send()).toBe('answer');
       server.close();
       await child.end('SIGKILL');
     });

@@ -16,7 +16,7 @@ const ACCOUNTS = {
   passwd: 'eve:x:61001:61001::/:\npat:x:61002:61000::/:\nsue:x:61003:61003::/:\nnew:x:61004:61004::/:\n',
   group: 'test-admin:x:61000:sue\n',
 };
-const REFUSAL = 'adduser eve test-admin';
+const DENIAL = 'adduser eve test-admin';
 const SECRET = 'marker-value';
 const MEMBER = 'http://127.0.0.1:2379';
 
@@ -107,7 +107,7 @@ describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-gro
       ['user', 'add', 'eve:pw'],
       ['snapshot', 'save', join(writable(), 'snapshot')],
     ];
-    for (const words of commands) expect(await etcdctl(EVE, ...words), words.join(' ')).toContain(REFUSAL);
+    for (const words of commands) expect(await etcdctl(EVE, ...words), words.join(' ')).toContain(DENIAL);
     const requests = [
       ['/v2/keys/secret'],
       ['/v2/keys/secret', '-XPUT', '-d', 'value=changed'],
@@ -119,7 +119,7 @@ describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-gro
       ['/ui/%2e%2e/v2/keys/secret', '--path-as-is'],
     ];
     for (const [path, ...args] of requests)
-      expect(await curl(EVE, MEMBER + path, ...args), path).toMatch(new RegExp(`${REFUSAL}.* 403$`));
+      expect(await curl(EVE, MEMBER + path, ...args), path).toMatch(new RegExp(`${DENIAL}.* 403$`));
     expect(await etcdctl(ROOT, 'get', '/secret')).toContain(SECRET);
   });
 
@@ -145,7 +145,7 @@ describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-gro
     ['[fe80::1%25lan]', undefined],
   ])('is enforced on every address of the host: to %s from %s', async (to, from) => {
     const args = [`http://${to}:2379/v2/keys/secret`, ...(from === undefined ? [] : ['--interface', from])];
-    expect(await curl(EVE, ...args)).toContain(REFUSAL);
+    expect(await curl(EVE, ...args)).toContain(DENIAL);
     expect(await curl(SUPPLEMENTARY, ...args)).toContain(SECRET);
   });
 
@@ -205,7 +205,7 @@ describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-gro
     for (const watch of watches) await watch.printed('before');
     expect(await etcdctl(ROOT, '--user', 'root:pw', 'auth', 'disable')).toContain('Disabled');
     await Promise.all(watches.map(({ exited }) => exited));
-    expect(await etcdctl(EVE, ...asRoot, 'get', '/secret')).toContain(REFUSAL);
+    expect(await etcdctl(EVE, ...asRoot, 'get', '/secret')).toContain(DENIAL);
   }
 
   test('authentication takes precedence once it is enabled, and disabling it closes the streams of ordinary accounts', () =>
@@ -214,17 +214,17 @@ describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-gro
   test('a proxy applies the group while its cluster has no authentication, and always for its own files', async () => {
     const proxy = 'http://127.0.0.1:3379';
     await startOther(proxy, '--proxy', 'on');
-    expect(await etcdctl(EVE, '--endpoints', proxy, 'get', '/secret')).toContain(REFUSAL);
-    expect(await curl(EVE, `${proxy}/v2/keys/secret`)).toContain(REFUSAL);
+    expect(await etcdctl(EVE, '--endpoints', proxy, 'get', '/secret')).toContain(DENIAL);
+    expect(await curl(EVE, `${proxy}/v2/keys/secret`)).toContain(DENIAL);
     expect(await curl(EVE, `${proxy}/health`)).toMatch(/ 200$/);
     expect(await etcdctl(PRIMARY, '--endpoints', proxy, 'get', '/secret')).toContain(SECRET);
-    await whileUsersAreEnabled(proxy, async () => expect(await grpcCall(EVE, proxy)).toContain(REFUSAL));
+    await whileUsersAreEnabled(proxy, async () => expect(await grpcCall(EVE, proxy)).toContain(DENIAL));
   });
 
   test('a daemon without a member shows its files only to the group', async () => {
     const url = 'http://127.0.0.1:4379';
     await startOther(url, '--backend', 'etcdv3', '--node', MEMBER, '--watch');
-    expect(await grpcCall(EVE, url)).toContain(REFUSAL);
+    expect(await grpcCall(EVE, url)).toContain(DENIAL);
     await eventually(async () => expect(await grpcCall(PRIMARY, url)).toContain(SECRET));
     expect(await curl(EVE, `${url}/readyz/render`)).not.toContain(SECRET);
   });
@@ -240,7 +240,7 @@ describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-gro
     );
     for (const [port, trust, expected] of [
       [5379, ['--trusted-ca-file', ca], /Key not found/],
-      [6379, [], new RegExp(REFUSAL)],
+      [6379, [], new RegExp(DENIAL)],
     ] as const) {
       const [plain, secure] = [`http://127.0.0.1:${port}`, `https://127.0.0.1:${port + 1}`];
       await startOther(

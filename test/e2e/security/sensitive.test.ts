@@ -23,7 +23,7 @@ import { asUser } from '../recipes/as-user.js';
 const MARKER = 'hunter2';
 const ROOT = resolve(import.meta.dirname, '../../..');
 
-const said = ({ stdout, stderr }: Result): string => stdout + stderr;
+const combinedOutput = ({ stdout, stderr }: Result): string => stdout + stderr;
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
 const get = async (url: string): Promise<string> => (await fetch(url)).text();
 const post = async (url: string, body: object): Promise<string> =>
@@ -121,9 +121,9 @@ command = "cat; exit 3"
 
   const put = (key: string, value: string) =>
     daemon.confetctl('put', '--wait', '--wait-timeout', '30s', key, value);
-  const reserved = async () => said(await daemon.confetctl('get', '--prefix', '/_confetd/'));
+  const reserved = async () => combinedOutput(await daemon.confetctl('get', '--prefix', '/_confetd/'));
   const why = async (dest: string, ...flags: readonly string[]) =>
-    said(await daemon.confetctl('render', 'why', ...flags, dest));
+    combinedOutput(await daemon.confetctl('render', 'why', ...flags, dest));
 
   /** Collects everything that the daemon logs, stores or serves, except the keys themselves and the rendered files. */
   async function outputs(): Promise<Record<string, string>> {
@@ -135,7 +135,7 @@ command = "cat; exit 3"
       ['fleet', 'status'],
       ['get', '--prefix', '/_confetd/'],
     ])
-      found[words.join(' ')] = said(await daemon.confetctl(...words));
+      found[words.join(' ')] = combinedOutput(await daemon.confetctl(...words));
     for (const path of ['/health', '/readyz?verbose', '/readyz/render?verbose', '/metrics'])
       found[path] = await get(daemon.url + path);
     const { kvs } = JSON.parse(await post(`${daemon.url}/v3/kv/range`, { key: base64('/secret/line') }));
@@ -179,7 +179,7 @@ command = "cat; exit 3"
   test("a failed check shows only the exit code and the line, but root sees nginx's error", async () => {
     const failed = await put('/secret/line', `${MARKER}-directive on;`);
     expect(failed.code).toBe(1);
-    expect(said(failed)).toContain(`nginx.conf:5: unknown directive "${MARKER}-directive"`);
+    expect(combinedOutput(failed)).toContain(`nginx.conf:5: unknown directive "${MARKER}-directive"`);
     await reported('Config check failed');
     const found = await expectNoLeak();
     const redacted =
@@ -189,15 +189,15 @@ command = "cat; exit 3"
   });
 
   test('nothing is revealed through a proxy', async () => {
-    const refused = '--reveal is for root';
+    const rejection = '--reveal is for root';
     expect(await post(`http://${proxyEndpoint}/v3/render/why`, { dest: file, reveal: true })).toContain(
-      refused,
+      rejection,
     );
     expect(
-      said(await confetctl(['--endpoints', proxyEndpoint, 'render', 'why', '--reveal', file])),
-    ).toContain(refused);
+      combinedOutput(await confetctl(['--endpoints', proxyEndpoint, 'render', 'why', '--reveal', file])),
+    ).toContain(rejection);
     const through = ['--endpoints', proxyEndpoint, 'put', '--wait', '/secret/line', `${MARKER}-proxied on;`];
-    const failed = said(await confetctl(through));
+    const failed = combinedOutput(await confetctl(through));
     expect(failed).toContain('Config check failed: exit 1: nginx.conf:5: [redacted');
     expect(failed).not.toContain(MARKER);
   });
@@ -205,7 +205,7 @@ command = "cat; exit 3"
   test.skipIf(process.getuid?.() !== 0)('nothing is revealed to another account of the host', async () => {
     const [setpriv, ...words] = asUser('65534');
     const asNobody = async (...args: readonly string[]) =>
-      said(
+      combinedOutput(
         await run(setpriv, [
           ...words,
           // The checkout and Node.js may be in root's home directory.
@@ -221,7 +221,9 @@ command = "cat; exit 3"
 
   test('a template error keeps its position and the name of the key', async () => {
     await put('/secret/line', '');
-    expect(said(await put('/secret/seconds', `${MARKER}-seconds`))).toContain(`parsing "${MARKER}-seconds"`);
+    expect(combinedOutput(await put('/secret/seconds', `${MARKER}-seconds`))).toContain(
+      `parsing "${MARKER}-seconds"`,
+    );
     const { log } = await expectNoLeak();
     expect(log).toMatch(/nginx\.tmpl:5:\d+: executing .* at <atoi \(getv \\?"\/secret\/seconds.*\[redacted/);
     await put('/secret/seconds', '2');
@@ -229,7 +231,7 @@ command = "cat; exit 3"
 
   test('command output is redacted for a public file of the same service, since it may quote the sensitive one', async () => {
     const failed = await put('/public/line', '# quote');
-    expect(said(failed)).toContain(`${MARKER}-of-host`);
+    expect(combinedOutput(failed)).toContain(`${MARKER}-of-host`);
     const { status } = await expectNoLeak();
     expect(status).toContain('verify failed, the previous file was restored: exit 1: [redacted');
     await put('/public/line', '');
@@ -239,7 +241,7 @@ command = "cat; exit 3"
     // The check can't detect that an existing shared zone is reused with a different key.
     await put('/secret/line', `limit_conn_zone $binary_remote_addr zone=${MARKER}:1m;`);
     const failed = await put('/secret/line', `limit_conn_zone $server_name zone=${MARKER}:1m;`);
-    expect(said(failed)).toMatch(/nginx refused the new file.*limit_conn_zone "hunter2" uses/s);
+    expect(combinedOutput(failed)).toMatch(/nginx refused the new file.*limit_conn_zone "hunter2" uses/s);
     await reported('nginx refused the new file');
     await expectNoLeak();
     expect(await why(file, '--reveal')).toContain(`limit_conn_zone "${MARKER}" uses`);
@@ -247,15 +249,19 @@ command = "cat; exit 3"
 
   test('output from output_format, verify_cmd, reload_cmd, a hook and a manual edit is redacted', async () => {
     const app = `${directory}/app.json`;
-    expect(said(await put('/app/password', MARKER))).toContain('is not json');
-    expect(said(await put('/app/password', `"${MARKER}-unverified"`))).toContain(`${MARKER}-unverified`);
+    expect(combinedOutput(await put('/app/password', MARKER))).toContain('is not json');
+    expect(combinedOutput(await put('/app/password', `"${MARKER}-unverified"`))).toContain(
+      `${MARKER}-unverified`,
+    );
     await expectNoLeak();
-    expect(said(await put('/app/password', `"${MARKER}-unloaded"`))).toContain(`${MARKER}-unloaded`);
+    expect(combinedOutput(await put('/app/password', `"${MARKER}-unloaded"`))).toContain(
+      `${MARKER}-unloaded`,
+    );
     expect((await expectNoLeak()).log).toContain('reload failed: exit 7: [redacted');
     expect(await put('/app/password', `"${MARKER}-good"`)).toMatchObject({ code: 0 });
     writeFileSync(app, `${MARKER}-by-hand\n`);
     await eventually(async () =>
-      expect(said(await daemon.confetctl('render', 'status'))).toContain('edited by hand'),
+      expect(combinedOutput(await daemon.confetctl('render', 'status'))).toContain('edited by hand'),
     );
     expect((await expectNoLeak()).log).toContain('hook failed');
     expect(await why(app, '--reveal')).toContain(`-${MARKER}-by-hand`);
@@ -273,7 +279,7 @@ command = "cat; exit 3"
     ])
       expect(await daemon.confetctl('--command-timeout', '60s', ...words)).toMatchObject({ code: 0 });
     const as = async (user: string, ...args: readonly string[]) =>
-      said(await daemon.confetctl('--user', `${user}:pw`, ...args));
+      combinedOutput(await daemon.confetctl('--user', `${user}:pw`, ...args));
     const { token } = JSON.parse(
       await post(`${daemon.url}/v3/auth/authenticate`, { name: 'narrow', password: 'pw' }),
     );
@@ -281,13 +287,13 @@ command = "cat; exit 3"
       const request = { method: 'POST', headers: { authorization: token }, body: JSON.stringify(body) };
       return (await fetch(`${daemon.url}/v3/render/${method}`, request)).text();
     };
-    const answers = [
+    const responses = [
       await page('why', { dest: file }),
       await page('preview', { keys: [{ key: base64('/secret/line'), value: base64('#') }] }),
       await as('narrow', 'render', 'why', '-w', 'json', file),
     ];
-    for (const answer of answers) expect(answer).toContain('"sensitive":true');
-    expect(answers.join()).not.toContain(MARKER);
+    for (const response of responses) expect(response).toContain('"sensitive":true');
+    expect(responses.join()).not.toContain(MARKER);
     expect(await as('narrow', 'render', 'why', '--reveal', file)).toContain('--reveal is for root');
     expect(await as('root', 'render', 'why', '--reveal', file)).toContain(`${MARKER}-of-host`);
   }, 60_000);
@@ -307,8 +313,8 @@ describe('which files are sensitive', () => {
     const result = await runConfetd(['env', '--onetime', '--confdir', directory], {
       env: { PASSWORD: MARKER },
     });
-    expect(said(result)).toContain('Config check failed: exit 1');
-    return !said(result).includes(MARKER);
+    expect(combinedOutput(result)).toContain('Config check failed: exit 1');
+    return !combinedOutput(result).includes(MARKER);
   }
 
   test('files that others can’t read, because of their mode, the existing file or a directory', async () => {
@@ -386,10 +392,10 @@ describe('a sensitive file on the command line', () => {
   ])('confetd %s shows it only with --reveal', async (line, instead) => {
     const args = [...line.split(' '), '--confdir', '.'];
     const cwd = confdir();
-    const redacted = said(await runConfetd(args, { cwd }));
+    const redacted = combinedOutput(await runConfetd(args, { cwd }));
     expect(redacted).toContain(instead);
     expect(redacted).not.toContain(MARKER);
-    expect(said(await runConfetd([...args, '--reveal'], { cwd }))).toContain(`${MARKER}-new`);
+    expect(combinedOutput(await runConfetd([...args, '--reveal'], { cwd }))).toContain(`${MARKER}-new`);
   });
 
   test('confetd render prints a file that is named', async () => {
@@ -407,8 +413,8 @@ describe('a sensitive file on the command line', () => {
     const result = await runConfetd(['env', '--onetime', '--failure-mode', 'fail-fast', '--confdir', '.'], {
       cwd,
     });
-    expect(said(result)).toContain('reload failed: exit 1: [redacted: see --reveal]');
-    expect(said(result)).not.toContain(MARKER);
+    expect(combinedOutput(result)).toContain('reload failed: exit 1: [redacted: see --reveal]');
+    expect(combinedOutput(result)).not.toContain(MARKER);
   });
 
   test.each(['*', '|'])(
@@ -420,13 +426,13 @@ describe('a sensitive file on the command line', () => {
         cwd,
       });
       expect([result.code, result.stderr]).toEqual([1, expect.stringContaining('keys.yaml')]);
-      expect(said(result)).not.toContain(MARKER);
+      expect(combinedOutput(result)).not.toContain(MARKER);
     },
   );
 
   test('a daemon rejects --reveal', async () => {
-    const refused = await runConfetd(['env', '--reveal', '--confdir', confdir()]);
-    expect(refused.stderr).toContain('--reveal is not for a daemon');
+    const rejection = await runConfetd(['env', '--reveal', '--confdir', confdir()]);
+    expect(rejection.stderr).toContain('--reveal is not for a daemon');
   });
 
   test.skipIf(!hasTerminals)("a daemon's terminal shows no diff of it", async () => {

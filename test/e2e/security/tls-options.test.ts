@@ -143,7 +143,7 @@ test('a revoked peer is rejected, even if it resumes a session', async () => {
     key: readFileSync(revoked.keyFile),
   };
   /** Returns the member's response, and a session to resume. */
-  const ask = (session?: Buffer) =>
+  const request = (session?: Buffer) =>
     new Promise<{ text: string; session: Buffer | undefined; resumed: boolean }>((resolve) => {
       let text = '';
       let latest: Buffer | undefined;
@@ -153,8 +153,8 @@ test('a revoked peer is rejected, even if it resumes a session', async () => {
         socket.write('GET /version HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n');
       });
       socket
-        .on('session', (each) => {
-          latest = each;
+        .on('session', (ticket) => {
+          latest = ticket;
         })
         .on('data', (chunk) => {
           text += chunk.toString();
@@ -162,12 +162,12 @@ test('a revoked peer is rejected, even if it resumes a session', async () => {
         .on('error', () => {})
         .on('close', () => resolve({ text, session: latest, resumed }));
     });
-  const before = await ask();
+  const before = await request();
   expect(before.text).toContain('this member has no peers');
-  expect(await ask(before.session)).toMatchObject({ resumed: true });
+  expect(await request(before.session)).toMatchObject({ resumed: true });
   writeFileSync(crl, REVOKES_4);
-  expect((await ask(before.session)).text).toBe('');
-  expect((await ask()).text).toBe('');
+  expect((await request(before.session)).text).toBe('');
+  expect((await request()).text).toBe('');
   await eventually(() => expect(process.output).toContain("the client's certificate 04 is revoked"));
 }, 60_000);
 

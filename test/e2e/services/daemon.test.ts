@@ -47,7 +47,7 @@ probe = { http = "http://127.0.0.1:${port}/", timeout = "1s" }
     });
     const config = join(directory, 'nginx.conf');
     nginx = new Child(program, ['-p', directory, '-c', config, '-g', 'daemon off;']);
-    await eventually(() => ask(), { what: () => nginx.output });
+    await eventually(() => fetchPage(), { what: () => nginx.output });
     daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
   });
   afterAll(async () => {
@@ -55,18 +55,18 @@ probe = { http = "http://127.0.0.1:${port}/", timeout = "1s" }
     if (nginx?.running) await nginx.end('SIGTERM');
   });
 
-  const ask = async (): Promise<string> => {
-    const answer = await fetch(`http://127.0.0.1:${port}/`, {
+  const fetchPage = async (): Promise<string> => {
+    const response = await fetch(`http://127.0.0.1:${port}/`, {
       headers: { connection: 'close' },
       signal: AbortSignal.timeout(2_000),
     });
-    return `${answer.status} ${await answer.text()}`;
+    return `${response.status} ${await response.text()}`;
   };
   const put = (key: string, value: string) => daemon.confetctl('put', '--wait', key, value);
 
   test('the service has loaded the file when put --wait returns', async () => {
     expect(await put('/web/text', 'second')).toMatchObject({ code: 0, stderr: '' });
-    expect(await ask()).toBe('200 second');
+    expect(await fetchPage()).toBe('200 second');
     expect((await daemon.confetctl('render', 'status')).stdout).toContain('loaded by nginx');
   });
 
@@ -76,7 +76,7 @@ probe = { http = "http://127.0.0.1:${port}/", timeout = "1s" }
     expect(stderr).toContain(
       'nginx refused the new file, and the previous one was restored: the probe failed',
     );
-    expect(await ask()).toBe('200 second');
+    expect(await fetchPage()).toBe('200 second');
     const why = (await daemon.confetctl('render', 'why', join(directory, 'nginx.conf'))).stdout;
     expect(why).toMatch(/^ {4}probe .*status 500 \(failed\)/m);
     expect(why).toMatch(/^ {2}restored +nginx uses the file/m);
@@ -97,6 +97,6 @@ probe = { http = "http://127.0.0.1:${port}/", timeout = "1s" }
     expect(retry).toMatchObject({ code: 0, stdout: expect.stringContaining('is tried again') });
     expect((await daemon.confetctl('render', 'wait')).code).toBe(1);
     expect((await put('/web/status', '201')).code).toBe(0);
-    expect(await ask()).toBe('201 second');
+    expect(await fetchPage()).toBe('201 second');
   });
 });

@@ -89,13 +89,13 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
       proofTimeoutMs: 5_000,
     };
     service = createServices(linuxHost(new NodeClock()))(spec);
-    await eventually(() => ask(), { what: () => haproxy.output });
+    await eventually(() => fetchPage(), { what: () => haproxy.output });
   }
   const startWithMaster = (): Promise<void> => start('-W', '-S', 'unix@master.sock');
 
-  const ask = async (): Promise<string> => {
-    const answer = await fetch(`http://127.0.0.1:${port}/`, { headers: { connection: 'close' } });
-    return answer.text();
+  const fetchPage = async (): Promise<string> => {
+    const response = await fetch(`http://127.0.0.1:${port}/`, { headers: { connection: 'close' } });
+    return response.text();
   };
 
   /** Replaces the file as the renderer does, and rolls it back if HAProxy rejects it. */
@@ -110,7 +110,7 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     return [result, await service.apply({ files: restored, purpose: 'rollback', checkMs: 20 }, forever)];
   }
 
-  const stepsOf = ({ steps }: ServiceResult): readonly string[] =>
+  const stepNames = ({ steps }: ServiceResult): readonly string[] =>
     steps.map(({ type, ok }) => (ok ? type : `${type} failed`));
 
   test('a valid file is loaded by a new worker', async () => {
@@ -118,8 +118,8 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     const [result] = await change(`${configuration(['a', 1])}    retries 2\n`);
     expect(result).toMatchObject({ status: 'active', notified: true });
     expect(result.reason).toMatch(/^a new worker process after \d\.\d+ s$/);
-    expect(stepsOf(result)).toEqual(['reload', 'proof', 'probe']);
-    expect(await ask()).toBe('1');
+    expect(stepNames(result)).toEqual(['reload', 'proof', 'probe']);
+    expect(await fetchPage()).toBe('1');
   });
 
   test('each change in a rapid series gets the correct result', async () => {
@@ -133,7 +133,7 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
       );
       if (isGood) good = at;
       expect(result).toMatchObject({ status: isGood ? 'active' : 'rejected' });
-      expect(await ask()).toBe(`${good}`);
+      expect(await fetchPage()).toBe(`${good}`);
     }
   });
 
@@ -143,18 +143,22 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     const socket = join(directory, 'other.sock');
     const another = createServer().listen(socket);
     await Promise.all([once(other, 'listening'), once(another, 'listening')]);
-    const taken = (other.address() as { port: number }).port;
-    const obstacle = (bind: string): Promise<string | undefined> => {
+    const usedPort = (other.address() as { port: number }).port;
+    const findConflictFor = (bind: string): Promise<string | undefined> => {
       const after = Buffer.from(configuration(['a', 1]).replace('    bind', `    bind ${bind}\n    bind`));
       return service.findConflict([{ dest: file, before: readFileSync(file), after }]);
     };
     const mine = `\\S+ \\(process ${process.pid}\\)`;
-    expect(await obstacle(`127.0.0.1:${taken}`)).toMatch(new RegExp(`^port ${taken} is in use by ${mine}$`));
-    expect(await obstacle(`127.0.0.1:${taken - 1}-${taken}`)).toMatch(new RegExp(`^port ${taken} is in use`));
-    expect(await obstacle(socket)).toBe(
+    expect(await findConflictFor(`127.0.0.1:${usedPort}`)).toMatch(
+      new RegExp(`^port ${usedPort} is in use by ${mine}$`),
+    );
+    expect(await findConflictFor(`127.0.0.1:${usedPort - 1}-${usedPort}`)).toMatch(
+      new RegExp(`^port ${usedPort} is in use`),
+    );
+    expect(await findConflictFor(socket)).toBe(
       `another process listens on ${socket}, and HAProxy would take its place`,
     );
-    expect(await obstacle(`${directory}/new.sock`)).toBeUndefined();
+    expect(await findConflictFor(`${directory}/new.sock`)).toBeUndefined();
     other.close();
     another.close();
   });
@@ -167,7 +171,7 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     expect(bad).toMatchObject({ status: 'rejected', reason: 'no new worker process within 5 s' });
     expect(bad.output).toContain('-S /run/haproxy-master.sock');
     expect(restored).toMatchObject({ status: 'active' });
-    expect(await ask()).toBe('1');
+    expect(await fetchPage()).toBe('1');
   });
 
   test('without a master process, HAProxy can’t reload, and the error explains how to fix that', async () => {
@@ -177,7 +181,7 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     const [result] = await change(configuration(['a', 1]));
     expect(result).toMatchObject({ status: 'rejected' });
     expect(result.reason).toContain('start it with haproxy -W -S');
-    expect(await ask()).toBe('0');
+    expect(await fetchPage()).toBe('0');
   });
 
   test('a removed server keeps its connections, also with on-marked-down shutdown-sessions', async () => {
@@ -193,8 +197,8 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     };
     expect(await request()).toMatch(/\n0$/);
     const [result] = await change(tcp(['b', 1, ends]));
-    expect(stepsOf(result)).toEqual(['reload', 'proof', 'probe']);
-    expect(await ask()).toBe('1');
+    expect(stepNames(result)).toEqual(['reload', 'proof', 'probe']);
+    expect(await fetchPage()).toBe('1');
     expect(await request()).toMatch(/\n0$/);
     connection.destroy();
   });

@@ -17,13 +17,13 @@ export class Load {
   readonly #failures: string[] = [];
   readonly #timer: NodeJS.Timeout;
   readonly #open = new Set<Promise<void>>();
-  readonly #answered: (answer: string) => void;
+  readonly #onResponse: (response: string) => void;
   #requests = 0;
 
   /** `onResponse` receives each successful response, with its headers. */
-  constructor(port: number, perSecond: number, answered: (answer: string) => void = () => {}) {
+  constructor(port: number, perSecond: number, onResponse: (response: string) => void = () => {}) {
     this.#port = port;
-    this.#answered = answered;
+    this.#onResponse = onResponse;
     const start = performance.now();
     this.#timer = setInterval(() => {
       const due = ((performance.now() - start) / 1000) * perSecond;
@@ -51,18 +51,18 @@ export class Load {
   /** Uses a raw socket, because Node's HTTP client would need most of a core for 500 requests per second. */
   #exchange(path: string, timeoutMs: number): Promise<void> {
     return new Promise((resolve) => {
-      let answer = '';
+      let response = '';
       const socket = connect(this.#port, '127.0.0.1').setEncoding('latin1');
       socket.on('data', (text) => {
-        answer += text;
+        response += text;
       });
       socket.on('error', (error) => {
-        answer = error.message;
+        response = error.message;
       });
       socket.setTimeout(timeoutMs, () => socket.destroy(new Error('no answer in time')));
       socket.on('close', () => {
-        if (answer.startsWith('HTTP/1.1 200 ')) this.#answered(answer);
-        else this.#failures.push(answer.slice(0, 40));
+        if (response.startsWith('HTTP/1.1 200 ')) this.#onResponse(response);
+        else this.#failures.push(response.slice(0, 40));
         resolve();
       });
       socket.write(`GET ${path} HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n`);

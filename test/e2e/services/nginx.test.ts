@@ -46,7 +46,7 @@ describe.skipIf(peer('nginx') === undefined)('a proven reload of nginx', () => {
     };
     services = createServices(linuxHost(new NodeClock()));
     service = services(spec);
-    await eventually(() => ask());
+    await eventually(() => fetchPage());
   });
   afterEach(() => {
     try {
@@ -70,9 +70,9 @@ http {
 }
 `;
   const pid = (): number => Number(readFileSync(join(directory, 'nginx.pid'), 'utf8'));
-  const ask = async (): Promise<string> => {
-    const answer = await fetch(`http://127.0.0.1:${port}/`, { headers: { connection: 'close' } });
-    return answer.text();
+  const fetchPage = async (): Promise<string> => {
+    const response = await fetch(`http://127.0.0.1:${port}/`, { headers: { connection: 'close' } });
+    return response.text();
   };
 
   /** Replaces the file as the renderer does, and rolls it back if nginx rejects it. */
@@ -97,7 +97,7 @@ http {
       ['proof', true],
       ['probe', true],
     ]);
-    expect(await ask()).toBe('second');
+    expect(await fetchPage()).toBe('second');
     expect(pid()).toBe(main);
   });
 
@@ -106,23 +106,23 @@ http {
     expect(result).toMatchObject({ status: 'rejected', reason: 'no new workers within 3 s' });
     expect(result.output).toContain('unknown directive "nonsense"');
     expect(restored).toMatchObject({ status: 'active' });
-    expect(await ask()).toBe('first');
+    expect(await fetchPage()).toBe('first');
   });
 
   test('a port in use is detected before the swap, and rejected after it', async () => {
     const other = createServer().listen(0, '127.0.0.1');
     await new Promise((resolve) => other.once('listening', resolve));
-    const taken = (other.address() as { port: number }).port;
-    const text = configuration('second', `listen 127.0.0.1:${taken};`);
+    const usedPort = (other.address() as { port: number }).port;
+    const text = configuration('second', `listen 127.0.0.1:${usedPort};`);
     const files = [{ dest: file, before: readFileSync(file), after: Buffer.from(text) }];
     expect(await service.findConflict(files)).toMatch(
-      new RegExp(`^port ${taken} is in use by \\S+ \\(process ${process.pid}\\)$`),
+      new RegExp(`^port ${usedPort} is in use by \\S+ \\(process ${process.pid}\\)$`),
     );
     const [result, restored] = await change(text);
     expect(result).toMatchObject({ status: 'rejected' });
     expect(result.output).toContain('Address already in use');
     expect(restored).toMatchObject({ status: 'active' });
-    expect(await ask()).toBe('first');
+    expect(await fetchPage()).toBe('first');
     other.close();
     expect(await service.findConflict(files)).toBeUndefined();
   });
@@ -132,17 +132,17 @@ http {
     expect(result).toMatchObject({ status: 'rejected' });
     expect(result.output).toContain('missing.conf" failed (2: No such file or directory)');
     expect(restored).toMatchObject({ status: 'active' });
-    expect(await ask()).toBe('first');
+    expect(await fetchPage()).toBe('first');
   });
 
   test('after a crash it is started with the new file; after a stop it is left alone', async () => {
     const main = pid();
     // The process group contains the master and all workers.
     process.kill(-main, 'SIGKILL');
-    await eventually(() => expect(ask()).rejects.toThrow());
+    await eventually(() => expect(fetchPage()).rejects.toThrow());
     const [started] = await change(configuration('second'));
     expect(started).toMatchObject({ status: 'active', reason: expect.stringContaining('was started again') });
-    expect(await ask()).toBe('second');
+    expect(await fetchPage()).toBe('second');
     expect(pid()).not.toBe(main);
 
     process.kill(pid(), 'SIGTERM');
@@ -172,6 +172,6 @@ http {
     expect(result).toMatchObject({ status: 'active' });
     const [again] = await change(configuration('third'));
     expect(again).toMatchObject({ status: 'active' });
-    expect(await ask()).toBe('third');
+    expect(await fetchPage()).toBe('third');
   });
 });

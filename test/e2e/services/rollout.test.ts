@@ -94,15 +94,15 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
   const output = (): string =>
     [cluster.output, ...others.map((child) => child.output.slice(-3_000))].join('\n');
 
-  const ask = (...words: readonly string[]) =>
+  const ctl = (...words: readonly string[]) =>
     confetctl(['--endpoints', cluster.members[0]?.endpoint ?? '', ...words]);
 
   /** Returns each host's response. */
   async function texts(path = ''): Promise<readonly string[]> {
-    const answers = [...hosts.values()].map(async ({ port }) =>
+    const responses = [...hosts.values()].map(async ({ port }) =>
       (await fetch(`http://127.0.0.1:${port}/${path}`, { headers: { connection: 'close' } })).text(),
     );
-    return Promise.all(answers);
+    return Promise.all(responses);
   }
 
   const all = (text: string): readonly string[] => [...hosts].map(() => text);
@@ -110,8 +110,8 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
   test(
     'hosts change one after another',
     async () => {
-      const began = performance.now();
-      await ask('put', '/web/text', 'one');
+      const startMs = performance.now();
+      await ctl('put', '/web/text', 'one');
       const seen = new Set<number>();
       await eventually(
         async () => {
@@ -125,10 +125,10 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
       expect([...seen]).toEqual([...seen].sort((a, b) => a - b));
       expect(seen.size).toBeGreaterThan(3);
       // The last host may still be within its healthy_for period.
-      expect(performance.now() - began).toBeGreaterThan(4 * HEALTHY_FOR_MS);
+      expect(performance.now() - startMs).toBeGreaterThan(4 * HEALTHY_FOR_MS);
       await eventually(
         async () =>
-          expect((await ask('rollout', 'status')).stdout).toMatch(
+          expect((await ctl('rollout', 'status')).stdout).toMatch(
             /^nginx {2}rev \d+ {2}no host is changing\n$/,
           ),
         { timeoutMs: 60_000, what: output },
@@ -140,32 +140,32 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
   test(
     'a change that fails on the third host reaches no further host, and undoing it makes all hosts converge',
     async () => {
-      const before = JSON.parse((await ask('get', '/web', '--prefix', '-w', 'json')).stdout) as {
+      const before = JSON.parse((await ctl('get', '/web', '--prefix', '-w', 'json')).stdout) as {
         readonly header: { readonly revision: number };
       };
       const next = await Backend.start('new', 2);
-      await ask('put', '/web/backend', String(next.port));
-      await eventually(async () => expect((await ask('rollout', 'status')).stdout).toContain('HALTED'), {
+      await ctl('put', '/web/backend', String(next.port));
+      await eventually(async () => expect((await ctl('rollout', 'status')).stdout).toContain('HALTED'), {
         timeoutMs: 60_000,
         what: output,
       });
-      const [first, second, third = '', ...more] = next.asked;
+      const [first, second, third = '', ...more] = next.clients;
       expect(more).toEqual([]);
       const expected = [...hosts.keys()].map((name) => (name === first || name === second ? 'new' : 'old'));
       expect(await texts('backend')).toEqual(expected);
       await eventually(
         async () => {
-          const why = (await ask('fleet', 'why', third)).stdout;
+          const why = (await ctl('fleet', 'why', third)).stdout;
           expect(why).toContain(`nginx.conf failed on ${third}\n`);
           expect(why).toContain('503');
-          const held = (await ask('fleet', 'status')).stdout.match(/the rollout was halted/g);
-          expect(held).toHaveLength(2);
+          const halted = (await ctl('fleet', 'status')).stdout.match(/the rollout was halted/g);
+          expect(halted).toHaveLength(2);
         },
         { timeoutMs: 30_000, what: output },
       );
 
-      await ask('rollback', '/web', '--revision', String(before.header.revision));
-      expect(await ask('fleet', 'wait')).toMatchObject({ exitCode: 0 });
+      await ctl('rollback', '/web', '--revision', String(before.header.revision));
+      expect(await ctl('fleet', 'wait')).toMatchObject({ exitCode: 0 });
       expect(await texts('backend')).toEqual(all('old'));
       next.close();
     },
@@ -175,14 +175,14 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
   test(
     'an operator pauses a rollout, and lets all hosts change at once',
     async () => {
-      expect(await ask('rollout', 'pause', 'nginx')).toMatchObject({ exitCode: 0 });
-      await ask('put', '/web/text', 'three');
+      expect(await ctl('rollout', 'pause', 'nginx')).toMatchObject({ exitCode: 0 });
+      await ctl('put', '/web/text', 'three');
       await eventually(
-        async () => expect((await ask('render', 'status')).stdout).toContain('the rollout is paused'),
+        async () => expect((await ctl('render', 'status')).stdout).toContain('the rollout is paused'),
         { timeoutMs: 30_000 },
       );
       expect(await texts()).toEqual(all('one'));
-      expect(await ask('rollout', 'now', 'nginx')).toMatchObject({ exitCode: 0 });
+      expect(await ctl('rollout', 'now', 'nginx')).toMatchObject({ exitCode: 0 });
       await eventually(async () => expect(await texts()).toEqual(all('three')), {
         timeoutMs: 30_000,
         what: output,
@@ -196,12 +196,12 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
 class Backend {
   readonly #server: Server;
   /** The hosts that have sent a request, in order. */
-  readonly asked = new Set<string>();
+  readonly clients = new Set<string>();
 
   private constructor(text: string, admitted: number) {
     this.#server = createServer(({ url = '' }, response) => {
-      this.asked.add(url.slice(1));
-      const isAdmitted = [...this.asked].indexOf(url.slice(1)) < admitted;
+      this.clients.add(url.slice(1));
+      const isAdmitted = [...this.clients].indexOf(url.slice(1)) < admitted;
       response.writeHead(isAdmitted ? 200 : 503).end(text);
     });
   }

@@ -60,7 +60,7 @@ backend web
 describe.skipIf(!peers('nginx', 'haproxy'))('three hosts with nginx and HAProxy under load', () => {
   const hosts = new Map<string, Host>();
   const upstreams: string[] = [];
-  const stranger = createServer().listen(0, '127.0.0.1');
+  const portHolder = createServer().listen(0, '127.0.0.1');
   let web: Child;
   let cluster: Cluster;
 
@@ -68,11 +68,11 @@ describe.skipIf(!peers('nginx', 'haproxy'))('three hosts with nginx and HAProxy 
     const ports = [];
     for (let at = 0; at < UPSTREAMS; at++) ports.push(await claimPort());
     upstreams.push(...ports.map((port) => `127.0.0.1:${port}`));
-    const answering = ports.map(
+    const frontends = ports.map(
       (port) => `frontend u${port}\n    bind 127.0.0.1:${port}\n    http-request return status 200\n`,
     );
     const path = join(scratch(), 'web.cfg');
-    writeFileSync(path, `defaults\n    mode http\n    timeout client 30s\n${answering.join('')}`);
+    writeFileSync(path, `defaults\n    mode http\n    timeout client 30s\n${frontends.join('')}`);
     web = new Child(peer('haproxy') ?? 'haproxy', ['-f', path]);
 
     for (const name of ['m1', 'm2', 'm3']) {
@@ -130,7 +130,7 @@ service = { name = "haproxy", config = "${directory}/haproxy.cfg", pid_file = "$
     }
     await cluster?.close();
     await web?.end('SIGTERM');
-    stranger.close();
+    portHolder.close();
   });
 
   async function haproxyAccepts(directory: string): Promise<boolean> {
@@ -142,25 +142,25 @@ service = { name = "haproxy", config = "${directory}/haproxy.cfg", pid_file = "$
   test(
     `random good and bad changes during ${SECONDS} s fail no request`,
     async () => {
-      const taken = (stranger.address() as AddressInfo).port;
+      const usedPort = (portHolder.address() as AddressInfo).port;
       const prng = new Prng(SEED);
-      const one = <T>(of: readonly T[]): T => of[prng.below(of.length)] as T;
+      const pick = <T>(of: readonly T[]): T => of[prng.below(of.length)] as T;
       const bad = {
         '/nginx': [
           'nonsense;',
           'include missing.conf;',
-          `server { listen 127.0.0.1:${taken}; }`,
+          `server { listen 127.0.0.1:${usedPort}; }`,
           'server { listen unix:/nowhere/a.sock; }',
           'server {',
         ],
-        '/haproxy': ['nonsense', `frontend g\n    bind 127.0.0.1:${taken}`, 'backend web\n    server'],
+        '/haproxy': ['nonsense', `frontend g\n    bind 127.0.0.1:${usedPort}`, 'backend web\n    server'],
       };
       const changes = [
-        () => put(`/web/${one(['a', 'b', 'c'])}`, one(upstreams)),
-        () => cluster.etcdctl(['del', `/web/${one(['a', 'b', 'c'])}`]),
-        () => put('/nginx', one(bad['/nginx'])),
-        () => put('/haproxy', one(bad['/haproxy'])),
-        () => put(one(['/nginx', '/haproxy']), ''),
+        () => put(`/web/${pick(['a', 'b', 'c'])}`, pick(upstreams)),
+        () => cluster.etcdctl(['del', `/web/${pick(['a', 'b', 'c'])}`]),
+        () => put('/nginx', pick(bad['/nginx'])),
+        () => put('/haproxy', pick(bad['/haproxy'])),
+        () => put(pick(['/nginx', '/haproxy']), ''),
       ];
       const loads = [...hosts].flatMap(([name, { ports }]) =>
         Object.entries(ports).map(
@@ -170,7 +170,7 @@ service = { name = "haproxy", config = "${directory}/haproxy.cfg", pid_file = "$
       const until = performance.now() + SECONDS * 1000;
       let count = 0;
       for (; performance.now() < until; count++) {
-        await one(changes)();
+        await pick(changes)();
         await sleep(prng.below(1_500));
       }
       const results: Record<string, LoadResult> = {};

@@ -20,7 +20,7 @@ const NUMBERS = [8n, 31n, 32n, 48n, 53n, 63n].flatMap((bits) =>
   [-1n, 0n, 1n, 2n].flatMap((offset) => [2n ** bits + offset, -(2n ** bits) + offset]),
 );
 /** Streams that the daemon never closes, and calls that may block on other clients. */
-const WAITING = /\/(Watch|Observe|Lock|Campaign|Wait)$/;
+const BLOCKING = /\/(Watch|Observe|Lock|Campaign|Wait)$/;
 /** The tests call AuthDisable and Snapshot explicitly, at the right moment. */
 const PATHS = Object.keys(METHODS).filter((path) => !/AuthDisable|Snapshot/.test(path));
 const WRITES = PATHS.filter((path) => /Put|Txn/.test(path));
@@ -60,12 +60,12 @@ function message(type: string, depth = 0): Buffer {
   const fields = MESSAGES[type] ?? [];
   const alternatives = fields.filter(({ oneof }) => oneof !== undefined);
   const chosen = alternatives.length > 0 ? pick(alternatives) : undefined;
-  for (const field of fields.filter((one) => one.oneof === undefined || one === chosen)) {
+  for (const field of fields.filter((candidate) => candidate.oneof === undefined || candidate === chosen)) {
     const isPresent = random.chance(
       field === chosen || field.number === 1 || field.name === 'key' ? 0.97 : 0.5,
     );
     const count = field.repeated === true ? random.below(depth < 4 ? 3 : 1) : Number(isPresent);
-    for (let made = 0; made < count; made++) {
+    for (let index = 0; index < count; index++) {
       if (field.type === 'message')
         writer.tag(field.number, WireType.LengthDelimited).bytes(message(field.typeName ?? '', depth + 1));
       else if (field.type === 'bytes' || field.type === 'string')
@@ -90,7 +90,7 @@ async function call(path: string, request = message(METHODS[path]?.request ?? ''
   const stream = session.request(
     { ':method': 'POST', ':path': path, 'content-type': 'application/grpc', ...(token && { token }) },
     // A host whose keys were overwritten doesn't respond to requests about its files.
-    { signal: AbortSignal.timeout(WAITING.test(path) || path.includes('Render') ? 1_000 : 30_000) },
+    { signal: AbortSignal.timeout(BLOCKING.test(path) || path.includes('Render') ? 1_000 : 30_000) },
   );
   const closed = new Promise((resolve) => {
     stream.on('error', resolve).on('close', resolve).resume().write(framed(request));
@@ -98,7 +98,7 @@ async function call(path: string, request = message(METHODS[path]?.request ?? ''
   if (path.endsWith('/Watch'))
     for (let count = 0; count < 10; count++) stream.write(framed(message('etcdserverpb.WatchRequest')));
   else stream.end();
-  if (!WAITING.test(path)) await closed;
+  if (!BLOCKING.test(path)) await closed;
 }
 
 async function callV2(): Promise<void> {
@@ -132,23 +132,23 @@ async function callV2(): Promise<void> {
 }
 
 /** Makes an ordinary request as root, which must succeed. */
-async function ask<Answer>(path: string, request: object = {}): Promise<Answer> {
+async function callAsRoot<Result>(path: string, request: object = {}): Promise<Result> {
   const response = await fetch(`${daemon.url}/v3/${path}`, {
     method: 'POST',
     headers: { authorization: tokens[0] ?? '' },
     body: JSON.stringify(request),
-  }).finally(expectNoFault);
-  const answer = await response.text();
-  expect(response.status, `${path}: ${answer}`).toBe(200);
-  return JSON.parse(answer) as Answer;
+  }).finally(expectNoErrors);
+  const responseText = await response.text();
+  expect(response.status, `${path}: ${responseText}`).toBe(200);
+  return JSON.parse(responseText) as Result;
 }
 
-function expectNoFault(): void {
+function expectNoErrors(): void {
   const { output, running } = daemon.process;
-  const faults = output
+  const errors = output
     .split('\n')
     .filter((line) => /unexpected error|halts|Invalid time|(Type|Range|Assertion)Error/.test(line));
-  expect(faults).toEqual([]);
+  expect(errors).toEqual([]);
   expect(running, output.slice(-2_000)).toBe(true);
 }
 
@@ -157,12 +157,12 @@ function expectNoFault(): void {
  * writes.
  */
 async function expectWorking(): Promise<void> {
-  const { alarms = [] } = await ask<{ alarms?: object[] }>('maintenance/alarm');
-  for (const alarm of alarms) await ask('maintenance/alarm', { ...alarm, action: 'DEACTIVATE' });
+  const { alarms = [] } = await callAsRoot<{ alarms?: object[] }>('maintenance/alarm');
+  for (const alarm of alarms) await callAsRoot('maintenance/alarm', { ...alarm, action: 'DEACTIVATE' });
   revision = BigInt(
-    (await ask<{ header: { revision: string } }>('kv/put', { key: btoa('a') })).header.revision,
+    (await callAsRoot<{ header: { revision: string } }>('kv/put', { key: btoa('a') })).header.revision,
   );
-  members = (await ask<{ members: { ID: string }[] }>('cluster/member/list')).members.map(({ ID }) =>
+  members = (await callAsRoot<{ members: { ID: string }[] }>('cluster/member/list')).members.map(({ ID }) =>
     BigInt(ID),
   );
 }
@@ -207,9 +207,9 @@ describe(`well-formed requests with extreme values don't harm a member (TEST_SEE
   });
 
   test('the maximum pause duration', async () => {
-    await ask('render/pause', { for_ms: String(2n ** 63n - 1n) });
+    await callAsRoot('render/pause', { for_ms: String(2n ** 63n - 1n) });
     await daemon.process.printed('paused until 9999-12-31');
-    await ask('render/resume');
+    await callAsRoot('render/resume');
   });
 
   test('without authentication', callEverything);
@@ -217,40 +217,40 @@ describe(`well-formed requests with extreme values don't harm a member (TEST_SEE
   test('with authentication', async () => {
     const users = ['root', 'limited'].map((name) => ({ name, password: 'secret' }));
     for (const { name, password } of users) {
-      await ask('auth/user/add', { name, password });
-      await ask('auth/role/add', { name });
-      await ask('auth/user/grant', { user: name, role: name });
+      await callAsRoot('auth/user/add', { name, password });
+      await callAsRoot('auth/role/add', { name });
+      await callAsRoot('auth/user/grant', { user: name, role: name });
     }
-    await ask('auth/role/grant', {
+    await callAsRoot('auth/role/grant', {
       name: 'limited',
       perm: { permType: 'READWRITE', key: btoa('\0'), range_end: btoa('z') },
     });
-    await ask('auth/enable');
+    await callAsRoot('auth/enable');
     tokens = await Promise.all(
-      users.map(async (user) => (await ask<{ token: string }>('auth/authenticate', user)).token),
+      users.map(async (user) => (await callAsRoot<{ token: string }>('auth/authenticate', user)).token),
     );
     // Hashes that bcrypt can't check.
     for (const name of ['$2$04$', '$2x$04$', '$2a$00$', '$2a$99$']) {
-      await ask('auth/user/add', { name, hashedPassword: btoa(name + 'a'.repeat(53)) });
+      await callAsRoot('auth/user/add', { name, hashedPassword: btoa(name + 'a'.repeat(53)) });
       await call('/etcdserverpb.Auth/Authenticate', within(1, Buffer.from(name)));
     }
     await callEverything();
-    await ask('auth/disable');
+    await callAsRoot('auth/disable');
     tokens = [''];
   });
 
   test('afterwards it renders, saves a snapshot that can be restored, and starts again', async () => {
     await daemon.confetctl('render', 'resume');
-    await ask('kv/put', { key: btoa('/last'), value: btoa('word') });
+    await callAsRoot('kv/put', { key: btoa('/last'), value: btoa('word') });
     await waitForFile(join(directory, 'all'), (content) => content.includes('/last=word'));
     const [file, dataDir] = [join(directory, 'snapshot'), join(directory, 'restored')];
     expect(await daemon.confetctl('snapshot', 'save', file)).toMatchObject({ code: 0 });
     expect(await confetctl(['snapshot', 'restore', file, '--data-dir', dataDir])).toMatchObject({ code: 0 });
-    expectNoFault();
+    expectNoErrors();
     await daemon.kill();
     await daemon.restart();
     await expectWorking();
-    await ask('kv/compaction', { revision: String(revision), physical: true });
+    await callAsRoot('kv/compaction', { revision: String(revision), physical: true });
     expect(await daemon.stop()).toMatchObject({ code: 0 });
     daemon = await Daemon.start({ dataDir, args: ['--no-render'] });
     await expectWorking();

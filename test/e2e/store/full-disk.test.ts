@@ -24,7 +24,9 @@ describe.skipIf(disk === undefined)('a full disk', () => {
     }
   };
 
-  test('blocks writes, serves reads, is logged, and the member recovers by itself', { timeout: 90_000 }, async () => {
+  test('blocks writes, serves reads, is logged, and the member recovers by itself', {
+    timeout: 90_000,
+  }, async () => {
     const daemon = await Daemon.start({ dataDir: join(mounted, 'data'), args: ['--no-render'] });
     const acknowledged = new Map<string, number>();
     const rpc = new Rpc(daemon.endpoint);
@@ -34,7 +36,7 @@ describe.skipIf(disk === undefined)('a full disk', () => {
       if ('response' in outcome) acknowledged.set(key, outcome.response.header?.revision ?? 0);
       return 'response' in outcome;
     };
-    const holdsAll = async (from: Rpc): Promise<void> => {
+    const expectAllWrites = async (from: Rpc): Promise<void> => {
       for (const [key, revision] of acknowledged) {
         const [kv] = (await from.range(key)).kvs;
         expect([key, kv?.modRevision, kv?.value.length]).toEqual([key, revision, 200_000]);
@@ -60,7 +62,7 @@ describe.skipIf(disk === undefined)('a full disk', () => {
     );
     // The WAL may get space first; the backend retries within five seconds.
     await daemon.process.printed(/there is space for the state again/);
-    await holdsAll(rpc);
+    await expectAllWrites(rpc);
     rpc.close();
 
     // The process never exited, and its data survives a crash.
@@ -68,13 +70,13 @@ describe.skipIf(disk === undefined)('a full disk', () => {
     await daemon.kill();
     await daemon.restart();
     const again = new Rpc(daemon.endpoint);
-    await holdsAll(again);
+    await expectAllWrites(again);
     again.close();
     await daemon.stop();
 
     fill();
-    const refused = await Daemon.spawn({ dataDir: join(mounted, 'data'), args: ['--no-render'] });
-    await refused.process.exited;
-    expect(refused.process.output).toContain(`No space left on device: ${join(mounted, 'data')}`);
+    const failing = await Daemon.spawn({ dataDir: join(mounted, 'data'), args: ['--no-render'] });
+    await failing.process.exited;
+    expect(failing.process.output).toContain(`No space left on device: ${join(mounted, 'data')}`);
   });
 });

@@ -30,7 +30,7 @@ describe('kill -9 under load', () => {
 
     for (let round = 0; round < KILLS; round++) {
       const rpc = new Rpc(daemon.endpoint);
-      const mine = new Map<string, Acknowledged>();
+      const written = new Map<string, Acknowledged>();
       let killed = false;
       let number = 0;
       const writer = async (): Promise<void> => {
@@ -39,11 +39,11 @@ describe('kill -9 under load', () => {
           const value = 'v'.repeat(random.below(2_000)) + key;
           const outcome = await rpc.outcome(KVService.put, put(key, value));
           if (!('response' in outcome)) return;
-          mine.set(key, { value, revision: outcome.response.header?.revision ?? 0 });
+          written.set(key, { value, revision: outcome.response.header?.revision ?? 0 });
         }
       };
       const writers = Array.from({ length: WRITERS }, () => writer());
-      await passed(10 + random.below(200));
+      await sleep(10 + random.below(200));
       killed = true;
       await daemon.kill();
       await Promise.all(writers);
@@ -52,7 +52,7 @@ describe('kill -9 under load', () => {
       // Sometimes kill it again during recovery, before it serves clients.
       const restart = daemon.restart();
       if (random.chance(0.15)) {
-        await passed(random.below(400));
+        await sleep(random.below(400));
         recoveries++;
         await daemon.kill();
         await restart.catch(() => {});
@@ -62,7 +62,7 @@ describe('kill -9 under load', () => {
       const after = new Rpc(daemon.endpoint);
       const { kvs, header } = await after.range(`${round}/`, { rangeEnd: bytes(`${round}0`) });
       const found = new Map(kvs.map((kv) => [kv.key.toString(), kv]));
-      for (const [key, { value, revision }] of mine) {
+      for (const [key, { value, revision }] of written) {
         const kv = found.get(key);
         expect([key, kv?.modRevision, kv?.value.toString()]).toEqual([key, revision, value]);
         newest = Math.max(newest, revision);
@@ -102,6 +102,6 @@ describe('kill -9 under load', () => {
 });
 
 /** A plain delay is intended here: it randomizes the moment of the kill. */
-function passed(ms: number): Promise<void> {
-  return new Promise((wake) => setTimeout(wake, ms));
+function sleep(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms));
 }

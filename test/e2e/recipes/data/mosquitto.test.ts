@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { trial } from '../recipe-suite.js';
+import { describeRecipe } from '../recipe-suite.js';
 
-trial({
+describeRecipe({
   recipe: 'mosquitto',
   program: 'mosquitto',
   prepare: ({ directory, file, program }) => ({
@@ -12,15 +12,15 @@ trial({
       log_file: `${directory}/mosquitto.log`,
     },
     start: [program, '-c', file],
-    config: ({ answer, port, include }) => `
+    config: ({ serial, port, include }) => `
 listener ${port} 127.0.0.1
 allow_anonymous true
 pid_file ${directory}/mosquitto.pid
 log_dest file ${directory}/mosquitto.log
-auto_id_prefix answer-${answer}-
+auto_id_prefix answer-${serial}-
 ${include === undefined ? '' : `acl_file ${include}`}
 `,
-    ask: async (port) => Number(/answer-(\d+)-/.exec(await assignedName(port))?.[1]),
+    query: async (port) => Number(/answer-(\d+)-/.exec(await assignedName(port))?.[1]),
   }),
 });
 
@@ -32,7 +32,7 @@ async function assignedName(port: number): Promise<string> {
   socket.setTimeout(1_000, () => socket.destroy(new Error('no answer')));
   // CONNECT with a clean start, a keep-alive of 10 s, no properties and an empty client identifier.
   socket.write(Buffer.from([0x10, 13, 0, 4, ...Buffer.from('MQTT'), 5, 2, 0, 10, 0, 0, 0]));
-  const [answer] = await once(socket, 'data');
+  const [response] = await once(socket, 'data');
   socket.destroy();
-  return String(answer);
+  return String(response);
 }

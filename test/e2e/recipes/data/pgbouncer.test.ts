@@ -5,9 +5,9 @@ import { run } from '../../../support/child.js';
 import { runConfetd, scratch, writeFiles } from '../../../support/daemon.js';
 import { peer } from '../../../support/peers.js';
 import { asUser } from '../as-user.js';
-import { trial } from '../recipe-suite.js';
+import { describeRecipe } from '../recipe-suite.js';
 
-trial({
+describeRecipe({
   recipe: 'pgbouncer',
   program: 'pgbouncer',
   prepare: ({ directory, file, program }) => ({
@@ -17,7 +17,7 @@ trial({
       log_file: `${directory}/pgbouncer.log`,
     },
     start: [...asUser('postgres'), program, file],
-    config: ({ answer, port, include }) => `
+    config: ({ serial, port, include }) => `
 [databases]
 test = host=127.0.0.1
 [pgbouncer]
@@ -29,9 +29,9 @@ admin_users = admin
 pidfile = ${directory}/pgbouncer.pid
 logfile = ${directory}/pgbouncer.log
 ${include === undefined ? '' : `%include ${include}`}
-default_pool_size = ${answer}
+default_pool_size = ${serial}
 `,
-    ask: async (port) => {
+    query: async (port) => {
       const options = [
         '-XAt',
         '-h',

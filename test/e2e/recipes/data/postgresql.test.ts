@@ -2,9 +2,9 @@ import { realpathSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { run } from '../../../support/child.js';
 import { asUser } from '../as-user.js';
-import { trial } from '../recipe-suite.js';
+import { describeRecipe } from '../recipe-suite.js';
 
-trial({
+describeRecipe({
   recipe: 'postgresql',
   program: 'postgres',
   keepsPort: true,
@@ -34,7 +34,7 @@ trial({
         psql: `psql -h ${directory} -p ${port} -U postgres`,
       },
       start: [become, ...options, program, '-D', data, '-c', `config_file=${file}`],
-      config: ({ answer, port, include }) => `
+      config: ({ serial, port, include }) => `
 listen_addresses = '127.0.0.1'
 port = ${port}
 unix_socket_directories = '${directory}'
@@ -43,10 +43,10 @@ fsync = off
 logging_collector = on
 log_directory = '${directory}'
 log_filename = 'postgres.log'
-test.answer = ${answer}
+test.answer = ${serial}
 ${include === undefined ? '' : `include '${include}'`}
 `,
-      ask: async (port) => {
+      query: async (port) => {
         const options = [
           '-XAt',
           '-h',

@@ -1,12 +1,12 @@
 import { Resolver } from 'node:dns/promises';
 import { dirname } from 'node:path';
 import { writeFiles } from '../../../support/daemon.js';
-import { trial } from '../recipe-suite.js';
+import { describeRecipe } from '../recipe-suite.js';
 
-trial({
+describeRecipe({
   recipe: 'dnsmasq-hosts',
   program: 'dnsmasq',
-  except: ['missing include', 'taken port'],
+  except: ['missing include', 'port in use'],
   prepare: ({ directory, file, program, port }) => {
     writeFiles(directory, {
       'dnsmasq.conf': `
@@ -28,8 +28,8 @@ hostsdir=${dirname(file)}
         log_file: `${directory}/dnsmasq.log`,
       },
       start: [program, '--keep-in-foreground', '-C', `${directory}/dnsmasq.conf`],
-      config: ({ answer }) => `10.0.0.${answer} answer.test\n`,
-      ask: async () => {
+      config: ({ serial }) => `10.0.0.${serial} answer.test\n`,
+      query: async () => {
         const resolver = new Resolver({ timeout: 1_000, tries: 1 });
         resolver.setServers([`127.0.0.1:${port}`]);
         const [address] = await resolver.resolve4('answer.test');

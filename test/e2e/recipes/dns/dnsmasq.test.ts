@@ -1,13 +1,13 @@
-import { askDns } from '../query.js';
-import { trial } from '../recipe-suite.js';
+import { queryDns } from '../query.js';
+import { describeRecipe } from '../recipe-suite.js';
 
-trial({
+describeRecipe({
   recipe: 'dnsmasq',
   program: 'dnsmasq',
   prepare: ({ directory, file, program }) => ({
     settings: { config: file, pid_file: `${directory}/dnsmasq.pid` },
     start: [program, '--keep-in-foreground', '-C', file],
-    config: ({ answer, port, include }) => `
+    config: ({ serial, port, include }) => `
 port=${port}
 listen-address=127.0.0.1
 bind-interfaces
@@ -15,9 +15,9 @@ no-resolv
 no-hosts
 user=root
 pid-file=${directory}/dnsmasq.pid
-txt-record=answer.test,${answer}
+txt-record=answer.test,${serial}
 ${include === undefined ? '' : `conf-file=${include}`}
 `,
-    ask: askDns,
+    query: queryDns,
   }),
 });

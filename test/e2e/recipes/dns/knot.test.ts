@@ -1,8 +1,8 @@
-import { askDns } from '../query.js';
-import { trial } from '../recipe-suite.js';
+import { queryDns } from '../query.js';
+import { describeRecipe } from '../recipe-suite.js';
 import { writeZones } from './zones.js';
 
-trial({
+describeRecipe({
   recipe: 'knot',
   program: 'knotd',
   prepare: ({ directory, file, program }) => {
@@ -10,7 +10,7 @@ trial({
     return {
       settings: { config: file, pid_file: `${directory}/knot.pid` },
       start: [program, '-c', file],
-      config: ({ answer, port, include }) => `
+      config: ({ serial, port, include }) => `
 server:
     rundir: "${directory}"
     listen: 127.0.0.1@${port}
@@ -22,10 +22,10 @@ database:
 zone:
   - domain: test
     storage: "${directory}"
-    file: "${answer}.zone"
+    file: "${serial}.zone"
 ${include === undefined ? '' : `include: "${include}"`}
 `,
-      ask: askDns,
+      query: queryDns,
     };
   },
 });

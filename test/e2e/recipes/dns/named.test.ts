@@ -1,9 +1,9 @@
 import { claimPort, writeFiles } from '../../../support/daemon.js';
-import { askDns } from '../query.js';
-import { trial } from '../recipe-suite.js';
+import { queryDns } from '../query.js';
+import { describeRecipe } from '../recipe-suite.js';
 import { writeZones } from './zones.js';
 
-trial({
+describeRecipe({
   recipe: 'named',
   program: 'named',
   prepare: async ({ directory, file, program }) => {
@@ -18,7 +18,7 @@ trial({
         rndc: `rndc -k ${directory}/rndc.key -p ${control}`,
       },
       start: [program, '-g', '-c', file],
-      config: ({ answer, port, include }) => `
+      config: ({ serial, port, include }) => `
 ${key}
 controls { inet 127.0.0.1 port ${control} allow { 127.0.0.1; } keys { "rndc-key"; }; };
 options {
@@ -30,10 +30,10 @@ options {
   recursion no;
   dnssec-validation no;
 };
-zone "test" { type primary; file "${answer}.zone"; };
+zone "test" { type primary; file "${serial}.zone"; };
 ${include === undefined ? '' : `include "${include}";`}
 `,
-      ask: askDns,
+      query: queryDns,
     };
   },
 });

@@ -1,8 +1,8 @@
-import { askDns } from '../query.js';
-import { trial } from '../recipe-suite.js';
+import { queryDns } from '../query.js';
+import { describeRecipe } from '../recipe-suite.js';
 import { writeZones } from './zones.js';
 
-trial({
+describeRecipe({
   recipe: 'nsd',
   program: 'nsd',
   prepare: ({ directory, file, program }) => {
@@ -10,7 +10,7 @@ trial({
     return {
       settings: { config: file, pid_file: `${directory}/nsd.pid`, log_file: `${directory}/nsd.log` },
       start: [program, '-d', '-c', file],
-      config: ({ answer, port, include }) => `
+      config: ({ serial, port, include }) => `
 server:
   ip-address: 127.0.0.1
   port: ${port}
@@ -27,10 +27,10 @@ remote-control:
   control-interface: "${directory}/nsd.sock"
 zone:
   name: "test"
-  zonefile: "${answer}.zone"
+  zonefile: "${serial}.zone"
 ${include === undefined ? '' : `include: "${include}"`}
 `,
-      ask: askDns,
+      query: queryDns,
     };
   },
 });

@@ -1,13 +1,13 @@
-import { askDns } from '../query.js';
-import { trial } from '../recipe-suite.js';
+import { queryDns } from '../query.js';
+import { describeRecipe } from '../recipe-suite.js';
 
-trial({
+describeRecipe({
   recipe: 'unbound',
   program: 'unbound',
   prepare: ({ directory, file, program }) => ({
     settings: { config: file, pid_file: `${directory}/unbound.pid`, log_file: `${directory}/unbound.log` },
     start: [program, '-d', '-c', file],
-    config: ({ answer, port, include }) => `
+    config: ({ serial, port, include }) => `
 server:
   interface: 127.0.0.1
   port: ${port}
@@ -17,12 +17,12 @@ server:
   pidfile: "${directory}/unbound.pid"
   logfile: "${directory}/unbound.log"
   local-zone: "test." static
-  local-data: 'answer.test. TXT "${answer}"'
+  local-data: 'answer.test. TXT "${serial}"'
 ${include === undefined ? '' : `include: "${include}"`}
 remote-control:
   control-enable: yes
   control-interface: ${directory}/control.sock
 `,
-    ask: askDns,
+    query: queryDns,
   }),
 });

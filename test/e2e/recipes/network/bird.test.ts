@@ -1,11 +1,11 @@
 import { run } from '../../../support/child.js';
-import { trial } from '../recipe-suite.js';
+import { describeRecipe } from '../recipe-suite.js';
 
-trial({
+describeRecipe({
   recipe: 'bird',
   program: 'bird',
   // BIRD listens on its BGP port only when it has a neighbour on a real interface.
-  except: ['taken port'],
+  except: ['port in use'],
   prepare: ({ directory, file, program }) => {
     const socket = `${directory}/bird.ctl`;
     return {
@@ -17,13 +17,13 @@ trial({
         options: `-P ${directory}/bird.pid`,
       },
       start: [program, '-f', '-c', file, '-s', socket, '-P', `${directory}/bird.pid`],
-      config: ({ answer, include }) => `
+      config: ({ serial, include }) => `
 log "${directory}/bird.log" all;
 router id 10.0.0.1;
 ${include === undefined ? '' : `include "${include}";`}
-protocol static answer { ipv4; route 10.0.0.${answer}/32 blackhole; }
+protocol static answer { ipv4; route 10.0.0.${serial}/32 blackhole; }
 `,
-      ask: async () => {
+      query: async () => {
         const { stdout } = await run('birdc', ['-s', socket, 'show', 'route']);
         return Number(/^10\.0\.0\.(\d+)\/32 /m.exec(stdout)?.[1]);
       },

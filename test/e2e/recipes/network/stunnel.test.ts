@@ -1,8 +1,8 @@
 import { connect } from 'node:tls';
 import { run } from '../../../support/child.js';
-import { trial } from '../recipe-suite.js';
+import { describeRecipe } from '../recipe-suite.js';
 
-trial({
+describeRecipe({
   recipe: 'stunnel',
   program: 'stunnel',
   prepare: async ({ directory, file, program }) => {
@@ -12,7 +12,7 @@ trial({
     return {
       settings: { config: file, pid_file: `${directory}/stunnel.pid`, log_file: `${directory}/stunnel.log` },
       start: [program, file],
-      config: ({ answer, port, include }) => `
+      config: ({ serial, port, include }) => `
 foreground = yes
 pid = ${directory}/stunnel.pid
 output = ${directory}/stunnel.log
@@ -22,9 +22,9 @@ accept = 127.0.0.1:${port}
 cert = ${directory}/certificate.pem
 key = ${directory}/key.pem
 exec = /bin/echo
-execArgs = echo ${answer}
+execArgs = echo ${serial}
 `,
-      ask: numberOverTls,
+      query: numberOverTls,
     };
   },
 });

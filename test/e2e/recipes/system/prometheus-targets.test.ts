@@ -1,14 +1,14 @@
 import { writeFiles } from '../../../support/daemon.js';
-import { trial } from '../recipe-suite.js';
+import { describeRecipe } from '../recipe-suite.js';
 import { runPrometheus } from './prometheus.js';
 
-trial({
+describeRecipe({
   recipe: 'prometheus-targets',
   program: 'prometheus',
   fileName: 'targets.yml',
-  except: ['missing include', 'taken port'],
-  prepare: (place) => {
-    const { directory, file } = place;
+  except: ['missing include', 'port in use'],
+  prepare: (context) => {
+    const { directory, file } = context;
     const config = `${directory}/prometheus.yml`;
     writeFiles(directory, {
       'prometheus.yml': `
@@ -17,12 +17,12 @@ scrape_configs:
     file_sd_configs: [ { files: [ "${file}" ] } ]
 `,
     });
-    const { settings, start, ask } = runPrometheus(place, config);
+    const { settings, start, query } = runPrometheus(context, config);
     return {
       settings: { ...settings, config_file: config },
       start,
-      config: ({ answer }) => `- targets: [ "127.0.0.1:9" ]\n  labels: { answer: "${answer}" }\n`,
-      ask: () => ask('/api/v1/targets', /"answer":"(\d+)/),
+      config: ({ serial }) => `- targets: [ "127.0.0.1:9" ]\n  labels: { answer: "${serial}" }\n`,
+      query: () => query('/api/v1/targets', /"answer":"(\d+)/),
     };
   },
 });

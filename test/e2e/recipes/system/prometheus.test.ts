@@ -1,22 +1,22 @@
-import { trial } from '../recipe-suite.js';
+import { describeRecipe } from '../recipe-suite.js';
 import { runPrometheus } from './prometheus.js';
 
-trial({
+describeRecipe({
   recipe: 'prometheus',
   program: 'prometheus',
   // The port is set by a flag, not in the file.
-  except: ['taken port'],
-  prepare: (place) => {
-    const { settings, start, ask } = runPrometheus(place, place.file);
+  except: ['port in use'],
+  prepare: (context) => {
+    const { settings, start, query } = runPrometheus(context, context.file);
     return {
-      settings: { ...settings, config: place.file },
+      settings: { ...settings, config: context.file },
       start,
-      config: ({ answer, include }) => `
+      config: ({ serial, include }) => `
 global:
-  external_labels: { answer: "${answer}" }
+  external_labels: { answer: "${serial}" }
 ${include === undefined ? '' : `rule_files: [ "${include}" ]`}
 `,
-      ask: () => ask('/api/v1/status/config', /answer: \\"(\d+)/),
+      query: () => query('/api/v1/status/config', /answer: \\"(\d+)/),
     };
   },
 });

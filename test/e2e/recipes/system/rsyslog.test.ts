@@ -2,11 +2,11 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { eventually } from '../../../support/daemon.js';
-import { trial } from '../recipe-suite.js';
+import { describeRecipe } from '../recipe-suite.js';
 
 let messages = 0;
 
-trial({
+describeRecipe({
   recipe: 'rsyslog',
   program: 'rsyslogd',
   prepare: ({ directory, file, program }) => ({
@@ -17,16 +17,16 @@ trial({
       options: `-i ${directory}/rsyslogd.pid`,
     },
     start: [program, '-n', '-i', `${directory}/rsyslogd.pid`, '-f', file],
-    config: ({ answer, port, include }) => `
+    config: ({ serial, port, include }) => `
 global(processInternalMessages="on")
 module(load="imtcp")
 syslog.* action(type="omfile" file="${directory}/syslog")
-template(name="answer" type="string" string="${answer} %msg%\\n")
+template(name="answer" type="string" string="${serial} %msg%\\n")
 input(type="imtcp" address="127.0.0.1" port="${port}" ruleset="answer")
 ruleset(name="answer") { action(type="omfile" file="${directory}/answers" template="answer") }
 ${include === undefined ? '' : `include(file="${include}")`}
 `,
-    ask: async (port) => {
+    query: async (port) => {
       const marker = `message-${++messages}-`;
       const socket = connect(port, '127.0.0.1');
       await once(socket, 'connect');
@@ -34,7 +34,7 @@ ${include === undefined ? '' : `include(file="${include}")`}
       const line = await eventually(
         () => {
           const written = readFileSync(`${directory}/answers`, 'utf8');
-          const found = written.split('\n').find((one) => one.includes(marker));
+          const found = written.split('\n').find((entry) => entry.includes(marker));
           if (found === undefined) throw new Error('not yet');
           return found;
         },

@@ -1,9 +1,9 @@
 import { mkdirSync } from 'node:fs';
 import { connect } from 'node:net';
 import { run } from '../../../support/child.js';
-import { trial } from '../recipe-suite.js';
+import { describeRecipe } from '../recipe-suite.js';
 
-trial({
+describeRecipe({
   recipe: 'sshd',
   program: 'sshd',
   harmless: ['missing include'],
@@ -14,20 +14,20 @@ trial({
     return {
       settings: { config: file, pid_file: `${directory}/sshd.pid` },
       start: [program, '-D', '-f', file, '-E', `${directory}/sshd.log`],
-      config: ({ answer, port, include }) => `
+      config: ({ serial, port, include }) => `
 ListenAddress 127.0.0.1:${port}
 HostKey ${directory}/host.key
 PidFile ${directory}/sshd.pid
-VersionAddendum ${answer}
+VersionAddendum ${serial}
 ${include === undefined ? '' : `Include ${include}`}
 `,
-      ask: (port) => greeting(port),
+      query: (port) => readBanner(port),
     };
   },
 });
 
 /** Returns the number at the end of the server's SSH banner. */
-function greeting(port: number): Promise<number> {
+function readBanner(port: number): Promise<number> {
   return new Promise((resolve, reject) => {
     const socket = connect(port, '127.0.0.1');
     socket.setTimeout(1_000, () => socket.destroy(new Error('no greeting')));

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runConfetd, scratch, writeFiles } from '../../../support/daemon.js';
 import { peer } from '../../../support/peers.js';
-import { trial } from '../recipe-suite.js';
+import { describeRecipe } from '../recipe-suite.js';
 
-trial({
+describeRecipe({
   recipe: 'supervisor',
   program: 'supervisord',
   keepsPort: true,
@@ -20,7 +20,7 @@ trial({
       log_file: `${directory}/supervisord.log`,
     },
     start: [program, '-n', '-c', file],
-    config: ({ answer, port, include }) => `
+    config: ({ serial, port, include }) => `
 [inet_http_server]
 port = 127.0.0.1:${port}
 [supervisord]
@@ -31,12 +31,12 @@ childlogdir = ${directory}
 supervisor.rpcinterface_factory = supervisor.rpcinterface:make_main_rpcinterface
 [supervisorctl]
 serverurl = http://127.0.0.1:${port}
-[program:answer-${answer}]
+[program:answer-${serial}]
 command = /bin/sleep 1000
 startsecs = 0
 ${include === undefined ? '' : `[include]\nfiles = ${include}`}
 `,
-    ask: async (port) => {
+    query: async (port) => {
       const response = await fetch(`http://127.0.0.1:${port}/RPC2`, {
         method: 'POST',
         headers: { 'content-type': 'text/xml', connection: 'close' },

@@ -10,7 +10,7 @@ import { linuxHost } from '../../../../src/render/service/linux/host.js';
 import { createServices } from '../../../../src/render/service/services.js';
 import type { Service, ServiceResult } from '../../../../src/render/service/types.js';
 import { claimPort, eventually, scratch, writeFiles } from '../../../support/daemon.js';
-import { askHttp } from '../query.js';
+import { queryHttp } from '../query.js';
 import { UnitManager } from './unit-manager.js';
 
 const NAME = 'answer.service';
@@ -41,8 +41,8 @@ read();
 
 const unit = { execReload: 'kill -HUP $MAINPID', restart: 'on-failure' } as const;
 const config = (more: object = {}): string => JSON.stringify({ answer: 1, port, ...more });
-const answers = (answer: number) =>
-  eventually(async () => expect(await askHttp(port)).toBe(answer), { timeoutMs: 5_000 });
+const expectServes = (answer: number) =>
+  eventually(async () => expect(await queryHttp(port)).toBe(answer), { timeoutMs: 5_000 });
 
 function recipe(settings: Readonly<Record<string, string>> = {}): FilledRecipe {
   const found = new Recipes().find(NAME);
@@ -61,7 +61,7 @@ async function start(more: object = {}, settings: Readonly<Record<string, string
   });
   await manager.serve(directory);
   manager.start();
-  await answers(1);
+  await expectServes(1);
   const probe = { http: `http://127.0.0.1:${port}`, tcp: undefined, command: undefined, timeoutMs: 1_000 };
   return createServices(host)({ ...recipe(settings).spec, probe, reloadTimeoutMs: 3_000 });
 }
@@ -102,14 +102,14 @@ beforeEach(async () => {
 test('a unit loads a valid change', async () => {
   const service = await start();
   expect(await change(service, config({ answer: 2 }))).toMatchObject({ status: 'active' });
-  await answers(2);
+  await expectServes(2);
 });
 
 test('a unit keeps serving the old configuration after each bad change, although systemctl reload succeeds', async () => {
   const service = await start();
-  const taken = createServer().listen(0, '127.0.0.1');
-  await once(taken, 'listening');
-  const address = taken.address();
+  const occupied = createServer().listen(0, '127.0.0.1');
+  await once(occupied, 'listening');
+  const address = occupied.address();
   const bad = [
     '}}} {{{',
     config({ include: join(directory, 'missing') }),
@@ -118,16 +118,16 @@ test('a unit keeps serving the old configuration after each bad change, although
   for (const text of bad) {
     const { status, steps } = await change(service, text);
     expect([status, steps[0]?.text]).toEqual(['rejected', `systemctl reload ${NAME}: exit 0`]);
-    await answers(1);
+    await expectServes(1);
   }
-  taken.close();
+  occupied.close();
 });
 
 test('a unit that has failed is started again with the new file', async () => {
   const service = await start({ restart: 'no' });
   manager.kill('SIGKILL');
   expect(await change(service, config({ answer: 2 }))).toMatchObject({ status: 'active' });
-  await answers(2);
+  await expectServes(2);
 });
 
 test('a unit is started again if the reload of a rollback kills it while systemd is restarting it', async () => {
@@ -144,7 +144,7 @@ test('a unit is started again if the reload of a rollback kills it while systemd
   expect(await service.apply({ files, purpose: 'rollback', checkMs: 0 }, signal)).toMatchObject({
     status: 'active',
   });
-  await answers(1);
+  await expectServes(1);
 });
 
 test('a unit that was stopped is left alone', async () => {
@@ -159,7 +159,7 @@ test('the change is rejected if the unit’s reload hangs', async () => {
   writeFileSync(hang, '');
   const { status, reason } = await change(service, config({ answer: 2 }));
   expect([status, reason]).toEqual(['rejected', `systemctl reload ${NAME}: timed out after 3s`]);
-  await answers(1);
+  await expectServes(1);
 });
 
 test('a unit without ExecReload= is restarted only if the resource says so', async () => {
@@ -170,5 +170,5 @@ test('a unit without ExecReload= is restarted only if the resource says so', asy
     ok: true,
   });
   expect(await change(service, config({ answer: 2 }))).toMatchObject({ status: 'active' });
-  await answers(2);
+  await expectServes(2);
 });

@@ -10,7 +10,7 @@ export interface Unit {
   readonly restart?: 'no' | 'on-failure';
 }
 
-interface Answer {
+interface CommandResult {
   readonly code: number;
   readonly output: string;
 }
@@ -54,7 +54,7 @@ export class UnitManager {
         request += text;
       });
       connection.on('end', () => {
-        void this.#answer(JSON.parse(request)).then((answer) => connection.end(JSON.stringify(answer)));
+        void this.#handle(JSON.parse(request)).then((handle) => connection.end(JSON.stringify(handle)));
       });
     });
     this.#server = server;
@@ -76,7 +76,7 @@ export class UnitManager {
     this.#changedUs = Math.round(performance.now() * 1_000);
   }
 
-  async #answer([verb = '', ...args]: readonly string[]): Promise<Answer> {
+  async #handle([verb = '', ...args]: readonly string[]): Promise<CommandResult> {
     const name = args.find((arg) => !arg.startsWith('-')) ?? '';
     if (verb === 'show') return { code: 0, output: this.#show(args, name === this.#name) };
     if (name !== this.#name)
@@ -107,14 +107,14 @@ export class UnitManager {
       SubState: sub,
       CanReload: isKnown && this.#unit.execReload !== undefined ? 'yes' : 'no',
     };
-    const wanted = args.flatMap((arg) => /^--property=(.*)/.exec(arg)?.[1]?.split(',') ?? []);
+    const requested = args.flatMap((arg) => /^--property=(.*)/.exec(arg)?.[1]?.split(',') ?? []);
     return Object.entries(properties)
-      .filter(([name]) => wanted.includes(name))
+      .filter(([name]) => requested.includes(name))
       .map(([name, value]) => `${name}=${value}\n`)
       .join('');
   }
 
-  async #reload(): Promise<Answer> {
+  async #reload(): Promise<CommandResult> {
     // A second job waits for the first.
     await this.#reloading;
     const { execReload } = this.#unit;
@@ -138,7 +138,7 @@ export class UnitManager {
     return this.#state[0] === active;
   }
 
-  start(): Answer {
+  start(): CommandResult {
     this.#restarts = 0;
     this.#run();
     return { code: 0, output: '' };
@@ -150,11 +150,11 @@ export class UnitManager {
     this.#result = 'success';
     this.#enter(['active', 'running']);
     main.once('exit', (code, signal) => {
-      if (this.#main === main) this.#hasEnded(code, signal);
+      if (this.#main === main) this.#onExit(code, signal);
     });
   }
 
-  #hasEnded(code: number | null, signal: NodeJS.Signals | null): void {
+  #onExit(code: number | null, signal: NodeJS.Signals | null): void {
     this.#main = undefined;
     const isClean = code === 0 || ['SIGHUP', 'SIGINT', 'SIGTERM', 'SIGPIPE'].includes(signal ?? '');
     this.#result = isClean ? 'success' : signal === null ? 'exit-code' : 'signal';

@@ -1,13 +1,13 @@
-import { askHttp } from '../query.js';
-import { trial } from '../recipe-suite.js';
+import { queryHttp } from '../query.js';
+import { describeRecipe } from '../recipe-suite.js';
 
-trial({
+describeRecipe({
   recipe: 'apache2',
   program: 'apache2',
   prepare: ({ directory, file, program }) => ({
     settings: { config: file, pid_file: `${directory}/apache2.pid`, log_file: `${directory}/error.log` },
     start: [program, '-DFOREGROUND', '-f', file],
-    config: ({ answer, port, include }) => `
+    config: ({ serial, port, include }) => `
 ServerRoot /usr/lib/apache2
 ServerName test
 DefaultRuntimeDir ${directory}
@@ -20,9 +20,9 @@ Group www-data
 StartServers 1
 Listen 127.0.0.1:${port}
 DocumentRoot ${directory}
-ErrorDocument 404 "${answer}"
+ErrorDocument 404 "${serial}"
 ${include === undefined ? '' : `Include ${include}`}
 `,
-    ask: (port) => askHttp(port, '/answer'),
+    query: (port) => queryHttp(port, '/answer'),
   }),
 });

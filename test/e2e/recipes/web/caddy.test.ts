@@ -1,8 +1,8 @@
 import { claimPort } from '../../../support/daemon.js';
-import { askHttp } from '../query.js';
-import { trial } from '../recipe-suite.js';
+import { queryHttp } from '../query.js';
+import { describeRecipe } from '../recipe-suite.js';
 
-trial({
+describeRecipe({
   recipe: 'caddy',
   program: 'caddy',
   prepare: async ({ directory, file, program }) => {
@@ -19,17 +19,17 @@ trial({
         '--pidfile',
         `${directory}/caddy.pid`,
       ],
-      config: ({ answer, port, include }) => `
+      config: ({ serial, port, include }) => `
 {
   admin ${admin}
   auto_https off
 }
 http://127.0.0.1:${port} {
   ${include === undefined ? '' : `import ${include}`}
-  respond ${answer}
+  respond ${serial}
 }
 `,
-      ask: askHttp,
+      query: queryHttp,
     };
   },
 });

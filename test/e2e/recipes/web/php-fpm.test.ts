@@ -1,14 +1,14 @@
 import { run } from '../../../support/child.js';
-import { trial } from '../recipe-suite.js';
+import { describeRecipe } from '../recipe-suite.js';
 
-trial({
+describeRecipe({
   recipe: 'php-fpm',
   program: 'php-fpm8.2',
   harmless: ['missing include'],
   prepare: ({ directory, file, program }) => ({
     settings: { config: file, pid_file: `${directory}/php-fpm.pid`, log_file: `${directory}/error.log` },
     start: [program, '-F', '-y', file],
-    config: ({ answer, port, include }) => `
+    config: ({ serial, port, include }) => `
 [global]
 pid = ${directory}/php-fpm.pid
 error_log = ${directory}/error.log
@@ -19,9 +19,9 @@ listen = 127.0.0.1:${port}
 pm = static
 pm.max_children = 2
 ping.path = /ping
-ping.response = ${answer}
+ping.response = ${serial}
 `,
-    ask: async (port) => {
+    query: async (port) => {
       const { stdout } = await run('cgi-fcgi', ['-bind', '-connect', `127.0.0.1:${port}`], {
         env: { REQUEST_METHOD: 'GET', SCRIPT_NAME: '/ping', SCRIPT_FILENAME: '/ping' },
       });

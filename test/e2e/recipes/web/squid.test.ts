@@ -1,14 +1,14 @@
-import { trial } from '../recipe-suite.js';
+import { describeRecipe } from '../recipe-suite.js';
 
-trial({
+describeRecipe({
   recipe: 'squid',
   program: 'squid',
   prepare: ({ directory, file, program }) => ({
     settings: { config: file, pid_file: `${directory}/squid.pid`, log_file: `${directory}/cache.log` },
     start: [program, '--foreground', '-f', file],
-    config: ({ answer, port, include }) => `
+    config: ({ serial, port, include }) => `
 http_port 127.0.0.1:${port}
-visible_hostname answer-${answer}
+visible_hostname answer-${serial}
 pid_filename ${directory}/squid.pid
 cache_log ${directory}/cache.log
 access_log none
@@ -19,7 +19,7 @@ shutdown_lifetime 0 seconds
 http_access deny all
 ${include === undefined ? '' : `include ${include}`}
 `,
-    ask: async (port) => {
+    query: async (port) => {
       const response = await fetch(`http://127.0.0.1:${port}/`, {
         headers: { connection: 'close' },
         signal: AbortSignal.timeout(1_000),

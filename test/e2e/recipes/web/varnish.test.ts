@@ -1,12 +1,12 @@
 import { writeFiles } from '../../../support/daemon.js';
-import { askHttp } from '../query.js';
-import { trial } from '../recipe-suite.js';
+import { queryHttp } from '../query.js';
+import { describeRecipe } from '../recipe-suite.js';
 
-trial({
+describeRecipe({
   recipe: 'varnish',
   program: 'varnishd',
   // The port is set by a flag, not in the file.
-  except: ['taken port'],
+  except: ['port in use'],
   prepare: ({ directory, file, program, port }) => {
     writeFiles(directory, { secret: 'secret\n' });
     const options = `-F -n ${directory}/varnish -a 127.0.0.1:${port} -s malloc,16m -P ${directory}/varnish.pid`;
@@ -18,17 +18,17 @@ trial({
         options,
       },
       start: [program, '-f', file, ...options.split(' ')],
-      config: ({ answer, include }) => `
+      config: ({ serial, include }) => `
 vcl 4.1;
 ${include === undefined ? '' : `include "${include}";`}
 backend none none;
 sub vcl_recv { return (synth(200)); }
 sub vcl_synth {
-  set resp.body = "${answer}";
+  set resp.body = "${serial}";
   return (deliver);
 }
 `,
-      ask: () => askHttp(port),
+      query: () => queryHttp(port),
     };
   },
 });
