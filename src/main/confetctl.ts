@@ -1,3 +1,4 @@
+// Entry point of confetctl, which can also be run as etcdctl: connects the commands in cli/ to this process.
 import { readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { isatty } from 'node:tty';
@@ -5,7 +6,7 @@ import type { CommandExit, Output, Ports } from '../cli/index.js';
 import { runConfetctl } from '../cli/index.js';
 import { systemCode } from '../lib/index.js';
 import { NodeClock, NodeRandom, nodeDns } from '../lib/node/index.js';
-import { interruptible } from './adapters/status-stream.js';
+import { statusStream } from './adapters/status-stream.js';
 
 const clock = new NodeClock();
 
@@ -17,11 +18,11 @@ const ports: Ports = {
   env: process.env,
   // Opened on first read, so that a command that needs no input doesn't touch the terminal.
   stdin: { [Symbol.asyncIterator]: () => process.stdin[Symbol.asyncIterator]() },
-  askSecret: isatty(0) ? ask : undefined,
+  askSecret: isatty(0) ? promptForPassword : undefined,
   stdout: (output) => write(process.stdout, output),
   stderr: (text) => write(process.stderr, text),
   isTerminal: process.stdout.isTTY === true,
-  status: interruptible(process.stderr),
+  status: statusStream(process.stderr),
   readFile: (path) => readFile(path),
   snapshots: async () => (await import('./adapters/snapshot-files.js')).snapshotFiles,
   // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
@@ -42,7 +43,7 @@ export async function main(): Promise<void> {
   process.stdout.write('', () => process.exit(exitCode));
 }
 
-async function ask(question: string): Promise<string> {
+async function promptForPassword(question: string): Promise<string> {
   const { askSecret } = await import('./adapters/password-prompt.js');
   return await askSecret(question);
 }

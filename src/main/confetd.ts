@@ -1,3 +1,4 @@
+// Entry point of confetd: parses the command line, and runs the daemon or one of the commands that run once.
 import { isatty } from 'node:tty';
 import { packageVersion } from '../cli/index.js';
 import { flagLines } from '../lib/flags/index.js';

@@ -8,7 +8,7 @@ import type { FleetStore } from './store.js';
 
 export interface RegistrationsOptions {
   readonly store: FleetStore;
-  /** Whether the daemon runs the service, which then ends with it. */
+  /** Whether the daemon runs the service, which then stops with the daemon. */
   readonly runsService: boolean;
   readonly log: Log;
 }
@@ -19,25 +19,25 @@ export interface RegistrationsOptions {
  */
 export class Registrations {
   readonly #options: RegistrationsOptions;
-  #wanted: readonly RegistrationSpec[] = [];
+  #specs: readonly RegistrationSpec[] = [];
   #opening: Promise<void> | undefined;
-  #running: RegistrationSet | undefined;
-  #closed = false;
+  #registrations: RegistrationSet | undefined;
+  #isClosed = false;
 
   constructor(options: RegistrationsOptions) {
     this.#options = options;
   }
 
-  /** Applies the `[[register]]`s of conf.d. */
+  /** Applies the `[[register]]` tables of conf.d. */
   set(registers: readonly RegistrationSpec[]): void {
     if (registers.length === 0 && this.#opening === undefined) return;
-    this.#wanted = registers;
+    this.#specs = registers;
     this.#opening ??= this.#open();
-    this.#running?.set(registers);
+    this.#registrations?.set(registers);
   }
 
   status(): RegistrationStatus[] {
-    return (this.#running?.states() ?? []).map((state) => ({
+    return (this.#registrations?.states() ?? []).map((state) => ({
       key: state.key,
       state: state.status,
       text: describeRegistration(state),
@@ -45,8 +45,8 @@ export class Registrations {
   }
 
   async close(): Promise<void> {
-    this.#closed = true;
-    await this.#running?.close(this.#options.runsService ? 'remove' : 'detach');
+    this.#isClosed = true;
+    await this.#registrations?.close(this.#options.runsService ? 'remove' : 'detach');
   }
 
   async #open(): Promise<void> {
@@ -60,8 +60,8 @@ export class Registrations {
       return;
     }
     const ports = await store.open();
-    if (ports === undefined || this.#closed) return;
-    this.#running = new RegistrationSet({ ...ports, log, check: probeCheckFactory(ports.clock) });
-    this.#running.set(this.#wanted);
+    if (ports === undefined || this.#isClosed) return;
+    this.#registrations = new RegistrationSet({ ...ports, log, check: probeCheckFactory(ports.clock) });
+    this.#registrations.set(this.#specs);
   }
 }

@@ -16,13 +16,13 @@ export interface FleetReportsOptions {
   readonly log: Log;
 }
 
-/** Reports to the other hosts what this host's renderer has done. */
+/** Reports the status of this host's renderer to the fleet. The store is opened at the renderer's first event. */
 export class FleetReports {
   readonly #options: FleetReportsOptions;
-  #isOpen = false;
+  #hasOpened = false;
   #reporter: FleetReporter | undefined;
   #revision = 0;
-  #closed = false;
+  #isClosed = false;
 
   constructor(options: FleetReportsOptions) {
     this.#options = options;
@@ -40,21 +40,21 @@ export class FleetReports {
 
   onEvent(event: RenderEvent): void {
     if (event.type === 'settled' || event.type === 'ready') this.#revision = event.revision;
-    if (!this.#isOpen) void this.#open();
+    if (!this.#hasOpened) void this.#open();
     if (event.type === 'unsettled') this.#reporter?.expectChange();
     else this.#reporter?.changed(this.#revision);
   }
 
   async close(): Promise<void> {
-    this.#closed = true;
+    this.#isClosed = true;
     await this.#reporter?.close();
   }
 
   async #open(): Promise<void> {
-    this.#isOpen = true;
+    this.#hasOpened = true;
     const { store, name, member, render, log } = this.#options;
     const ports = await store.open();
-    if (ports === undefined || this.#closed) return;
+    if (ports === undefined || this.#isClosed) return;
     this.#reporter = new FleetReporter(name, {
       ...ports,
       status: () => render.status(),

@@ -6,7 +6,7 @@ import { SlotCoordinator } from '../rollout/slot-coordinator.js';
 import type { FleetStore } from './store.js';
 
 export interface FleetSlotsOptions {
-  /** The name under which this host reports, or else {@link fleetHostName}. */
+  /** Returns the name under which this host reports, or its {@link fleetHostName} if it doesn't report. */
   readonly name: () => string;
   readonly store: FleetStore;
   readonly clock: Clock;
@@ -15,16 +15,16 @@ export interface FleetSlotsOptions {
 
 const RETRY_MS = 1_000;
 
-/** This host's name for the others. Only members must have a --name. */
+/** This host's name in the fleet, given its --name. Only members need that flag, so the default is the host name. */
 export function fleetHostName(name: string): string {
   return name === 'default' ? hostname() : name;
 }
 
-/** This host's turns in rollouts. The store is opened when a resource with a rollout has changed. */
+/** This host's rollout slots. The store is opened when a resource with a rollout has changed. */
 export class FleetSlots implements RolloutSlots {
   readonly #options: FleetSlotsOptions;
   #opening: Promise<SlotCoordinator | undefined> | undefined;
-  #turns: SlotCoordinator | undefined;
+  #coordinator: SlotCoordinator | undefined;
   #listener: (rollout: string) => void = () => {};
 
   constructor(options: FleetSlotsOptions) {
@@ -33,15 +33,19 @@ export class FleetSlots implements RolloutSlots {
 
   async acquire(request: SlotRequest): Promise<SlotDecision> {
     const { store, clock } = this.#options;
-    const turns = this.#turns ?? (await withTimeout(clock, RETRY_MS, this.#open()));
+    const coordinator = this.#coordinator ?? (await withTimeout(clock, RETRY_MS, this.#open()));
     if (store.unsupportedBackend !== undefined) return { status: 'granted', revision: 0 };
     return (
-      turns?.acquire(request) ?? { status: 'pending', reason: 'the store isn’t open yet', retryMs: RETRY_MS }
+      coordinator?.acquire(request) ?? {
+        status: 'pending',
+        reason: 'the store isn’t open yet',
+        retryMs: RETRY_MS,
+      }
     );
   }
 
   async release(rollout: string, failure: string | undefined): Promise<void> {
-    // The turn may be older than this process, so that nothing has been asked yet.
+    // The slot may have been acquired before a restart, so the store may not be open yet.
     await (await this.#open())?.release(rollout, failure);
   }
 
@@ -50,7 +54,7 @@ export class FleetSlots implements RolloutSlots {
   }
 
   async close(): Promise<void> {
-    await this.#turns?.close();
+    await this.#coordinator?.close();
   }
 
   #open(): Promise<SlotCoordinator | undefined> {
@@ -67,8 +71,8 @@ export class FleetSlots implements RolloutSlots {
     }
     const ports = await store.open();
     if (ports === undefined) return undefined;
-    this.#turns = new SlotCoordinator(name, ports);
-    this.#turns.onAvailable((rollout) => this.#listener(rollout));
-    return this.#turns;
+    this.#coordinator = new SlotCoordinator(name, ports);
+    this.#coordinator.onAvailable((rollout) => this.#listener(rollout));
+    return this.#coordinator;
   }
 }

@@ -1,5 +1,6 @@
 import type { WatchHandle } from '../../client/index.js';
 import { Client } from '../../client/index.js';
+import type { Backoff } from '../../lib/index.js';
 import { backoffMs, messageOf, prefixEnd, toBytes, utf8ToByteString } from '../../lib/index.js';
 import type { Log, Timer } from '../../lib/io/index.js';
 import { type Clock, sleep } from '../../lib/io/index.js';
@@ -16,12 +17,10 @@ import type { SlotStore } from '../rollout/slot-store.js';
 import { slotStore } from '../rollout/slot-store.js';
 
 /** Short enough that a lease can be renewed through another endpoint before it expires. */
-const REQUEST_MS = 2_000;
-/** Delays before a store that couldn't be opened is tried again. */
-const FIRST_RETRY_MS = 1_000;
-const MAX_RETRY_MS = 30_000;
+const REQUEST_TIMEOUT_MS = 2_000;
+const OPEN_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 30_000 };
 
-/** What the daemon's own keys need from the store. */
+/** The calls of etcd's API that registrations, reports and rollouts use. */
 export type FleetKeys = KeysAndLeases & Pick<SlotStore, 'watch'>;
 
 /** The member in this process. */
@@ -33,17 +32,17 @@ export interface LocalMember extends FleetKeys {
 export interface FleetStoreOptions {
   /** This process's own member, if it has one. */
   readonly member: LocalMember | undefined;
-  /** Otherwise, the store that the renderer reads. */
+  /** The renderer's backend, which is used if there is no member. */
   readonly source: SourceSpec;
   readonly clock: Clock;
   readonly log: Log;
 }
 
-/** The store that the daemon's own keys are in: its registrations and reports. It is opened when it is first needed. */
+/** The store in which a daemon keeps its registrations, reports and rollout slots. It is opened on first use. */
 export class FleetStore {
   readonly #options: FleetStoreOptions;
   readonly #random = new NodeRandom();
-  readonly #stop = new AbortController();
+  readonly #abort = new AbortController();
   #opening: Promise<SlotPorts | undefined> | undefined;
   #client: Client | undefined;
 
@@ -51,15 +50,15 @@ export class FleetStore {
     this.#options = options;
   }
 
-  /** The type of the renderer's source, if it isn't a store with etcd's API, so that nothing can be written there. */
+  /** The name of the backend if it lacks etcd's API, so that nothing can be written to it; otherwise undefined. */
   get unsupportedBackend(): string | undefined {
     const { member, source } = this.#options;
     return member !== undefined || source.type === 'etcdv3' ? undefined : source.type;
   }
 
   /**
-   * Opens the store, and tries again if that fails, for example because a certificate can't be read yet. Resolves with
-   * undefined if there is none, or if it is closed before.
+   * Opens the store, and retries with backoff if that fails, for example because a certificate can't be read yet. Resolves
+   * with undefined if the backend is unsupported, or if `close` is called first.
    */
   open(): Promise<SlotPorts | undefined> {
     this.#opening ??= this.#open();
@@ -67,17 +66,17 @@ export class FleetStore {
   }
 
   async close(): Promise<void> {
-    this.#stop.abort();
+    this.#abort.abort();
     await this.#opening;
     this.#client?.close();
   }
 
   async #open(): Promise<SlotPorts | undefined> {
     const { member, source, clock, log } = this.#options;
-    const { signal } = this.#stop;
+    const { signal } = this.#abort;
     if (member !== undefined) return slotPorts(member, clock);
     if (source.type !== 'etcdv3') return undefined;
-    let told = '';
+    let lastMessage = '';
     for (let failures = 0; !signal.aborted; failures++) {
       try {
         const { endpoints, login, tls } = source;
@@ -85,45 +84,42 @@ export class FleetStore {
           endpoints,
           clock,
           random: this.#random,
-          requestTimeoutMs: REQUEST_MS,
+          requestTimeoutMs: REQUEST_TIMEOUT_MS,
           ...(login === undefined ? {} : { login }),
           ...(tls === undefined ? {} : { tls: await openTls(tls, { clock, log }) }),
         });
         return slotPorts(clientKeys(this.#client, clock), clock);
       } catch (error) {
         const message = messageOf(error);
-        if (message !== told)
+        if (message !== lastMessage)
           log.error({}, `the store for this host's own keys can't be opened: ${message}; trying again`);
-        told = message;
-        await sleep(
-          clock,
-          backoffMs(failures, { initialMs: FIRST_RETRY_MS, maxMs: MAX_RETRY_MS }, this.#random),
-          signal,
-        );
+        lastMessage = message;
+        await sleep(clock, backoffMs(failures, OPEN_BACKOFF, this.#random), signal);
       }
     }
     return undefined;
   }
 }
 
-/** Delay before a watch that was refused is tried again. */
+/** Delay before a watch that the server has rejected is retried. */
 const WATCH_RETRY_MS = 30_000;
 
+/** A remote cluster as the fleet's store. */
 export function clientKeys(client: Client, clock: Clock): FleetKeys {
   return {
     ...remoteKeys(client),
-    watch(prefix, changed) {
+    watch(prefix, onPut) {
       const range = { key: bytesOf(prefix), rangeEnd: toBytes(prefixEnd(utf8ToByteString(prefix))) };
-      let watching: WatchHandle | undefined;
+      let handle: WatchHandle | undefined;
       let timer: Timer | undefined;
       const watch = () => {
-        watching = client.watch(
+        handle = client.watch(
           { ...range, startRevision: 0 },
           {
             events({ events }) {
               for (const { type, kv } of events)
                 if (type === Event_EventType.PUT && kv !== undefined)
-                  changed(byteText(kv.key), byteText(kv.value));
+                  onPut(byteText(kv.key), byteText(kv.value));
               return undefined;
             },
             ended: () => {
@@ -136,14 +132,14 @@ export function clientKeys(client: Client, clock: Clock): FleetKeys {
       return {
         close: () => {
           timer?.cancel();
-          watching?.close();
+          handle?.close();
         },
       };
     },
   };
 }
 
-/** What registrations, reports and rollouts all work with. */
+/** The ports of rollout slots. Registrations and reports use a subset of them. */
 function slotPorts(keys: FleetKeys, clock: Clock): SlotPorts {
   const random = new NodeRandom();
   const leases = new ProcessLeases(currentProcess(), random.uint32());

@@ -3,7 +3,7 @@ import type { Probe } from '../../render/service/index.js';
 import { linuxHost, probe } from '../../render/service/index.js';
 import type { HealthCheck } from './health.js';
 
-/** Makes the checks of registered services. Each is a single attempt: the registration counts the failures. */
+/** Returns a function that turns a probe into a health check. A check is a single attempt: the registration counts failures. */
 export function probeCheckFactory(clock: Clock): (spec: Probe) => HealthCheck {
   const host = linuxHost(clock);
   const { signal } = new AbortController();

@@ -3,7 +3,10 @@ import { codeOf, messageOf, systemCode } from '../errors.js';
 import { withEntry } from './safe-path.js';
 import { describeWriter, writersOf } from './writers.js';
 
-/** For a process that runs as root: describes how another account can change a directory; undefined if none can. */
+/**
+ * For a process that runs as root: returns a warning if another account can change `directory` or, if that doesn't exist
+ * yet, its nearest existing ancestor.
+ */
 export function untrustedDirectoryWarning(directory: string): string | undefined {
   try {
     const [writer] = withEntry(`${directory}/.`, { follow: true }, (entry) => writersOf(entry.directory));

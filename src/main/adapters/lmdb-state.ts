@@ -2,7 +2,7 @@ import type { Disk } from '../../lib/io/index.js';
 import type { StateDirectoryPorts } from '../../store/index.js';
 import { LmdbBackend } from '../../store/mvcc/index.js';
 
-/** Keeps a member's state in LMDB. */
+/** The ports with which a member keeps its state in LMDB. */
 export function lmdbStatePorts(disk: Disk, quotaBytes: number): Omit<StateDirectoryPorts, 'log'> {
   return {
     disk,

@@ -19,23 +19,23 @@ export function memberFeed(member: FeedMember): EmbeddedFeed {
       return member.leader !== 0n;
     },
     nameOf: (id) => member.nameOf(id),
-    // A member that has never caught up may hold only part of the cluster's keys, and files rendered from them would be
+    // A member that has never caught up may have only part of the cluster's keys, and files rendered from them would be
     // incomplete. The caller retries while there is no leader.
     ready: () => (member.caughtUp ? Promise.resolve() : member.linearizable()),
     async newest() {
       await member.linearizable();
-      return (await member.readApplied(NO_KEY)).revision;
+      return (await member.readApplied(REVISION_QUERY)).revision;
     },
     async page(range, revision, limit) {
       const query = rangeQuery(range, { revision, limit, skipCount: true });
       const result = await member.readApplied(query);
       return { revision: revision || result.revision, pairs: result.kvs, more: result.more };
     },
-    // From the empty key on, so that revisions that change no key are delivered too.
+    // Watch the whole keyspace, so that revisions that change no key are delivered too.
     watch: (startRevision, sink) =>
       member.watch({ key: '', end: FROM_KEY_END, startRevision, noPut: false, noDelete: false }, sink),
   };
 }
 
-/** A read of any key returns the revision. */
-const NO_KEY = rangeQuery({ key: '\0', end: '' }, { skipCount: true });
+/** Any read returns the current revision, so this one reads an arbitrary key. */
+const REVISION_QUERY = rangeQuery({ key: '\0', end: '' }, { skipCount: true });

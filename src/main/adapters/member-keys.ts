@@ -6,7 +6,7 @@ import { BY_MEMBER } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
 import type { Watcher } from '../../store/mvcc/index.js';
 
-/** The member itself is the author, so this needs no user if authentication is on. */
+/** This process's member as the fleet's store. The member itself is the author, so no user is needed with authentication. */
 export function memberKeys(member: MemberService): LocalMember {
   return {
     clusterSize: async () =>
@@ -16,14 +16,14 @@ export function memberKeys(member: MemberService): LocalMember {
     leaseGrant: (request) => member.leaseGrant(request, BY_MEMBER),
     leaseRevoke: (request) => member.leaseRevoke(request, BY_MEMBER),
     leaseKeepAlive: (id) => member.leaseKeepAlive(id),
-    watch(prefix, changed) {
+    watch(prefix, onPut) {
       const key = utf8ToByteString(prefix);
       const spec = { key, end: prefixEnd(key), startRevision: 0, noPut: false, noDelete: true };
       let watcher: Watcher | undefined;
       const watch = () => {
         watcher = member.watch(spec, {
           deliver: ({ events }) => {
-            for (const { kv } of events) changed(byteStringToUtf8(kv.key), byteText(kv.value));
+            for (const { kv } of events) onPut(byteStringToUtf8(kv.key), byteText(kv.value));
             return true;
           },
           compacted: () => queueMicrotask(watch),

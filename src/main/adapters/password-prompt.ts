@@ -2,21 +2,21 @@ import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import { writeStderr } from '../../lib/node/index.js';
 
-/** Lines that were typed or pasted before their question was asked. */
+/** Lines that were typed or pasted before their prompt appeared. */
 const typedAhead: string[] = [];
 
-/** Asks a question on the terminal; the answer isn't echoed. Ctrl-C ends the process, and Ctrl-D is an empty answer. */
-export function askSecret(question: string): Promise<string> {
-  const known = typedAhead.shift();
-  if (known !== undefined) {
-    writeStderr(`${question}\n`);
-    return Promise.resolve(known);
+/** Prompts on the terminal and reads a line without echoing it. Ctrl-C terminates the process, and Ctrl-D returns ''. */
+export function askSecret(prompt: string): Promise<string> {
+  const buffered = typedAhead.shift();
+  if (buffered !== undefined) {
+    writeStderr(`${prompt}\n`);
+    return Promise.resolve(buffered);
   }
   // readline echoes what is typed to its output.
-  const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
-  const terminal = createInterface({ input: process.stdin, output: nowhere, terminal: true });
-  // Only now is the terminal's own echo off.
-  writeStderr(question);
+  const discard = new Writable({ write: (_chunk, _encoding, done) => done() });
+  const terminal = createInterface({ input: process.stdin, output: discard, terminal: true });
+  // The prompt comes after createInterface, which turns the terminal's own echo off.
+  writeStderr(prompt);
   return new Promise((resolve) => {
     terminal.on('line', (line) => {
       typedAhead.push(line);

@@ -10,11 +10,11 @@ const SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP', ...FORWARDED_SIGNALS] as const;
 const clock = new NodeClock();
 const start = childStarter(clock);
 
-/** Runs services of this machine for confetctl. */
+/** The ports with which confetctl runs and checks a service on this machine. */
 export const servicePorts: ServicePorts = {
   start(command) {
     const child = start(command);
-    // The command runs in its own process group, so it must be ended here. Only SIGKILL leaves no time for that.
+    // The command runs in its own process group, so it would outlive this process. Only SIGKILL bypasses this.
     const kill = (): void => void child.killProcessGroup(0);
     process.on('exit', kill);
     void child.exited.then(() => process.off('exit', kill));
@@ -24,32 +24,34 @@ export const servicePorts: ServicePorts = {
   process: currentProcess(),
   onSignal: (listener) => {
     let hasSignal = false;
-    const take = (signal: NodeJS.Signals): void => {
+    const forward = (signal: NodeJS.Signals): void => {
       hasSignal = true;
       listener(signal);
     };
-    for (const signal of SIGNALS) process.on(signal, take);
-    // After Ctrl-C, npx may end first.
-    void endOfNpx().then(() => {
-      if (!hasSignal) take('SIGTERM');
+    for (const signal of SIGNALS) process.on(signal, forward);
+    // After Ctrl-C, npx may exit before this process.
+    void npxExit().then(() => {
+      if (!hasSignal) forward('SIGTERM');
     });
   },
 };
 
-const LOOK_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 /** npm names its process after its command line. */
-const TITLE = /^npm exec\b/;
+const NPX_TITLE = /^npm exec\b/;
 
 /**
- * Resolves when the npx that has started this process has ended. npx doesn't pass on the signals that it gets, so that
- * is all that shows that somebody has stopped it. Never resolves if another program has started this process.
+ * Resolves when the npx that started this process exits. npx doesn't forward signals, so its exit is the only sign that it
+ * was stopped. Never resolves if another program started this process.
  */
-async function endOfNpx(): Promise<void> {
+async function npxExit(): Promise<void> {
   const parent = await linuxProcesses.find(process.ppid);
   // npx runs its command in a shell.
   const ancestors = [parent, parent && (await linuxProcesses.find(parent.parent))];
-  const npx = ancestors.find((one): one is ProcessInfo => one !== undefined && TITLE.test(one.program));
+  const npx = ancestors.find(
+    (info): info is ProcessInfo => info !== undefined && NPX_TITLE.test(info.program),
+  );
   if (npx === undefined) return new Promise(() => undefined);
   while ((await linuxProcesses.find(npx.pid))?.started === npx.started)
-    await sleep(LOOK_MS, undefined, { ref: false });
+    await sleep(POLL_INTERVAL_MS, undefined, { ref: false });
 }

@@ -36,8 +36,8 @@ export const snapshotFiles: SnapshotFiles = {
 
   async restore(path, options) {
     const { name, advertisePeerUrls, clusterToken, bumpRevision, dropAuth } = options;
-    const alone = advertisePeerUrls.map((url) => `${name}=${url}`).join(',');
-    const initialCluster = options.initialCluster || alone;
+    const singleMember = advertisePeerUrls.map((url) => `${name}=${url}`).join(',');
+    const initialCluster = options.initialCluster || singleMember;
     const cluster = parseInitialCluster({ initialCluster, token: clusterToken, name, advertisePeerUrls });
     const directory = resolve(options.dataDir);
     const file = await openSnapshot(disk, path, options.skipHashCheck ? 'ignored' : 'required');

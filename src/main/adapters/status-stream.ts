@@ -5,17 +5,17 @@ const CLEAR = '\r\u001b[2K';
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
 /**
- * Wraps a terminal so that the status line is cleared when a signal ends the process; otherwise the shell's prompt
+ * Wraps a terminal so that the status line is cleared when a signal terminates the process; otherwise the shell's prompt
  * would follow it on the same line.
  */
-export function interruptible(terminal: NodeJS.WriteStream): StatusStream {
-  let isWatched = false;
-  const watch = (): void => {
-    isWatched = true;
+export function statusStream(terminal: NodeJS.WriteStream): StatusStream {
+  let hasListeners = false;
+  const addListeners = (): void => {
+    hasListeners = true;
     for (const signal of SIGNALS) {
       process.once(signal, () => {
         terminal.write(CLEAR);
-        // If there are other listeners, they end the process. Otherwise send the signal again for its default action.
+        // If there are other listeners, they stop the process. Otherwise send the signal again for its default action.
         if (process.listenerCount(signal) === 0) process.kill(process.pid, signal);
       });
     }
@@ -28,7 +28,7 @@ export function interruptible(terminal: NodeJS.WriteStream): StatusStream {
       return terminal.columns;
     },
     write(text) {
-      if (!isWatched) watch();
+      if (!hasListeners) addListeners();
       return terminal.write(text);
     },
   };

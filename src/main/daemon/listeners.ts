@@ -14,7 +14,7 @@ import {
 } from '../../server/index.js';
 import type { Config } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
-import { requiresPeerCertificate } from '../flags/tls-flags.js';
+import { requiresPeerCertificate } from '../flags/tls-settings.js';
 
 /** The access rules that all listeners share. */
 export interface AccessPolicy {

@@ -10,7 +10,7 @@ import {
 } from '../../server/index.js';
 import type { PeerTls } from '../../store/transport/index.js';
 import type { DaemonFlags } from '../flags/flags.js';
-import { requiresPeerCertificate, tlsProtocol } from '../flags/tls-flags.js';
+import { requiresPeerCertificate, tlsProtocol } from '../flags/tls-settings.js';
 
 /**
  * Loads the certificates for https:// client and metrics URLs; returns undefined if there is no such URL. With --auto-tls

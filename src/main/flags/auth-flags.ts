@@ -1,3 +1,4 @@
+// The flags of authentication that name files or have a syntax of their own: --auth-token and --root-password-file.
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { ConfetdError, messageOf, parseDuration } from '../../lib/index.js';
@@ -6,15 +7,18 @@ import type { TokenProvider } from '../../store/auth/index.js';
 import { SimpleTokens } from '../../store/auth/index.js';
 import type { DaemonFlags } from './flags.js';
 
-const OPTIONS = ['sign-method', 'pub-key', 'priv-key', 'ttl'] as const;
-type JwtSettings = Partial<Record<(typeof OPTIONS)[number], string>>;
+const JWT_OPTIONS = ['sign-method', 'pub-key', 'priv-key', 'ttl'] as const;
+type JwtSettings = Partial<Record<(typeof JWT_OPTIONS)[number], string>>;
 
-/** The kinds of keys by the beginning of the method's name, as Node.js names them. */
+/** Node's name of the key type, by the first two letters of the signing method. */
 const KEY_TYPES: Readonly<Record<string, string>> = { RS: 'rsa', PS: 'rsa', ES: 'ec', Ed: 'ed25519' };
-const METHOD = /^(?:(?:RS|PS|ES|HS)(?:256|384|512)|EdDSA)$/;
+const SIGN_METHOD = /^(?:(?:RS|PS|ES|HS)(?:256|384|512)|EdDSA)$/;
 const DEFAULT_TTL = '5m';
 
-/** The tokens that --auth-token asks for. Fails with `config` for settings that can't work. */
+/**
+ * Creates the token provider that --auth-token describes.
+ * @throws `config` for settings that can't work.
+ */
 export async function createTokens(
   flags: Pick<DaemonFlags, 'auth-token' | 'auth-token-ttl'>,
   ports: { readonly clock: Clock; readonly random: Random },
@@ -24,76 +28,84 @@ export async function createTokens(
   if (kind !== 'jwt') return new SimpleTokens({ ...ports, ttlMs: flags['auth-token-ttl'] * 1000 });
   const {
     'sign-method': algorithm = '',
-    'pub-key': pub,
-    'priv-key': priv,
+    'pub-key': publicKeyFile,
+    'priv-key': privateKeyFile,
     ttl = DEFAULT_TTL,
-  } = parse(settings);
-  if (!METHOD.test(algorithm))
-    throw wrong(`sign-method is ${JSON.stringify(algorithm)}: expected RS256, PS256, ES256, HS256 or EdDSA`);
+  } = parseJwtSettings(settings);
+  if (!SIGN_METHOD.test(algorithm))
+    throw jwtError(
+      `sign-method is ${JSON.stringify(algorithm)}: expected RS256, PS256, ES256, HS256 or EdDSA`,
+    );
   const ttlMs = parseDuration(ttl);
   if (ttlMs === undefined || ttlMs <= 0)
-    throw wrong(`ttl is ${JSON.stringify(ttl)}: expected a duration such as 10m`);
-  const signWith = priv === undefined ? undefined : await keyIn(priv, 'priv-key', algorithm);
+    throw jwtError(`ttl is ${JSON.stringify(ttl)}: expected a duration such as 10m`);
+  const signWith =
+    privateKeyFile === undefined ? undefined : await readKey(privateKeyFile, 'priv-key', algorithm);
   const verifyWith =
-    pub === undefined || isSecret(algorithm) ? publicPart(signWith) : await keyIn(pub, 'pub-key', algorithm);
+    publicKeyFile === undefined || isHmac(algorithm)
+      ? verificationKey(signWith)
+      : await readKey(publicKeyFile, 'pub-key', algorithm);
   if (verifyWith === undefined)
-    throw wrong(
-      isSecret(algorithm)
+    throw jwtError(
+      isHmac(algorithm)
         ? 'priv-key is missing: expected the file of the secret'
         : 'pub-key and priv-key are missing: expected at least one',
     );
-  if (signWith !== undefined && publicPart(signWith)?.equals(verifyWith) === false)
-    throw wrong('pub-key and priv-key do not belong together');
+  if (signWith !== undefined && verificationKey(signWith)?.equals(verifyWith) === false)
+    throw jwtError('pub-key and priv-key do not belong together');
   // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
   const { JwtTokens } = await import('../../store/auth/jwt-tokens.js');
   return new JwtTokens({ clock: ports.clock, algorithm, verifyWith, signWith, ttlMs });
 }
 
-function parse(settings: readonly string[]): JwtSettings {
-  const found: JwtSettings = {};
+function parseJwtSettings(settings: readonly string[]): JwtSettings {
+  const parsed: JwtSettings = {};
   for (const setting of settings) {
     const [, name = setting, value = ''] = /^([^=]*)=(.*)$/.exec(setting) ?? [];
-    const option = OPTIONS.find((known) => known === name);
+    const option = JWT_OPTIONS.find((known) => known === name);
     if (option === undefined || value === '')
-      throw wrong(
-        `${JSON.stringify(name)} is not a setting with a value: expected ${OPTIONS.join('=…, ')}=…`,
+      throw jwtError(
+        `${JSON.stringify(name)} is not a setting with a value: expected ${JWT_OPTIONS.join('=…, ')}=…`,
       );
-    if (found[option] !== undefined) throw wrong(`${option} is set twice`);
-    found[option] = value;
+    if (parsed[option] !== undefined) throw jwtError(`${option} is set twice`);
+    parsed[option] = value;
   }
-  return found;
+  return parsed;
 }
 
-function isSecret(algorithm: string): boolean {
+function isHmac(algorithm: string): boolean {
   return algorithm.startsWith('HS');
 }
 
-/** What checks a signature made with this key. */
-function publicPart(key: KeyObject | undefined): KeyObject | undefined {
+/** The key that verifies the signatures of `key`: its public key, or an HMAC secret itself. */
+function verificationKey(key: KeyObject | undefined): KeyObject | undefined {
   return key?.type === 'private' ? createPublicKey(key) : key;
 }
 
-async function keyIn(path: string, option: 'pub-key' | 'priv-key', algorithm: string): Promise<KeyObject> {
+async function readKey(path: string, option: 'pub-key' | 'priv-key', algorithm: string): Promise<KeyObject> {
   let key: KeyObject;
   try {
     const content = await readFile(path);
-    if (isSecret(algorithm)) return createSecretKey(content);
+    if (isHmac(algorithm)) return createSecretKey(content);
     key = option === 'pub-key' ? createPublicKey(content) : createPrivateKey(content);
   } catch (error) {
-    throw wrong(`${option}: can't read a key from ${path}: ${messageOf(error)}`);
+    throw jwtError(`${option}: can't read a key from ${path}: ${messageOf(error)}`);
   }
   const expected = KEY_TYPES[algorithm.slice(0, 2)];
   if (key.asymmetricKeyType === expected) return key;
-  throw wrong(
+  throw jwtError(
     `${option}: ${path} has a key of type ${key.asymmetricKeyType}, and ${algorithm} needs ${expected}`,
   );
 }
 
-function wrong(problem: string): ConfetdError {
+function jwtError(problem: string): ConfetdError {
   return new ConfetdError('config', `--auth-token jwt: ${problem}`);
 }
 
-/** The password in --root-password-file; undefined without the flag. Fails with `config` if there is none. */
+/**
+ * Reads the password in --root-password-file; undefined if the flag isn't set.
+ * @throws `config` if the file is unreadable or empty.
+ */
 export async function readRootPassword(path: string): Promise<string | undefined> {
   if (path === '') return undefined;
   let password: string;

@@ -14,7 +14,7 @@ export const BACKENDS = ['embedded', 'etcdv3', 'etcd', 'env', 'file', 'consul', 
  * Backends of confd and its forks that are not supported. Listed so that the error says so instead of suggesting a
  * typo.
  */
-export const FOREIGN_BACKENDS: readonly string[] = [
+export const UNSUPPORTED_BACKENDS: readonly string[] = [
   'acm',
   'dynamodb',
   'imds',
@@ -77,15 +77,15 @@ export const CONFD_FLAGS = {
     },
   ),
   'config-file': flag.string(
-    `configuration file (TOML or YAML), which flags and environment variables override; also looked for in ${CONFD_DIRECTORY}`,
+    `configuration file (TOML or YAML), which flags and environment variables override; also searched for in ${CONFD_DIRECTORY}`,
     { default: `${CONFETD_DIRECTORY}/confd.toml` },
   ),
   prefix: flag.string('replaces the prefix of every resource; see --prefix-mode'),
   'prefix-mode': flag.string(
-    'replace: --prefix replaces the prefix of every resource; join: it is put before it, the default if the backend is the first argument',
+    'replace: --prefix replaces the prefix of every resource; join: it is prepended to that prefix, the default if the backend is the first argument',
     { default: 'replace', oneOf: PREFIX_MODES },
   ),
-  interval: flag.seconds('interval between two passes over all resources', 600),
+  interval: flag.seconds('interval between resyncs of all resources', 600),
   watch: flag.boolean('watch the backend for changes; false: only poll it every --interval', {
     default: true,
   }),
@@ -103,5 +103,5 @@ export const CONFD_FLAGS = {
     min: 1,
     max: MAX_OUTPUT_BYTES,
   }),
-  'keep-stage-file': flag.boolean('keep staged files that were not put in place'),
+  'keep-stage-file': flag.boolean('keep staged files that didn’t replace their destination'),
 } satisfies FlagSet;

@@ -62,7 +62,7 @@ export const CONFD_FORK_FLAGS = {
 } satisfies FlagSet;
 
 /** Why an accepted flag has no effect; logged as a warning if the flag is set. */
-export const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
+export const CONFD_IGNORED_REASONS: Readonly<Record<string, string>> = {
   'write-timeout': 'confetd never writes to a backend; --read-timeout limits a request and its response',
   'watch-error-backoff':
     'a broken watch is retried after --retry-base-delay, doubled up to --retry-max-delay',

@@ -23,11 +23,11 @@ const MAX_BYTES = 1 << 20;
 
 /**
  * Reads confd's TOML or etcd's YAML: each flag under its own name, with `_` or `-`, and confd's own spellings (`nodes`,
- * `client_cakeys`). Returns undefined if the file doesn't exist. Fails with `config`, naming the file, the line and
- * what was expected.
+ * `client_cakeys`). Returns undefined if the file doesn't exist.
+ * @throws `config`, naming the file, the line and what was expected.
  */
 export function readConfigFile(path: string, flags: FlagSet): ConfigFile | undefined {
-  const text = contents(path);
+  const text = readText(path);
   if (text === undefined) return undefined;
   const { table, entries: found } = parse(path, text);
   const entries: Record<string, unknown> = {};
@@ -39,13 +39,13 @@ export function readConfigFile(path: string, flags: FlagSet): ConfigFile | undef
     const { key, value, prefix = '' } = entry;
     const flag = names.get(key.replaceAll('_', '-'));
     if (flag === undefined) {
-      const written = key.slice(prefix.length);
+      const keyInFile = key.slice(prefix.length);
       const known = visibleNames(flags).filter((name) => name.startsWith(prefix));
       const hint = didYouMeanClause(
-        written.replaceAll('_', '-'),
+        keyInFile.replaceAll('_', '-'),
         known.map((name) => name.slice(prefix.length)),
       );
-      warnings.push(`${entry.where}: unknown key ${JSON.stringify(written)}; it is ignored${hint}`);
+      warnings.push(`${entry.where}: unknown key ${JSON.stringify(keyInFile)}; it is ignored${hint}`);
     } else if (Object.hasOwn(entries, flag)) {
       warnings.push(`${entry.where}: ${key} sets --${flag} a second time; the first value is used`);
     } else entries[flag] = value;
@@ -53,14 +53,14 @@ export function readConfigFile(path: string, flags: FlagSet): ConfigFile | undef
   return { path, text, table, entries, warnings };
 }
 
-/** A file without a telling name is YAML if it can't be read as TOML but contains a YAML mapping. */
+/** If the extension doesn't decide, a file is YAML if it isn't valid TOML but contains a YAML mapping. */
 function parse(
   path: string,
   text: string,
 ): { readonly table: TomlTable; readonly entries: readonly FileEntry[] } {
   const isYaml = /\.(?:ya?ml|json)$/.test(path);
-  const { table, error: fault } = isYaml ? { table: {}, error: undefined } : parseToml(text);
-  if (isYaml || (fault !== undefined && !path.endsWith('.toml'))) {
+  const { table, error: syntaxError } = isYaml ? { table: {}, error: undefined } : parseToml(text);
+  if (isYaml || (syntaxError !== undefined && !path.endsWith('.toml'))) {
     const entries = yamlEntries(path, text);
     if (entries !== undefined) return { table: {}, entries };
     if (isYaml && text.replace(/^\s*#.*$/gm, '').trim() !== '') {
@@ -70,8 +70,11 @@ function parse(
       );
     }
   }
-  if (fault !== undefined) {
-    throw new ConfetdError('config', `${path}:${fault.line}:${fault.column}: ${fault.message}`);
+  if (syntaxError !== undefined) {
+    throw new ConfetdError(
+      'config',
+      `${path}:${syntaxError.line}:${syntaxError.column}: ${syntaxError.message}`,
+    );
   }
   const positions = new Positions(text);
   const entries = Object.entries(table)
@@ -89,7 +92,7 @@ function parse(
   return { table, entries };
 }
 
-function contents(path: string): string | undefined {
+function readText(path: string): string | undefined {
   try {
     // Checked before opening: opening a named pipe would block until it has a writer.
     const stats = statSync(path);
@@ -104,7 +107,7 @@ function contents(path: string): string | undefined {
 
 /**
  * The command to supervise: `[exec]` of the file, overridden by the arguments after `--`. Undefined if there is none.
- * Fails with `config`, naming the file, the line and what was expected.
+ * @throws `config`, naming the file, the line and what was expected.
  */
 export function execSettings(
   file: ConfigFile | undefined,
@@ -116,33 +119,33 @@ export function execSettings(
   const section = root.table('exec', '{ command = "…" }');
   const fields = section ?? new Fields({}, ['exec'], path, new Positions(''), problems);
   const settings = section === undefined && command === undefined ? undefined : readExec(fields, command);
-  const wrong = problems.filter(({ severity }) => severity === 'error');
-  if (wrong.length === 0) return settings;
+  const errors = problems.filter(({ severity }) => severity === 'error');
+  if (errors.length === 0) return settings;
   throw new ConfetdError(
     'config',
-    wrong.map(({ line, column, message }) => `${path}:${line}:${column}: ${message}`).join('\n'),
+    errors.map(({ line, column, message }) => `${path}:${line}:${column}: ${message}`).join('\n'),
   );
 }
 
 /** A setting in a configuration file. */
-export interface FileEntry {
+interface FileEntry {
   /** The name of a flag. */
   readonly key: string;
   readonly value: unknown;
   /** `FILE:LINE:COLUMN` */
   readonly where: string;
-  /** What the file's section puts before its keys. */
+  /** The prefix that the entry's section adds to its key, such as `peer-`. */
   readonly prefix?: string;
 }
 
-/** Sections of etcd's configuration file, and what is put before their keys to make the name of a flag. */
+/** Sections of etcd's configuration file, each with the prefix that turns its keys into flag names. */
 const SECTIONS: Readonly<Record<string, string>> = {
   'client-transport-security': '',
   'peer-transport-security': 'peer-',
 };
 
 /** Keys of these sections whose flags have other names. */
-const OTHER_NAMES: Readonly<Record<string, string>> = {
+const FLAG_BY_KEY: Readonly<Record<string, string>> = {
   'allowed-cn': 'client-cert-allowed-cn',
   'allowed-hostname': 'client-cert-allowed-hostname',
   'peer-allowed-cn': 'peer-cert-allowed-cn',
@@ -150,10 +153,10 @@ const OTHER_NAMES: Readonly<Record<string, string>> = {
 };
 
 /**
- * The settings in etcd's YAML file; those of its sections have the names of the flags. Undefined if the text isn't a
- * YAML mapping. Fails with `config`, naming the line.
+ * Parses etcd's YAML file, and flattens its sections to flag names. Returns undefined if the text isn't a YAML mapping.
+ * @throws `config`, naming the line.
  */
-export function yamlEntries(path: string, text: string): readonly FileEntry[] | undefined {
+function yamlEntries(path: string, text: string): readonly FileEntry[] | undefined {
   // Loaded only when needed, because it takes 10 ms.
   const { isMap, isNode, isScalar, LineCounter, parseDocument } = createRequire(import.meta.url)(
     'yaml',
@@ -162,25 +165,25 @@ export function yamlEntries(path: string, text: string): readonly FileEntry[] | 
   const document = parseDocument(text, { lineCounter, prettyErrors: false });
   const { contents, errors } = document;
   if (!isMap(contents)) return undefined;
-  const placeOf = (offset: number): string => {
+  const locate = (offset: number): string => {
     const { line, col } = lineCounter.linePos(offset);
     return `${path}:${line}:${col}`;
   };
   const [error] = errors;
-  if (error !== undefined) throw new ConfetdError('config', `${placeOf(error.pos[0])}: ${error.message}`);
+  if (error !== undefined) throw new ConfetdError('config', `${locate(error.pos[0])}: ${error.message}`);
   const entries: FileEntry[] = [];
   const add = ({ key, value }: Pair, prefix: string): void => {
     const name = isScalar(key) ? String(key.value) : '';
-    const where = placeOf(isScalar(key) ? (key.range?.[0] ?? 0) : 0);
+    const where = locate(isScalar(key) ? (key.range?.[0] ?? 0) : 0);
     const section = prefix === '' ? SECTIONS[name] : undefined;
     if (section !== undefined && isMap(value)) {
       for (const pair of value.items) add(pair, section);
       return;
     }
     const flag = `${prefix}${name}`;
-    entries.push({ key: OTHER_NAMES[flag] ?? flag, value: contentOf(value, where), where, prefix });
+    entries.push({ key: FLAG_BY_KEY[flag] ?? flag, value: toValue(value, where), where, prefix });
   };
-  const contentOf = (node: unknown, where: string): unknown => {
+  const toValue = (node: unknown, where: string): unknown => {
     try {
       return isNode(node) ? node.toJS(document) : node;
     } catch (error) {

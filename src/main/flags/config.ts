@@ -9,13 +9,14 @@ import type { LoadOptions } from '../../render/confdir/index.js';
 import { defaultWait, PREFIX_MODES, type Selection } from '../../render/confdir/index.js';
 import type { ExecSettings } from '../../render/service/index.js';
 import { BACKENDS } from './confd-flags.js';
-import { WITHOUT_EFFECT } from './confd-fork-flags.js';
+import { CONFD_IGNORED_REASONS } from './confd-fork-flags.js';
 import { execSettings } from './config-file.js';
-import { ETCD_WITHOUT_EFFECT, FEATURE_GATES, featureGates } from './etcd-ignored-flags.js';
+import { ETCD_IGNORED_REASONS, FEATURE_GATES, parseFeatureGates } from './etcd-ignored-flags.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
 import { readSettings, withBackendAsFlag } from './settings.js';
 import { checkSnapshotFlags } from './snapshot-flags.js';
-import { checkClientTls, TLS_FILE_FLAGS } from './tls-flags.js';
+import { TLS_FILE_FLAGS } from './tls-flags.js';
+import { checkTlsFlags } from './tls-settings.js';
 
 /**
  * The configuration from the command line, the environment and the configuration file. Relative paths are relative to
@@ -24,7 +25,7 @@ import { checkClientTls, TLS_FILE_FLAGS } from './tls-flags.js';
 export interface Config {
   readonly flags: DaemonFlags;
   readonly logLevel: LogLevel;
-  /** Whether --listen-client-urls was given: a daemon without a member serves its renderer's state only if it was. */
+  /** Whether --listen-client-urls was given: a daemon that only renders doesn't listen otherwise. */
   readonly clientUrlsGiven: boolean;
   /** Whether --initial-advertise-peer-urls was given. */
   readonly peerUrlsGiven: boolean;
@@ -40,7 +41,7 @@ export const PREVIEW_ALIASES = ['noop', 'diff', 'check-config', 'validate', 'pre
 /** Flags with which the program does one thing and exits. */
 const RUN_ONCE = ['onetime', ...PREVIEW_ALIASES] as const;
 
-/** Each level, and the names of etcd and confd that are nearest to it. */
+/** Each log level, and the level names of etcd and confd that map to it. */
 const LOG_LEVELS: readonly (readonly [LogLevel, readonly string[]])[] = [
   ['debug', ['debug', 'trace']],
   ['info', ['info', 'notice']],
@@ -49,27 +50,25 @@ const LOG_LEVELS: readonly (readonly [LogLevel, readonly string[]])[] = [
 ];
 
 /**
- * Returns undefined if help was requested. Fails with `usage` or `config`, naming the flag, the variable or the file.
+ * Reads and checks the daemon's configuration. Returns undefined if help was requested.
+ * @throws `usage` or `config`, naming the flag, the variable or the file.
  */
-export function readConfig(
-  argv: readonly string[],
-  env: Readonly<Record<string, string | undefined>>,
-): Config | undefined {
-  const line = withBackendAsFlag(DAEMON_FLAGS, argv);
-  const given = parseFlags(DAEMON_FLAGS, line);
+export function readConfig(argv: readonly string[], env: NodeJS.ProcessEnv): Config | undefined {
+  const args = withBackendAsFlag(DAEMON_FLAGS, argv);
+  const given = parseFlags(DAEMON_FLAGS, args);
   if (given.help) return undefined;
-  const command = commandOf(given);
-  const settings = readSettings(given, env, line !== argv);
+  const command = supervisedCommand(given);
+  const settings = readSettings(given, env, args !== argv);
   const { origins, file, implied } = settings;
-  const asked = { ...settings.values, ...certificatesBeside(settings) };
-  const path = asked['config-file'];
+  const values = { ...settings.values, ...resolveTlsPaths(settings) };
+  const path = values['config-file'];
   const warnings = [...settings.warnings];
   if (file === undefined && origins['config-file'] !== 'default') {
     warnings.push(`--config-file ${path}: no such file; using defaults`);
   }
-  const ownTimeout = asked.preflight && origins['preflight-timeout'] !== 'default';
-  const timeout = ownTimeout ? asked['preflight-timeout'] : asked.timeout;
-  const flags = { ...asked, ...withSchemes(asked), ...implied, timeout };
+  const usesPreflightTimeout = values.preflight && origins['preflight-timeout'] !== 'default';
+  const timeout = usesPreflightTimeout ? values['preflight-timeout'] : values.timeout;
+  const flags = { ...values, ...withSchemes(values), ...implied, timeout };
   const levelName = flags['log-level'].toLowerCase();
   const logLevel = flags.debug ? 'debug' : LOG_LEVELS.find(([, names]) => names.includes(levelName))?.[0];
   if (logLevel === undefined) {
@@ -96,12 +95,12 @@ export function readConfig(
       '--reveal is not for a daemon, which would log secrets: run confetctl render why --reveal DEST, or write sensitive = false in the resource',
     );
   }
-  refuseNegative(flags);
-  refuseStray(flags);
-  refuseVersion(flags['reported-version']);
-  refuseUnsupported(flags);
-  warnings.push(...withoutEffect(origins, flags));
-  if (command !== undefined) refuseCommand(flags);
+  rejectNegativeDurations(flags);
+  checkDependentFlags(flags);
+  checkReportedVersion(flags['reported-version']);
+  rejectUnsupportedFlags(flags);
+  warnings.push(...ignoredFlagWarnings(origins, flags));
+  if (command !== undefined) checkCommandIsAllowed(flags);
   const exec = execSettings(file, command);
   if (exec !== undefined && flags['no-render'])
     warnings.push(`[exec] in ${path} has no effect with --no-render: no files are rendered`);
@@ -117,22 +116,22 @@ export function readConfig(
   checkSnapshotFlags(flags, origins, isMember);
   const runsOnce = RUN_ONCE.some((flag) => flags[flag]);
   if (!runsOnce && (flags.backend === 'embedded' || clientUrlsGiven))
-    warnings.push(...checkClientTls(flags, origins));
+    warnings.push(...checkTlsFlags(flags, origins));
   const peerUrlsGiven = origins['initial-advertise-peer-urls'] !== 'default';
   return { flags, logLevel, clientUrlsGiven, peerUrlsGiven, exec, warnings };
 }
 
 /**
- * Relative paths of certificates in the configuration file: relative to that file, or as in etcd to the working
- * directory if there is no such file.
+ * Resolves relative TLS paths in the configuration file against that file's directory. If nothing exists there, a path
+ * stays relative to the working directory, as in etcd.
  */
-function certificatesBeside({ values, origins }: Settings<typeof DAEMON_FLAGS>): Partial<DaemonFlags> {
+function resolveTlsPaths({ values, origins }: Settings<typeof DAEMON_FLAGS>): Partial<DaemonFlags> {
   const found: Record<string, string> = {};
   for (const name of TLS_FILE_FLAGS) {
     const [path, origin] = [values[name], origins[name]];
     if (path === '' || isAbsolute(path) || typeof origin === 'string' || !('file' in origin)) continue;
-    const beside = join(dirname(origin.file), path);
-    if (existsSync(beside)) found[name] = beside;
+    const resolved = join(dirname(origin.file), path);
+    if (existsSync(resolved)) found[name] = resolved;
   }
   return found;
 }
@@ -150,7 +149,7 @@ function withSchemes(flags: DaemonFlags) {
   };
 }
 
-/** Backends that select keys by text in confd, not by path. */
+/** The backends for which confd matches a resource's keys as plain prefixes, not as paths. */
 const SELECTIONS: Readonly<Record<string, Selection>> = { file: 'text', consul: 'text', env: 'variables' };
 
 /** The flags that affect how conf.d is read. */
@@ -181,25 +180,29 @@ export function passOptions(flags: DaemonFlags) {
   };
 }
 
-/** Messages about settings that have no effect. Under --strict they fail with `config`. */
-function withoutEffect(
+/**
+ * Returns a warning for each given flag that has no effect.
+ * @throws `config` instead under --strict.
+ */
+function ignoredFlagWarnings(
   origins: Readonly<Record<keyof typeof DAEMON_FLAGS, Origin>>,
   { strict, 'template-cache': cached, 'feature-gates': gates }: DaemonFlags,
 ): readonly string[] {
   const given = (Object.keys(origins) as (keyof typeof DAEMON_FLAGS)[]).filter(
     (flag) => origins[flag] !== 'default',
   );
-  const reasons = { ...WITHOUT_EFFECT, ...ETCD_WITHOUT_EFFECT };
-  const idle = given.filter((flag) => flag in reasons);
-  const sentences = idle.map((flag) => `--${flag} has no effect: ${reasons[flag]}`);
-  for (const [gate, value] of featureGates(gates))
-    sentences.push(`--feature-gates=${gate}=${value} has no effect: ${FEATURE_GATES[gate]}`);
-  if (!cached) sentences.push(`--template-cache=false has no effect: ${WITHOUT_EFFECT['no-template-cache']}`);
-  if (strict && sentences.length > 0) throw new ConfetdError('config', `--strict: ${sentences.join('\n')}`);
-  return sentences;
+  const reasons = { ...CONFD_IGNORED_REASONS, ...ETCD_IGNORED_REASONS };
+  const ignored = given.filter((flag) => flag in reasons);
+  const warnings = ignored.map((flag) => `--${flag} has no effect: ${reasons[flag]}`);
+  for (const [gate, value] of parseFeatureGates(gates))
+    warnings.push(`--feature-gates=${gate}=${value} has no effect: ${FEATURE_GATES[gate]}`);
+  if (!cached)
+    warnings.push(`--template-cache=false has no effect: ${CONFD_IGNORED_REASONS['no-template-cache']}`);
+  if (strict && warnings.length > 0) throw new ConfetdError('config', `--strict: ${warnings.join('\n')}`);
+  return warnings;
 }
 
-function refuseNegative(flags: DaemonFlags): void {
+function rejectNegativeDurations(flags: DaemonFlags): void {
   for (const [name, { kind }] of Object.entries(DAEMON_FLAGS)) {
     const value = flags[name as keyof typeof DAEMON_FLAGS];
     if (kind === 'duration' && typeof value === 'number' && value < 0)
@@ -207,25 +210,31 @@ function refuseNegative(flags: DaemonFlags): void {
   }
 }
 
-function refuseVersion(version: string): void {
+function checkReportedVersion(version: string): void {
   if (/^\d+\.\d+\.\d+$/.test(version)) return;
   throw new ConfetdError('usage', `--reported-version is three numbers, such as 3.4.23, not "${version}"`);
 }
 
-/** Refuses flags that have no effect without another flag. */
-function refuseStray(flags: DaemonFlags): void {
-  const checks = flags['check-config'] || flags.validate;
+/** Rejects flags that have no effect without another flag. */
+function checkDependentFlags(flags: DaemonFlags): void {
+  const validates = flags['check-config'] || flags.validate;
   if (flags['mock-data'] !== '' && !flags.validate)
     throw new ConfetdError('usage', '--mock-data needs --validate');
-  if (flags.resource !== '' && !checks)
+  if (flags.resource !== '' && !validates)
     throw new ConfetdError('usage', '--resource needs --check-config or --validate');
 }
 
-/** The command after `--`. Fails with `usage` if there are other arguments. */
-function commandOf({ rest, restBeforeDashes }: GivenFlags): readonly string[] | undefined {
-  const [extra] = rest.slice(0, restBeforeDashes);
-  if (extra !== undefined) {
-    throw new ConfetdError('usage', `unexpected argument ${JSON.stringify(extra)}: ${expectedFor(extra)}`);
+/**
+ * The command after `--`.
+ * @throws `usage` if there are other arguments.
+ */
+function supervisedCommand({ rest, restBeforeDashes }: GivenFlags): readonly string[] | undefined {
+  const [argument] = rest.slice(0, restBeforeDashes);
+  if (argument !== undefined) {
+    throw new ConfetdError(
+      'usage',
+      `unexpected argument ${JSON.stringify(argument)}: ${hintForArgument(argument)}`,
+    );
   }
   if (restBeforeDashes === undefined) return undefined;
   if (rest.length === 0 || rest[0] === '') {
@@ -234,17 +243,19 @@ function commandOf({ rest, restBeforeDashes }: GivenFlags): readonly string[] | 
   return rest;
 }
 
-function expectedFor(extra: string): string {
-  if (/^(true|false)$/.test(extra))
-    return `a flag that is on or off takes its value after an equals sign, as in --strict-reconfig-check=${extra}`;
-  if (['gateway', 'grpc-proxy'].includes(extra))
+function hintForArgument(argument: string): string {
+  if (/^(true|false)$/.test(argument))
+    return `a flag that is on or off takes its value after an equals sign, as in --strict-reconfig-check=${argument}`;
+  if (['gateway', 'grpc-proxy'].includes(argument))
     return 'use --proxy on, with the members in --initial-cluster';
-  const near = closestMatch(extra, ['render', 'validate', ...BACKENDS]);
-  return near === undefined ? 'confetd takes flags, and a command after --' : `did you mean ${near}?`;
+  const suggestion = closestMatch(argument, ['render', 'validate', ...BACKENDS]);
+  return suggestion === undefined
+    ? 'confetd takes flags, and a command after --'
+    : `did you mean ${suggestion}?`;
 }
 
-/** Refuses a supervised command unless this is a daemon that renders files. */
-function refuseCommand(flags: DaemonFlags): void {
+/** Rejects a supervised command unless this is a daemon that renders files. */
+function checkCommandIsAllowed(flags: DaemonFlags): void {
   const flag = [...RUN_ONCE, 'no-render' as const].find((name) => flags[name]);
   if (flag !== undefined) {
     throw new ConfetdError(
@@ -254,26 +265,26 @@ function refuseCommand(flags: DaemonFlags): void {
   }
 }
 
-/** Fails with `config` if a flag asks for something that a member can't do yet, so that it isn't ignored silently. */
-function refuseUnsupported(flags: DaemonFlags): void {
+/** @throws `config` if a flag asks for something that a member can't do, so that it isn't ignored silently. */
+function rejectUnsupportedFlags(flags: DaemonFlags): void {
   if (flags.backend !== 'embedded') return;
   const discovery = (['discovery-endpoints', 'discovery-token'] as const).find((name) => flags[name] !== '');
   if (discovery !== undefined) {
-    refuse(
+    throw new ConfetdError(
+      'config',
       `--${discovery} is not supported: confetd finds other members with --discovery, --discovery-srv or --initial-cluster`,
     );
   }
   const check = flags['experimental-initial-corrupt-check']
     ? '--experimental-initial-corrupt-check'
     : '--feature-gates=InitialCorruptCheck=true';
-  const isAsked =
+  const isRequested =
     flags['experimental-initial-corrupt-check'] ||
-    featureGates(flags['feature-gates']).get('InitialCorruptCheck');
-  if (isAsked === true && flags['corrupt-check-time'] === 0) {
-    refuse(`--corrupt-check-time=0 turns off the comparison that ${check} asks for: remove one of them`);
+    parseFeatureGates(flags['feature-gates']).get('InitialCorruptCheck');
+  if (isRequested === true && flags['corrupt-check-time'] === 0) {
+    throw new ConfetdError(
+      'config',
+      `--corrupt-check-time=0 turns off the comparison that ${check} asks for: remove one of them`,
+    );
   }
-}
-
-function refuse(sentence: string): never {
-  throw new ConfetdError('config', sentence);
 }

@@ -1,8 +1,8 @@
 import { type FlagSet, flag } from '../../lib/flags/index.js';
 import { MAX_BCRYPT_COST, MIN_BCRYPT_COST } from '../../store/auth/index.js';
-import { ETCD_IDLE_FLAGS } from './etcd-ignored-flags.js';
+import { ETCD_IGNORED_FLAGS } from './etcd-ignored-flags.js';
 
-/** Further flags of etcd, for existing command lines and unit files. */
+/** Other flags of etcd, for existing command lines and unit files. */
 export const ETCD_FLAGS = {
   'wal-dir': flag.string(
     'directory for the write-ahead log, for example on another disk; default DATA-DIR/member/wal',
@@ -31,7 +31,7 @@ export const ETCD_FLAGS = {
     default: ['default'],
   }),
   'listen-metrics-urls': flag.values('like --metrics-addr, but URLs as in etcd; https:// uses --cert-file'),
-  'bcrypt-cost': flag.integer('cost of password hashes; each increment doubles the time of a log-in', {
+  'bcrypt-cost': flag.integer('cost of password hashes; each increment doubles the time of a login', {
     min: MIN_BCRYPT_COST,
     max: MAX_BCRYPT_COST,
     default: 10,
@@ -43,13 +43,13 @@ export const ETCD_FLAGS = {
   'host-whitelist': flag.values(
     'hosts to which HTTP clients may send requests without TLS; *: all. By default, IP addresses, names without a dot, and this host’s own and advertised names',
   ),
-  'listen-client-http-urls': flag.values('further URLs to listen on for clients'),
+  'listen-client-http-urls': flag.values('additional URLs to listen on for clients'),
   'enable-grpc-gateway': flag.boolean('serve the v3 API as JSON, too', { default: true }),
   'feature-gates': flag.string('no effect', { hidden: true }),
-  ...ETCD_IDLE_FLAGS,
+  ...ETCD_IGNORED_FLAGS,
 } satisfies FlagSet;
 
-/** etcd's flags for finding the first members of a cluster. Like --initial-cluster, they apply to the first start. */
+/** etcd's flags for finding the initial members of a cluster. Like --initial-cluster, they apply to the first start. */
 export const DISCOVERY_FLAGS = {
   discovery: flag.string('URL of a discovery token with which the initial members find each other'),
   'discovery-token': flag.string('not supported', { hidden: true }),
@@ -78,9 +78,9 @@ export const PROXY_FLAGS = {
     1000,
   ),
   'proxy-write-timeout': flag.milliseconds(
-    'how long a proxy takes to send a request to a member; 0: no limit',
+    'time limit for a proxy to send a request to a member; 0: no limit',
     5000,
     { aliases: ['proxy-writer-timeout'] },
   ),
-  'proxy-read-timeout': flag.milliseconds('how long a proxy waits for a response of a member; 0: no limit'),
+  'proxy-read-timeout': flag.milliseconds('how long a proxy waits for a member’s response; 0: no limit'),
 } satisfies FlagSet;

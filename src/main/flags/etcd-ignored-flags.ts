@@ -2,17 +2,17 @@ import { type FlagSet, flag, parseFlagValue } from '../../lib/flags/index.js';
 import { ConfetdError } from '../../lib/index.js';
 import { closestMatch } from '../../lib/text/index.js';
 
-const DISCOVERY = 'it is for etcd’s discovery with the v3 API: use --discovery';
+const V3_DISCOVERY = 'it is for etcd’s discovery with the v3 API: use --discovery';
 
-/** Flags that are on or off, and why they have no effect here. */
-const SWITCHES = {
+/** Boolean flags, and why they have no effect here. */
+const BOOLEAN_FLAGS = {
   'initial-election-tick-advance':
     'a member that is alone is elected at once, and others after one --election-timeout',
   'pre-vote': 'members always use pre-votes',
   'enable-pprof': 'use the inspector of Node.js: NODE_OPTIONS=--inspect',
   'enable-log-rotation': 'rotate the files of --log-outputs with logrotate and copytruncate',
-  'discovery-insecure-transport': DISCOVERY,
-  'discovery-insecure-skip-tls-verify': DISCOVERY,
+  'discovery-insecure-transport': V3_DISCOVERY,
+  'discovery-insecure-skip-tls-verify': V3_DISCOVERY,
   'enable-distributed-tracing': 'confetd sends no traces: use the histograms in /metrics',
   'memory-mlock': 'the kernel decides which pages of the state stay in memory',
   'socket-reuse-address': 'ports can always be used again immediately',
@@ -29,21 +29,21 @@ const SWITCHES = {
 } as const;
 
 /** Flags with a value, and why they have no effect here. */
-const VALUES = {
+const VALUE_FLAGS = {
   'max-snapshots': 'there are no snapshot files: the state is kept in a database',
   'max-wals': 'WAL files are deleted as soon as no member needs them; see --snapshot-count',
   'max-learners': 'a cluster has at most one learner at a time',
   'snapshot-catchup-entries':
     'use --snapshot-count, the number of log entries that are kept for other members',
-  'discovery-cacert': DISCOVERY,
-  'discovery-cert': DISCOVERY,
-  'discovery-key': DISCOVERY,
-  'discovery-user': DISCOVERY,
-  'discovery-password': DISCOVERY,
-  'discovery-dial-timeout': DISCOVERY,
-  'discovery-request-timeout': DISCOVERY,
-  'discovery-keepalive-time': DISCOVERY,
-  'discovery-keepalive-timeout': DISCOVERY,
+  'discovery-cacert': V3_DISCOVERY,
+  'discovery-cert': V3_DISCOVERY,
+  'discovery-key': V3_DISCOVERY,
+  'discovery-user': V3_DISCOVERY,
+  'discovery-password': V3_DISCOVERY,
+  'discovery-dial-timeout': V3_DISCOVERY,
+  'discovery-request-timeout': V3_DISCOVERY,
+  'discovery-keepalive-time': V3_DISCOVERY,
+  'discovery-keepalive-timeout': V3_DISCOVERY,
   'grpc-keepalive-min-time': 'clients may ping as often as they like',
   'raft-read-timeout': 'members find broken connections with pings',
   'raft-write-timeout': 'members find broken connections with pings',
@@ -70,28 +70,25 @@ const VALUES = {
 } as const;
 
 /** Why an accepted flag of etcd has no effect, and what to use instead; logged as a warning if the flag is set. */
-export const ETCD_WITHOUT_EFFECT: Readonly<Record<string, string>> = { ...SWITCHES, ...VALUES };
+export const ETCD_IGNORED_REASONS: Readonly<Record<string, string>> = { ...BOOLEAN_FLAGS, ...VALUE_FLAGS };
 
-/** For existing command lines and unit files. */
-export const ETCD_IDLE_FLAGS = {
-  ...declared(SWITCHES, flag.boolean),
-  ...declared(VALUES, flag.string),
+/** Flags of etcd that are accepted and ignored, so that existing command lines and unit files keep working. */
+export const ETCD_IGNORED_FLAGS = {
+  ...declareIgnored(BOOLEAN_FLAGS, flag.boolean),
+  ...declareIgnored(VALUE_FLAGS, flag.string),
 } satisfies FlagSet;
 
-/** etcd 3.6 has given most of its experimental flags a name without this word, and accepts both. */
-function declared<Name extends string, Flag>(
+/** etcd 3.6 dropped the prefix `experimental-` from most flags, and accepts both names. */
+function declareIgnored<Name extends string, Flag>(
   reasons: Readonly<Record<Name, string>>,
-  declare: (usage: string, more: { hidden: boolean; aliases: readonly string[] }) => Flag,
+  declare: (usage: string, options: { hidden: boolean; aliases: readonly string[] }) => Flag,
 ) {
-  const aliasesOf = (name: string) =>
+  const aliases = (name: string) =>
     name.startsWith('experimental-')
       ? []
       : [`experimental-${name}`, ...(name === 'max-snapshots' ? ['max-snapshot'] : [])];
   const names = Object.keys(reasons) as Name[];
-  const entries = names.map((name) => [
-    name,
-    declare('no effect', { hidden: true, aliases: aliasesOf(name) }),
-  ]);
+  const entries = names.map((name) => [name, declare('no effect', { hidden: true, aliases: aliases(name) })]);
   return Object.fromEntries(entries) as Readonly<Record<Name, Flag>>;
 }
 
@@ -108,16 +105,20 @@ export const FEATURE_GATES: Readonly<Record<string, string>> = {
   TxnModeWriteWithSharedBuffer: 'the state isn’t stored in bbolt',
 };
 
-/** Reads --feature-gates. Fails with `usage` if there is no such feature, as etcd does. */
-export function featureGates(text: string): ReadonlyMap<string, boolean> {
+/**
+ * Parses --feature-gates.
+ * @throws `usage` if there is no such feature, as etcd does.
+ */
+export function parseFeatureGates(text: string): ReadonlyMap<string, boolean> {
   const gates = text.split(',').filter((gate) => gate.trim() !== '');
   return new Map(
     gates.map((gate) => {
       const [name = '', value = ''] = gate.split('=').map((part) => part.trim());
       if (!Object.hasOwn(FEATURE_GATES, name)) {
         const known = Object.keys(FEATURE_GATES);
-        const near = closestMatch(name, known);
-        const hint = near === undefined ? `expected some of ${known.join(', ')}` : `did you mean ${near}?`;
+        const suggestion = closestMatch(name, known);
+        const hint =
+          suggestion === undefined ? `expected some of ${known.join(', ')}` : `did you mean ${suggestion}?`;
         throw new ConfetdError(
           'usage',
           `--feature-gates: there is no feature ${JSON.stringify(name)}: ${hint}`,

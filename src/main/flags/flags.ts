@@ -5,7 +5,7 @@ import { CONFD_FLAGS } from './confd-flags.js';
 import { CONFD_FORK_FLAGS } from './confd-fork-flags.js';
 import { DISCOVERY_FLAGS, ETCD_FLAGS, PROXY_FLAGS } from './etcd-flags.js';
 import { SNAPSHOT_FLAGS } from './snapshot-flags.js';
-import { ETCD_TLS_FLAGS } from './tls-flags.js';
+import { TLS_FLAGS } from './tls-flags.js';
 
 const GiB = 2 ** 30;
 
@@ -43,7 +43,7 @@ export const DAEMON_FLAGS = {
   'force-new-cluster': flag.boolean(
     'start a one-member cluster from this member’s data, removing all other members',
   ),
-  'strict-reconfig-check': flag.boolean('refuse membership changes that could lose the quorum', {
+  'strict-reconfig-check': flag.boolean('reject membership changes that could lose the quorum', {
     default: true,
   }),
   'peer-cert-file': flag.string('certificate for https:// peer URLs (PEM)'),
@@ -52,7 +52,7 @@ export const DAEMON_FLAGS = {
   'peer-client-cert-auth': flag.boolean(
     'require other members to present a certificate signed by --peer-trusted-ca-file',
   ),
-  ...ETCD_TLS_FLAGS,
+  ...TLS_FLAGS,
   'snapshot-send-rate': flag.integer(
     'rate limit for sending snapshots to lagging members, in MiB/s; 0: no limit',
     {
@@ -63,7 +63,7 @@ export const DAEMON_FLAGS = {
     },
   ),
   'reported-version': flag.string(
-    'version of etcd that clients are told, for those that insist on one, such as 3.4.23',
+    'etcd version to report to clients that require a particular one, such as 3.4.23',
     { default: ETCD_API_VERSION },
   ),
   'corrupt-check-time': flag.seconds('interval between comparisons of the members’ states; 0: never', 3_600, {
@@ -91,7 +91,7 @@ export const DAEMON_FLAGS = {
   // Flags of the renderer, named as in confd.
   ...CONFD_FLAGS,
   ...CONFD_FORK_FLAGS,
-  strict: flag.boolean('refuse to start if conf.d or a template has a problem'),
+  strict: flag.boolean('exit at startup if conf.d or a template has a problem'),
   timeout: flag.seconds('how long --onetime waits for the backend', 10, {
     // The name of this flag in confd's active fork.
     aliases: ['backend-timeout'],
@@ -103,14 +103,14 @@ export const DAEMON_FLAGS = {
   'admin-group': flag.string(
     'while authentication is disabled, serve only these accounts of this host: root, confetd’s own, and the members of this group',
   ),
-  'root-password-file': flag.string('give the user root the password in this file, if the old one is lost'),
+  'root-password-file': flag.string('reset the password of the user root to the one in this file'),
   'no-render': flag.boolean('only run the store, without rendering'),
   'watch-files': flag.boolean('reload conf.d and templates when they change', { default: true }),
-  report: flag.boolean('tell the other hosts what is rendered here, for `confetctl fleet`', {
+  report: flag.boolean('report this host’s render status to the cluster, for `confetctl fleet`', {
     default: true,
   }),
   'state-dir': flag.string('directory for the renderer’s state; default DATA-DIR/render for a member'),
-  'shutdown-timeout': flag.seconds('how long a shutdown waits for a running reload', 10),
+  'shutdown-timeout': flag.seconds('how long a shutdown waits for a running reload command', 10),
   'log-level': flag.string('debug, info, warn or error; panic and fatal mean error', { default: 'info' }),
   debug: flag.boolean('same as --log-level debug'),
   version: flag.boolean('print the version'),

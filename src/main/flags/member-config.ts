@@ -6,12 +6,11 @@ import type { CompactionPolicy } from '../../store/index.js';
 import type { Config } from './config.js';
 import { type DaemonFlags, DEFAULT_QUOTA_BYTES } from './flags.js';
 
-/** The member's configuration. */
 export interface MemberConfig {
   readonly directory: string;
-  /** Whether the directory holds no member yet. */
+  /** Whether the directory has no member yet. */
   readonly isNew: boolean;
-  /** The members that bootstrap the cluster. Ignored if the data directory already holds a member. */
+  /** The members that bootstrap the cluster. Ignored if the data directory already has a member. */
   readonly cluster: InitialCluster;
   readonly peerUrlsGiven: boolean;
   readonly quotaBytes: number;
@@ -45,15 +44,15 @@ export function memberConfig(
     );
   }
   const advertisePeerUrls = flags['initial-advertise-peer-urls'];
-  const alone = advertisePeerUrls.map((url) => `${flags.name}=${url}`).join(',');
+  const singleMember = advertisePeerUrls.map((url) => `${flags.name}=${url}`).join(',');
   const cluster = parseInitialCluster({
-    initialCluster: (isNew && flags['initial-cluster']) || alone,
+    initialCluster: (isNew && flags['initial-cluster']) || singleMember,
     token: flags['initial-cluster-token'],
     name: flags.name,
     advertisePeerUrls,
   });
-  const listed = flags['initial-cluster'] !== '' || flags['discovery-srv'] !== '';
-  if (isNew && flags['initial-cluster-state'] === 'existing' && !listed) {
+  const hasMemberList = flags['initial-cluster'] !== '' || flags['discovery-srv'] !== '';
+  if (isNew && flags['initial-cluster-state'] === 'existing' && !hasMemberList) {
     throw new ConfetdError(
       'usage',
       '--initial-cluster-state existing needs --initial-cluster: the NAME=PEER-URL of all members, as `confetctl member add` prints them',
@@ -72,7 +71,7 @@ export function memberConfig(
 const HOUR_MS = 3_600_000;
 const DEFAULT_RETENTION_MS = 7 * 24 * HOUR_MS;
 /** Share of the quota that history may use by default. */
-const DEFAULT_SHARE = 0.25;
+const DEFAULT_QUOTA_SHARE = 0.25;
 
 /** The compaction policy set by --auto-compaction-mode and --auto-compaction-retention, in etcd's formats. */
 function compactionPolicy(flags: DaemonFlags): CompactionPolicy {
@@ -81,23 +80,24 @@ function compactionPolicy(flags: DaemonFlags): CompactionPolicy {
     return {
       mode: 'periodic',
       retentionMs: DEFAULT_RETENTION_MS,
-      maxBytes: quotaBytes(flags) * DEFAULT_SHARE,
+      maxBytes: quotaBytes(flags) * DEFAULT_QUOTA_SHARE,
     };
   }
-  const bare = /^\+?\d+$/.test(retention) ? Number(retention) : undefined;
-  const kept = bare === undefined ? parseDuration(retention) : mode === 'revision' ? bare : bare * HOUR_MS;
-  if (kept === 0) return { mode: 'off' };
+  const integer = /^\+?\d+$/.test(retention) ? Number(retention) : undefined;
+  const amount =
+    integer === undefined ? parseDuration(retention) : mode === 'revision' ? integer : integer * HOUR_MS;
+  if (amount === 0) return { mode: 'off' };
   if (mode === 'revision') {
-    if (bare === undefined || !Number.isSafeInteger(bare))
-      throw invalid(retention, 'a number of revisions, because --auto-compaction-mode is revision');
-    return { mode, revisions: bare };
+    if (integer === undefined || !Number.isSafeInteger(integer))
+      throw invalidRetention(retention, 'a number of revisions, because --auto-compaction-mode is revision');
+    return { mode, revisions: integer };
   }
-  if (kept === undefined || kept < 0 || !Number.isSafeInteger(Math.ceil(kept)))
-    throw invalid(retention, 'hours, or a duration such as 30m or 72h; 0: no automatic compaction');
-  return { mode: 'periodic', retentionMs: kept };
+  if (amount === undefined || amount < 0 || !Number.isSafeInteger(Math.ceil(amount)))
+    throw invalidRetention(retention, 'hours, or a duration such as 30m or 72h; 0: no automatic compaction');
+  return { mode: 'periodic', retentionMs: amount };
 }
 
-function invalid(retention: string, expected: string): ConfetdError {
+function invalidRetention(retention: string, expected: string): ConfetdError {
   return new ConfetdError(
     'usage',
     `invalid value ${JSON.stringify(retention)} for --auto-compaction-retention: expected ${expected}`,

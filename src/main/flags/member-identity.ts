@@ -11,8 +11,9 @@ const PACKAGE_ENVIRONMENT = '/etc/default/confetd';
 const VARIABLE = /^\s*(\w+)=(?:"(.*)"|'(.*)'|(.*?))\s*$/;
 
 /**
- * Who the member of a daemon is, from the file that its systemd unit names as EnvironmentFile, and the configuration
- * file that is named there; or from a configuration file alone.
+ * Reads the name and the cluster of a daemon's member, for `confetctl snapshot restore --settings`. `path` is a YAML
+ * configuration file, or the EnvironmentFile of the daemon's systemd unit, which may name a configuration file in turn.
+ * @throws `config` if a file is missing or malformed.
  */
 export function readMemberIdentity(path: string): MemberIdentity {
   const fail = (where: string, message: string): never => {
@@ -24,10 +25,10 @@ export function readMemberIdentity(path: string): MemberIdentity {
   if (resolve(path) === PACKAGE_ENVIRONMENT && existsSync(PACKAGE_CONFIG))
     env.CONFETD_CONFIG_FILE = PACKAGE_CONFIG;
   const lines = isYaml ? [] : readFileSync(path, 'utf8').split('\n');
-  for (const [at, line] of lines.entries()) {
+  for (const [index, line] of lines.entries()) {
     if (/^\s*(?:[#;]|$)/.test(line)) continue;
     const [, name, ...values] = VARIABLE.exec(line) ?? [];
-    if (name === undefined) return fail(`:${at + 1}`, 'expected a variable, such as ETCD_NAME=a');
+    if (name === undefined) return fail(`:${index + 1}`, 'expected a variable, such as ETCD_NAME=a');
     env[name] = values.find((value) => value !== undefined) ?? '';
   }
   const { flags } = readConfig([], env) ?? fail('', 'expected the settings of a daemon');

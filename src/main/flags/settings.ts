@@ -4,26 +4,23 @@ import type { FlagSet } from '../../lib/flags/index.js';
 import { type GivenFlags, parseFlags, resolveSettings, type Settings } from '../../lib/flags/index.js';
 import { ConfetdError, PACKAGE_ROOT } from '../../lib/index.js';
 import { CONFD_DIRECTORY, CONFETD_DIRECTORY, defaultDirectory } from '../../render/confdir/index.js';
-import { BACKENDS, FOREIGN_BACKENDS } from './confd-flags.js';
+import { BACKENDS, UNSUPPORTED_BACKENDS } from './confd-flags.js';
 import { type ConfigFile, readConfigFile } from './config-file.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
 
 interface DaemonSettings extends Settings<typeof DAEMON_FLAGS> {
   /** The flags whose values follow from other settings. */
   readonly implied: Pick<DaemonFlags, 'backend' | 'prefix-mode' | 'forkSyntax'>;
-  /** Undefined if there is none. */
+  /** Undefined if the configuration file doesn't exist. */
   readonly file: ConfigFile | undefined;
 }
 
 /**
- * The daemon's flags from the command line, the environment and the configuration file. Fails with `usage` or `config`,
- * naming the flag, the variable or the file. `forkSyntax`: the backend was given as the first argument.
+ * Merges the command line, the environment and the configuration file, in this order of precedence. `forkSyntax` is true if
+ * the backend was given as the first argument.
+ * @throws `usage` or `config`, naming the flag, the variable or the file.
  */
-export function readSettings(
-  given: GivenFlags,
-  env: Readonly<Record<string, string | undefined>>,
-  forkSyntax: boolean,
-): DaemonSettings {
+export function readSettings(given: GivenFlags, env: NodeJS.ProcessEnv, forkSyntax: boolean): DaemonSettings {
   const sources = {
     env,
     envPrefixes: ['CONFETD_', 'ETCD_', 'CONFD_'],
@@ -41,12 +38,12 @@ export function readSettings(
       ? defaultConfdir(values, path)
       : { directory: values.confdir, warnings: [] };
   // confd's default backend is etcd: if nodes are given, they are etcd nodes, and no member is started.
-  const elsewhere = values.node.length > 0 || values['srv-domain'] !== '' || values['srv-record'] !== '';
+  const hasNodes = values.node.length > 0 || values['srv-domain'] !== '' || values['srv-record'] !== '';
   return {
     ...settings,
     values: { ...values, 'config-file': path, confdir: confdir.directory },
     implied: {
-      backend: origins.backend === 'default' && elsewhere ? 'etcd' : backendOf(values.backend),
+      backend: origins.backend === 'default' && hasNodes ? 'etcd' : parseBackend(values.backend),
       'prefix-mode': forkSyntax && origins['prefix-mode'] === 'default' ? 'join' : values['prefix-mode'],
       ...(forkSyntax && { forkSyntax }),
     },
@@ -57,7 +54,7 @@ export function readSettings(
 
 const CONFIG_FILE = 'confd.toml';
 
-/** That of the default configuration directory. It may be the only file in /etc/confd, if it sets `confdir`. */
+/** Prefers the file in the default confdir. Both directories are searched, because a file that sets `confdir` may be alone. */
 function defaultConfigFile(): string {
   const preferred = join(defaultDirectory().directory, CONFIG_FILE);
   const others = [CONFETD_DIRECTORY, CONFD_DIRECTORY].map((directory) => join(directory, CONFIG_FILE));
@@ -72,24 +69,24 @@ function defaultConfdir(
   const { directory, warnings } = defaultDirectory();
   if (noRender) return { directory, warnings: [] };
   // The package's service has its own configuration file, also on a host that has run confd.
-  const unread = join(directory, CONFIG_FILE);
-  if (unread === configFile || !existsSync(unread)) return { directory, warnings };
-  const warning = `${unread} is ignored, because the configuration file is ${configFile}: move its settings there, or select it with --config-file`;
+  const ignoredFile = join(directory, CONFIG_FILE);
+  if (ignoredFile === configFile || !existsSync(ignoredFile)) return { directory, warnings };
+  const warning = `${ignoredFile} is ignored, because the configuration file is ${configFile}: move its settings there, or select it with --config-file`;
   return { directory, warnings: [...warnings, warning] };
 }
 
 type Backend = (typeof BACKENDS)[number];
 
-/** Fails with `config` (exit code 1, as in confd) and lists the supported backends. */
-function backendOf(name: string): Backend {
+/** @throws `config` (exit code 1, as in confd), listing the supported backends. */
+function parseBackend(name: string): Backend {
   const found = BACKENDS.find((backend) => backend === name);
   if (found !== undefined) return found;
-  const known = `expected one of ${BACKENDS.join(', ')}`;
+  const expected = `expected one of ${BACKENDS.join(', ')}`;
   throw new ConfetdError(
     'config',
-    FOREIGN_BACKENDS.includes(name)
-      ? `Invalid backend: ${name} is not supported here: ${known}`
-      : `Invalid backend: ${JSON.stringify(name)}: ${known}`,
+    UNSUPPORTED_BACKENDS.includes(name)
+      ? `Invalid backend: ${name} is not supported here: ${expected}`
+      : `Invalid backend: ${JSON.stringify(name)}: ${expected}`,
   );
 }
 
@@ -99,15 +96,18 @@ function backendOf(name: string): Backend {
  */
 export function withBackendAsFlag(flags: FlagSet, argv: readonly string[]): readonly string[] {
   const given = parseFlags(flags, argv);
-  const word = given.restBeforeDashes === undefined ? backendArgument(given) : undefined;
-  if (word === undefined) return argv;
-  const at = argv.length - given.rest.length;
-  return [...argv.slice(0, at), `--backend=${word}`, ...argv.slice(at + 1)];
+  const name = given.restBeforeDashes === undefined ? backendArgument(given) : undefined;
+  if (name === undefined) return argv;
+  const index = argv.length - given.rest.length;
+  return [...argv.slice(0, index), `--backend=${name}`, ...argv.slice(index + 1)];
 }
 
-/** The first argument, if it is a backend. Fails with `usage` if there is a --backend, too. */
-export function backendArgument({ rest: [word = ''], given }: GivenFlags): string | undefined {
-  if (![...BACKENDS, ...FOREIGN_BACKENDS].includes(word)) return undefined;
-  if (!given.has('backend')) return word;
-  throw new ConfetdError('usage', `--backend and ${word} both select a backend: use only one of them`);
+/**
+ * The first argument, if it is a backend.
+ * @throws `usage` if there is a --backend, too.
+ */
+export function backendArgument({ rest: [name = ''], given }: GivenFlags): string | undefined {
+  if (![...BACKENDS, ...UNSUPPORTED_BACKENDS].includes(name)) return undefined;
+  if (!given.has('backend')) return name;
+  throw new ConfetdError('usage', `--backend and ${name} both select a backend: use only one of them`);
 }

@@ -10,25 +10,27 @@ export const SNAPSHOT_FLAGS = {
   'snapshot-keep': flag.integer('number of snapshots to keep in --snapshot-dir', { min: 1, default: 28 }),
 } satisfies FlagSet;
 
-const SHORTEST_MS = 1_000;
+const MIN_INTERVAL_MS = 1_000;
 
-/** Fails with `usage` for flags that would leave the user without the backups that he expects. */
+/** @throws `usage` for flags that would silently leave the operator without the expected backups. */
 export function checkSnapshotFlags(
   flags: FlagValues<typeof SNAPSHOT_FLAGS>,
   origins: Readonly<Record<keyof typeof SNAPSHOT_FLAGS, Origin>>,
   isMember: boolean,
 ): void {
   if (flags['snapshot-dir'] === '') {
-    const stray = (['snapshot-every', 'snapshot-keep'] as const).find((name) => origins[name] !== 'default');
-    if (stray !== undefined)
-      refuse(`--${stray} has no effect without --snapshot-dir: add the directory for the snapshots`);
+    const given = (['snapshot-every', 'snapshot-keep'] as const).find((name) => origins[name] !== 'default');
+    if (given !== undefined)
+      throw new ConfetdError(
+        'usage',
+        `--${given} has no effect without --snapshot-dir: add the directory for the snapshots`,
+      );
   } else if (!isMember) {
-    refuse('--snapshot-dir works only on a member, and this daemon is none: remove it');
-  } else if (flags['snapshot-every'] < SHORTEST_MS) {
-    refuse(`--snapshot-every must be at least ${SHORTEST_MS / 1_000}s`);
+    throw new ConfetdError(
+      'usage',
+      '--snapshot-dir works only on a member, and this daemon isn’t one: remove it',
+    );
+  } else if (flags['snapshot-every'] < MIN_INTERVAL_MS) {
+    throw new ConfetdError('usage', `--snapshot-every must be at least ${MIN_INTERVAL_MS / 1_000}s`);
   }
-}
-
-function refuse(sentence: string): never {
-  throw new ConfetdError('usage', sentence);
 }

@@ -12,29 +12,30 @@ import type {
 import { consulVariables, sourceAddresses, vaultVariables } from '../../render/backends/index.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
 
-type Environment = Readonly<Record<string, string | undefined>>;
-
 /** Default addresses of the backends if --node isn't given. */
 const DEFAULT_NODES = {
   etcdv3: ['127.0.0.1:2379'],
-  // confd's default port first, which etcd hasn't used for years, then the current one.
+  // First confd's default port, which etcd hasn't used for years, and then etcd's current one.
   etcd: ['http://127.0.0.1:4001', '127.0.0.1:2379'],
   consul: ['127.0.0.1:8500'],
   redis: ['127.0.0.1:6379'],
   vault: ['http://127.0.0.1:8200'],
 } as const;
 
-/** The key source that the flags describe. Fails with `usage` if a required flag is missing. */
-export function sourceSpec(flags: DaemonFlags, env: Environment = process.env): SourceSpec {
-  const spec = kindSpec(flags, env);
-  const polled = !flags.watch && (spec.type === 'etcdv3' || spec.type === 'file');
-  const local = spec.type === 'embedded' || spec.type === 'env' || spec.type === 'file';
-  const timed = local ? spec : { ...spec, timing: timingOf(flags, spec.timing) };
-  return polled ? { ...timed, pollMs: flags.interval } : timed;
+/**
+ * The key source that the flags describe.
+ * @throws `usage` if a required flag is missing.
+ */
+export function sourceSpec(flags: DaemonFlags, env: NodeJS.ProcessEnv = process.env): SourceSpec {
+  const spec = backendSpec(flags, env);
+  const isPolled = !flags.watch && (spec.type === 'etcdv3' || spec.type === 'file');
+  const isLocal = spec.type === 'embedded' || spec.type === 'env' || spec.type === 'file';
+  const withTiming = isLocal ? spec : { ...spec, timing: sourceTiming(flags, spec.timing) };
+  return isPolled ? { ...withTiming, pollMs: flags.interval } : withTiming;
 }
 
-/** Whether a daemon without a member has credentials for its store, whose keys therefore aren't for everyone. */
-export function logsIn(flags: DaemonFlags, env: Environment = process.env): boolean {
+/** Whether a daemon without a member has credentials for its store, in which case its keys must not be shown to everyone. */
+export function logsIn(flags: DaemonFlags, env: NodeJS.ProcessEnv = process.env): boolean {
   const { backend, username, password } = flags;
   if (backend === 'vault') return true;
   if (backend === 'consul') {
@@ -45,10 +46,10 @@ export function logsIn(flags: DaemonFlags, env: Environment = process.env): bool
 }
 
 /**
- * `--retry-max-attempts` applies to one-shot loads only: a watched source is retried forever. `defaults` replace those
- * of the flags.
+ * `--retry-max-attempts` applies to one-shot loads only: a watched source is retried forever. `defaults`, which come from
+ * the backend's environment variables, apply where a flag isn't set.
  */
-function timingOf(flags: DaemonFlags, defaults: SourceTiming = {}): SourceTiming {
+function sourceTiming(flags: DaemonFlags, defaults: SourceTiming = {}): SourceTiming {
   const {
     'dial-timeout': dialTimeoutMs,
     'read-timeout': readTimeoutMs,
@@ -65,15 +66,15 @@ function timingOf(flags: DaemonFlags, defaults: SourceTiming = {}): SourceTiming
   };
 }
 
-function kindSpec(flags: DaemonFlags, env: Environment): SourceSpec {
+function backendSpec(flags: DaemonFlags, env: NodeJS.ProcessEnv): SourceSpec {
   const { backend, username, password } = flags;
-  const tls = tlsOf(flags);
-  const nodes = nodesOf(flags, env);
+  const tls = tlsFiles(flags);
+  const nodes = backendNodes(flags, env);
   switch (backend) {
     case 'etcd':
     case 'etcdv3': {
-      const login = loginOf(flags);
-      const v2 = backend === 'etcd' && flags.forkSyntax !== true && { v2: rereadingOf(flags) };
+      const login = backendLogin(flags);
+      const v2 = backend === 'etcd' && flags.forkSyntax !== true && { v2: relistOptions(flags) };
       return {
         type: 'etcdv3',
         endpoints: v2 ? nodes.map(withPort) : nodes,
@@ -103,7 +104,7 @@ function kindSpec(flags: DaemonFlags, env: Environment): SourceSpec {
         separator: flags.separator,
         ...tls,
         nodes,
-        ...rereadingOf(flags),
+        ...relistOptions(flags),
       };
     case 'vault':
       return vaultSpec(flags, env);
@@ -118,14 +119,17 @@ function withPort(node: string): string {
   return url === undefined ? node : `${url}:${secure ? 443 : 80}`;
 }
 
-function rereadingOf({ interval, watch }: DaemonFlags): RelistOptions {
+function relistOptions({ interval, watch }: DaemonFlags): RelistOptions {
   return { intervalMs: interval, watch };
 }
 
-function consulSpec(flags: DaemonFlags, env: Environment): Extract<SourceSpec, { readonly type: 'consul' }> {
-  const variables = consulVariables(env, tlsOf(flags).tls);
-  const basicAuth = loginOf(flags) ?? variables.basicAuth;
-  const nodes = nodesOf(flags, env, variables.address);
+function consulSpec(
+  flags: DaemonFlags,
+  env: NodeJS.ProcessEnv,
+): Extract<SourceSpec, { readonly type: 'consul' }> {
+  const variables = consulVariables(env, tlsFiles(flags).tls);
+  const basicAuth = backendLogin(flags) ?? variables.basicAuth;
+  const nodes = backendNodes(flags, env, variables.address);
   return {
     type: 'consul',
     // As in Consul's client, CONSUL_HTTP_SSL also overrides the scheme of a URL.
@@ -135,12 +139,12 @@ function consulSpec(flags: DaemonFlags, env: Environment): Extract<SourceSpec, {
     ...(basicAuth && { basicAuth }),
     ...variables.scope,
     ...variables.tls,
-    ...rereadingOf(flags),
+    ...relistOptions(flags),
   };
 }
 
-function vaultSpec(flags: DaemonFlags, env: Environment): SourceSpec {
-  const { address, hasAgent, token, headers, timing, tls } = vaultVariables(env, tlsOf(flags).tls);
+function vaultSpec(flags: DaemonFlags, env: NodeJS.ProcessEnv): SourceSpec {
+  const { address, hasAgent, token, headers, timing, tls } = vaultVariables(env, tlsFiles(flags).tls);
   const settings = {
     ...flags,
     'auth-token': flags['auth-token'] || token,
@@ -149,12 +153,12 @@ function vaultSpec(flags: DaemonFlags, env: Environment): SourceSpec {
   const agentLogsIn = hasAgent && settings['auth-token'] === '' && flags['auth-type'] === '';
   return {
     type: 'vault',
-    nodes: nodesOf(flags, env, address),
+    nodes: backendNodes(flags, env, address),
     login: agentLogsIn ? { type: 'token', token: '' } : vaultLogin(settings),
     ...(Object.keys(headers).length > 0 && { headers }),
     timing,
     ...tls,
-    ...rereadingOf(flags),
+    ...relistOptions(flags),
   };
 }
 
@@ -162,19 +166,25 @@ function vaultSpec(flags: DaemonFlags, env: Environment): SourceSpec {
  * Like {@link sourceSpec}, for a one-shot run. It opens no data directory, so its default is the member on this
  * machine.
  */
-export function onetimeSourceSpec(flags: DaemonFlags, env: Environment = process.env): SourceSpec {
-  const asked = flags.backend === 'embedded' ? { ...flags, backend: 'etcdv3' } : flags;
-  const isEtcd = asked.backend === 'etcd' || asked.backend === 'etcdv3';
+export function onetimeSourceSpec(flags: DaemonFlags, env: NodeJS.ProcessEnv = process.env): SourceSpec {
+  const effective = flags.backend === 'embedded' ? { ...flags, backend: 'etcdv3' } : flags;
+  const isEtcd = effective.backend === 'etcd' || effective.backend === 'etcdv3';
   // With three attempts this is as long as confd waits for an etcd that is down.
   return sourceSpec(
-    isEtcd && asked['dial-timeout'] === 0 ? { ...asked, 'dial-timeout': ONETIME_DIAL_MS } : asked,
+    isEtcd && effective['dial-timeout'] === 0
+      ? { ...effective, 'dial-timeout': ONETIME_DIAL_TIMEOUT_MS }
+      : effective,
     env,
   );
 }
 
-const ONETIME_DIAL_MS = 1_000;
+const ONETIME_DIAL_TIMEOUT_MS = 1_000;
 
-function nodesOf({ backend, node }: DaemonFlags, env: Environment, address?: string): readonly string[] {
+function backendNodes(
+  { backend, node }: DaemonFlags,
+  env: NodeJS.ProcessEnv,
+  address?: string,
+): readonly string[] {
   if (node.length > 0) return node;
   if (address !== undefined) return [address];
   const peers = backend === 'etcd' ? (env.ETCDCTL_PEERS ?? '') : '';
@@ -183,35 +193,39 @@ function nodesOf({ backend, node }: DaemonFlags, env: Environment, address?: str
 }
 
 /** confd requires --basic-auth for a login; here --username is enough. */
-function loginOf({ username, password, 'basic-auth': isRequired }: DaemonFlags): Login | undefined {
-  if (isRequired && username === '') throw missing('basic-auth', 'username');
+function backendLogin({ username, password, 'basic-auth': isRequired }: DaemonFlags): Login | undefined {
+  if (isRequired && username === '') throw missingFlagError('basic-auth', 'username');
   return username === '' ? undefined : { username, password };
 }
 
-function tlsOf(flags: DaemonFlags): { readonly tls?: TlsFiles } {
+function tlsFiles(flags: DaemonFlags): { readonly tls?: TlsFiles } {
   const { 'client-cert': certFile, 'client-key': keyFile, 'client-ca-keys': caFile } = flags;
-  const certified = certFile !== '';
-  if (certified && keyFile === '') throw missing('client-cert', 'client-key');
-  if (!certified && keyFile !== '' && flags.backend !== 'redis') throw missing('client-key', 'client-cert');
+  const hasCertificate = certFile !== '';
+  if (hasCertificate && keyFile === '') throw missingFlagError('client-cert', 'client-key');
+  if (!hasCertificate && keyFile !== '' && flags.backend !== 'redis')
+    throw missingFlagError('client-key', 'client-cert');
   const tls = {
-    ...(certified ? { certFile, keyFile } : {}),
+    ...(hasCertificate ? { certFile, keyFile } : {}),
     ...(caFile === '' ? {} : { caFile }),
     ...(flags['client-insecure'] ? { skipVerify: true } : {}),
   };
   return Object.keys(tls).length === 0 ? {} : { tls };
 }
 
-function missing(given: string, wanted: string): ConfetdError {
-  return new ConfetdError('usage', `--${given} needs --${wanted}`);
+function missingFlagError(given: string, required: string): ConfetdError {
+  return new ConfetdError('usage', `--${given} needs --${required}`);
 }
 
 /** The file in which Kubernetes provides a pod's service account token. */
 const JWT_FILE = '/var/run/secrets/kubernetes.io/serviceaccount/token';
 
-/** The authentication method for vault that the flags describe. Fails with `usage` if a required flag is missing. */
+/**
+ * The authentication method for vault that the flags describe.
+ * @throws `usage` if a required flag is missing.
+ */
 function vaultLogin(flags: DaemonFlags): VaultLogin {
   const token = flags['auth-token'];
-  const need = (flag: keyof DaemonFlags): string => {
+  const required = (flag: keyof DaemonFlags): string => {
     const value = String(flags[flag]);
     if (value !== '') return value;
     throw new ConfetdError('usage', `the vault backend with --auth-type ${type} needs --${flag}`);
@@ -221,19 +235,19 @@ function vaultLogin(flags: DaemonFlags): VaultLogin {
   const path = flags.path || (type === 'app-role' ? 'approle' : type);
   switch (type) {
     case 'token':
-      return { type, token: need('auth-token') };
+      return { type, token: required('auth-token') };
     case 'app-role':
-      return { type, path, roleId: need('role-id'), secretId: need('secret-id') };
+      return { type, path, roleId: required('role-id'), secretId: required('secret-id') };
     case 'app-id':
-      return { type, path, appId: need('app-id'), userId: need('user-id') };
+      return { type, path, appId: required('app-id'), userId: required('user-id') };
     case 'github':
-      return { type, path, token: need('auth-token') };
+      return { type, path, token: required('auth-token') };
     case 'userpass':
-      return { type, path, username: need('username'), password: need('password') };
+      return { type, path, username: required('username'), password: required('password') };
     case 'kubernetes':
-      return { type, path, role: need('role-id'), jwtFile: JWT_FILE };
+      return { type, path, role: required('role-id'), jwtFile: JWT_FILE };
     case 'cert':
-      need('client-cert');
+      required('client-cert');
       return { type, path };
     default:
       throw new ConfetdError(

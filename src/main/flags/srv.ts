@@ -6,32 +6,33 @@ export type LookupSrv = (record: string) => Promise<readonly SrvRecord[]>;
 
 /**
  * Returns the flags with the nodes of the SRV record if --srv-record or --srv-domain is set, preferred nodes first (RFC
- * 2782: lower priority, then higher weight). Fails with `source`, naming the record.
+ * 2782: lower priority, then higher weight).
+ * @throws `source`, naming the record.
  */
 export async function withSrvNodes(
   flags: DaemonFlags,
   log: { info(fields: object, message: string): void },
   lookup: LookupSrv = (record) => dns.resolveSrv(record),
 ): Promise<DaemonFlags> {
-  const record = recordOf(flags);
+  const record = srvRecordName(flags);
   if (record === undefined) return flags;
   log.info({}, `SRV record set to ${record}`);
-  let found: readonly SrvRecord[];
+  let records: readonly SrvRecord[];
   try {
-    found = await lookup(record);
+    records = await lookup(record);
   } catch (error) {
     throw new ConfetdError('source', `Cannot get nodes from SRV records: ${record}: ${messageOf(error)}`);
   }
-  if (found.length === 0) {
+  if (records.length === 0) {
     throw new ConfetdError('source', `Cannot get nodes from SRV records: ${record} names none`);
   }
-  const sorted = [...found].sort((a, b) => a.priority - b.priority || b.weight - a.weight);
+  const sorted = [...records].sort((a, b) => a.priority - b.priority || b.weight - a.weight);
   const scheme = ['etcd', 'etcdv3', 'vault'].includes(flags.backend) ? `${flags.scheme}://` : '';
-  const node = sorted.map(({ name, port }) => `${scheme}${hostOf(name)}:${port}`);
+  const node = sorted.map(({ name, port }) => `${scheme}${urlHost(name)}:${port}`);
   return { ...flags, node };
 }
 
-function recordOf(flags: DaemonFlags): string | undefined {
+function srvRecordName(flags: DaemonFlags): string | undefined {
   const { backend } = flags;
   if (['embedded', 'env', 'file'].includes(backend)) return undefined;
   if (flags['srv-record'] !== '') return flags['srv-record'];
@@ -39,7 +40,7 @@ function recordOf(flags: DaemonFlags): string | undefined {
   return domain === '' ? undefined : `_${backend}._tcp.${domain}.`;
 }
 
-function hostOf(name: string): string {
+function urlHost(name: string): string {
   const host = name.replace(/\.$/, '');
   return host.includes(':') ? `[${host}]` : host;
 }

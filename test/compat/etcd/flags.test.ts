@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { parseFlagValue } from '../../../src/lib/flags/parse.js';
 import type { FlagSet, FlagSpec } from '../../../src/lib/flags/spec.js';
-import { ETCD_WITHOUT_EFFECT } from '../../../src/main/flags/etcd-ignored-flags.js';
+import { ETCD_IGNORED_REASONS } from '../../../src/main/flags/etcd-ignored-flags.js';
 import { DAEMON_FLAGS } from '../../../src/main/flags/flags.js';
 import { run } from '../../support/child.js';
 import { peer } from '../../support/peers.js';
@@ -40,7 +40,7 @@ test.skipIf(peer('etcd') === undefined)('every flag of etcd is known, and has it
     const [name, spec] = names.get(flag) ?? [];
     const value = text ?? number;
     if (name === undefined || spec === undefined || value === undefined) return [];
-    if (Object.hasOwn(ETCD_WITHOUT_EFFECT, name) || DIFFERENT_DEFAULTS.includes(name)) return [];
+    if (Object.hasOwn(ETCD_IGNORED_REASONS, name) || DIFFERENT_DEFAULTS.includes(name)) return [];
     const isEmpty = value === '' && spec.kind !== 'string';
     const theirs = isEmpty ? [] : parseFlagValue(spec, value, `for ${flag}`);
     return JSON.stringify(theirs) === JSON.stringify(spec.default)

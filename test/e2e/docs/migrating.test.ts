@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { CONFD_FLAGS, FOREIGN_BACKENDS } from '../../../src/main/flags/confd-flags.js';
+import { CONFD_FLAGS, UNSUPPORTED_BACKENDS } from '../../../src/main/flags/confd-flags.js';
 import { readConfig } from '../../../src/main/flags/config.js';
 import { readConfigFile } from '../../../src/main/flags/config-file.js';
 import { DAEMON_FLAGS } from '../../../src/main/flags/flags.js';
@@ -180,9 +180,9 @@ describe('the page’s description of the command line', () => {
     expect(
       list
         .match(/[a-z]\w+/g)
-        ?.filter((word) => FOREIGN_BACKENDS.includes(word))
+        ?.filter((word) => UNSUPPORTED_BACKENDS.includes(word))
         .toSorted(),
-    ).toEqual(FOREIGN_BACKENDS.toSorted());
+    ).toEqual(UNSUPPORTED_BACKENDS.toSorted());
   });
 
   test('has valid unit files and commands', async () => {

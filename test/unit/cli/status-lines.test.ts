@@ -22,7 +22,7 @@ describe('a one-shot', () => {
     return { clock, line, progress: new OnetimeProgress(clock, logFormat, line, env) };
   }
 
-  test('tells the backend that it waits for, then the files, then the commands', () => {
+  test('shows the backend that it waits for, then the files, then the commands', () => {
     const { clock, line, progress } = setup();
     progress.loading({ type: 'etcdv3', endpoints: ['http://10.0.0.1:2379'] });
     clock.advance(3_000);
@@ -65,7 +65,7 @@ describe('a one-shot', () => {
     progress.done();
   });
 
-  test('names no password of a backend', () => {
+  test('shows no password of a backend', () => {
     const { clock, line, progress } = setup();
     progress.loading({
       type: 'consul',
@@ -80,7 +80,7 @@ describe('a one-shot', () => {
     progress.done();
   });
 
-  test('tells nothing where its log is JSON', () => {
+  test('shows nothing if its log is JSON', () => {
     const { clock, line, progress } = setup('json');
     progress.loading({ type: 'env' });
     clock.advance(5_000);
@@ -95,7 +95,7 @@ describe('a daemon', () => {
     return { clock, line, progress: new DaemonProgress(clock, true, line, env) };
   }
 
-  test('waits for a leader, and ends with it where nothing is rendered', () => {
+  test('waits for a leader, and then finishes if nothing is rendered', () => {
     const { clock, line, progress } = setup();
     const member = { leader: 0n };
     progress.starting();
@@ -125,7 +125,7 @@ describe('a daemon', () => {
     expect(remote.clock.timers).toBe(0);
   });
 
-  test('shows nothing at all where the first render comes at once', () => {
+  test('shows nothing if the first render is immediate', () => {
     const { clock, line, progress } = setup();
     progress.starting();
     clock.advance(200);

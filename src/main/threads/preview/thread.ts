@@ -40,13 +40,16 @@ async function preview(keys: readonly ProposedKey[], revision: number): Promise<
   const { confdir, pass } = settings;
   const { resources } = await load(confdir, { ...settings, env });
   const previewer = new Previewer({ ports, confdir, strict: pass.strict === true, signal });
-  const keysAt = (subtrees: readonly Subtree[], at: number) =>
-    at === 0
-      ? source.load(subtrees, signal)
-      : settings.source.type === 'embedded'
-        ? embedded.load(subtrees, signal, at)
-        : requireHistory(source, 'the difference that a change has made').loadAt(subtrees, at, signal);
-  return await previewProposedKeys(previewer, resources, keysAt, keys, revision);
+  const loadKeys = (subtrees: readonly Subtree[], atRevision: number) => {
+    if (atRevision === 0) return source.load(subtrees, signal);
+    if (settings.source.type === 'embedded') return embedded.load(subtrees, signal, atRevision);
+    return requireHistory(source, 'the difference that a change has made').loadAt(
+      subtrees,
+      atRevision,
+      signal,
+    );
+  };
+  return await previewProposedKeys(previewer, resources, loadKeys, keys, revision);
 }
 
 const methods: PreviewMethods = { preview, feed: (message) => embedded.receive(message) };

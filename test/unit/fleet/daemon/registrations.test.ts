@@ -7,10 +7,10 @@ import { silentLog } from '../../../../src/lib/io/log.js';
 import { VirtualClock } from '../../../sim/clock.js';
 import { Certificates } from '../../server/certificates.js';
 
-/** For a busy host. */
-const PATIENCE = { timeout: 20_000 };
+/** A long timeout, because the host may be busy. */
+const POLL_OPTIONS = { timeout: 20_000 };
 
-test('a store that can’t be opened at first is tried again, without a line in the log each time', async () => {
+test('a store that can’t be opened at first is retried, and the error is logged once', async () => {
   const files = await Certificates.create();
   onTestFinished(() => files.remove());
   const authority = await files.authority('authority');
@@ -27,7 +27,7 @@ test('a store that can’t be opened at first is tried again, without a line in 
   };
   registrations.set([register('/a')]);
   await expect
-    .poll(() => errors, PATIENCE)
+    .poll(() => errors, POLL_OPTIONS)
     .toEqual([
       expect.stringMatching(
         /^the store for this host's own keys can't be opened: .*later\.pem.*trying again$/,
@@ -39,7 +39,7 @@ test('a store that can’t be opened at first is tried again, without a line in 
     .poll(async () => {
       await clock.advance(1_000);
       return registrations.status().map(({ key }) => key);
-    }, PATIENCE)
+    }, POLL_OPTIONS)
     .toEqual(['/b']);
   expect(errors.length).toBe(1);
   await clock.until(registrations.close());

@@ -8,8 +8,8 @@ import type { SlotRequest } from '../../../../src/render/engine/ports/rollout.js
 import type { MemberService } from '../../../../src/store/member/member-service.js';
 import { VirtualClock } from '../../../sim/clock.js';
 
-/** The turns of a member whose store is empty, and the keys that they have read. */
-function turnsOfMember() {
+/** The slots of a member whose store is empty, and the keys that they have read. */
+function slotsOnMember() {
   const clock = new VirtualClock();
   const read: string[] = [];
   const member = memberKeys({
@@ -20,19 +20,19 @@ function turnsOfMember() {
     watch: () => ({ cancel: () => {} }),
   } as unknown as MemberService);
   const store = new FleetStore({ member, source: { type: 'embedded' }, clock, log: silentLog });
-  return { clock, read, turns: new FleetSlots({ name: () => 'm1', store, clock, log: silentLog }) };
+  return { clock, read, slots: new FleetSlots({ name: () => 'm1', store, clock, log: silentLog }) };
 }
 
-test('a turn from before the start can be ended although none was asked for', async () => {
-  const { clock, read, turns } = turnsOfMember();
-  await turns.release('web', 'refused');
+test('a slot from before a restart can be released without a prior acquire', async () => {
+  const { clock, read, slots } = slotsOnMember();
+  await slots.release('web', 'refused');
   expect(read).toEqual(['/_confetd/turns/web/m1']);
-  await clock.until(turns.close());
+  await clock.until(slots.close());
 });
 
-test('the first request for a turn reaches the store', async () => {
-  const { clock, read, turns } = turnsOfMember();
-  await clock.until(turns.acquire({ rollout: 'web', revision: 2, observedRevision: 2 } as SlotRequest));
+test('the first request for a slot reaches the store', async () => {
+  const { clock, read, slots } = slotsOnMember();
+  await clock.until(slots.acquire({ rollout: 'web', revision: 2, observedRevision: 2 } as SlotRequest));
   expect(read).toContain('/_confetd/rollouts/web');
-  await clock.until(turns.close());
+  await clock.until(slots.close());
 });

@@ -14,7 +14,7 @@ function line(fields: object, message: string, isDaemon = true): string {
   return text.replace(/^.* ERROR /, '');
 }
 
-test('a line names what its message leaves out', () => {
+test('a line appends the fields that its message doesn’t mention', () => {
   expect(line({ dest: '/etc/a', resource: 'a', revision: 3, retryInMs: undefined }, 'check failed')).toBe(
     'check failed dest=/etc/a revision=3\n',
   );
@@ -23,7 +23,7 @@ test('a line names what its message leaves out', () => {
   );
 });
 
-test('and repeats nothing, but a member’s name or a number isn’t in the message because of its letters', () => {
+test('a line omits fields that its message mentions, unless they are single words or numbers', () => {
   expect(line({ dest: '/etc/a', error: 'no space' }, "can't write /etc/a")).toBe(
     "can't write /etc/a: no space\n",
   );

@@ -19,7 +19,7 @@ const clock = new NodeClock();
 const IDENTITY = { memberId: 1n, clusterId: 0xabcn, instance: 5n, name: 'm' };
 
 /** A member over a store, as far as a feed sees it. */
-function memberOf(store: Store, more: Partial<FeedMember> = {}): FeedMember {
+function fakeMember(store: Store, more: Partial<FeedMember> = {}): FeedMember {
   return {
     identity: IDENTITY,
     leader: 1n,
@@ -33,11 +33,11 @@ function memberOf(store: Store, more: Partial<FeedMember> = {}): FeedMember {
   };
 }
 
-/** A source that follows a member through a wire that can be held, as a busy worker holds it. */
+/** A source that follows a member through a channel that can be paused, like that of a busy worker. */
 class Follower {
   readonly mirror = new Mirror();
   readonly snapshots: Snapshot[] = [];
-  /** Of each change, and of each snapshot in between with a minus. */
+  /** The revision of each change, and the negated revision of each snapshot in between. */
   readonly told: number[] = [];
   readonly losses: string[] = [];
   readonly origins: (readonly [number, ChangeOrigin])[] = [];
@@ -100,7 +100,7 @@ class Follower {
   }
 }
 
-async function turns(count = 30): Promise<void> {
+async function runEventLoop(count = 30): Promise<void> {
   for (let turn = 0; turn < count; turn++) await clock.yield();
 }
 
@@ -113,24 +113,24 @@ describe('boot', () => {
 
   test('a member that has ever caught up is rendered at once, without a quorum', async () => {
     const linearizable = (): Promise<void> => new Promise(() => {});
-    const follower = new Follower(memberOf(filled(), { leader: 0n, linearizable }));
+    const follower = new Follower(fakeMember(filled(), { leader: 0n, linearizable }));
     await follower.at(2);
     expect(follower.snapshots).toMatchObject([{ origin: 'abc', pairs: [{ key: '/k/a', value: '1' }] }]);
     await follower.close();
   });
 
-  test('one that never has is rendered after one read index, which is asked for until a leader answers', async () => {
+  test('a member that has never caught up is rendered after a ReadIndex, which is retried until there is a leader', async () => {
     let asked = 0;
     let led = false;
     const store = filled();
     const linearizable = (): Promise<void> => {
       asked++;
       if (!led) return Promise.reject(new ConfetdError('unavailable', 'etcdserver: request timed out'));
-      // What it lacked is applied by then.
+      // The missing entries are applied by then.
       entry(store, (txn) => txn.put('/k/b', Buffer.from('2'), 0n));
       return Promise.resolve();
     };
-    const follower = new Follower(memberOf(store, { caughtUp: false, linearizable }));
+    const follower = new Follower(fakeMember(store, { caughtUp: false, linearizable }));
     while (asked < 3) await new Promise((wake) => setTimeout(wake, 5));
     expect(follower.snapshots).toEqual([]);
     expect(follower.losses).toEqual([
@@ -146,7 +146,7 @@ describe('boot', () => {
 test('changes come with their authors, by the names of their members', async () => {
   const store = openStore();
   entry(store, (txn) => txn.put('/k/a', Buffer.from('1'), 0n));
-  const follower = new Follower(memberOf(store));
+  const follower = new Follower(fakeMember(store));
   await follower.at(2);
   const by = (user: string, member: bigint, key: string): void => {
     const txn = store.begin({
@@ -174,7 +174,7 @@ test('a revision that changes no key is reached too', async () => {
   const store = openStore();
   const makeDirectory = () => entry(store, (txn) => txn.setV2Record(V2Record.fromPartial({ action: 'set' })));
   makeDirectory();
-  const follower = new Follower(memberOf(store), '');
+  const follower = new Follower(fakeMember(store), '');
   await follower.at(2);
   makeDirectory();
   await follower.at(3);
@@ -184,12 +184,12 @@ test('a revision that changes no key is reached too', async () => {
 
 type Op = (txn: WriteTxn) => void;
 
-/** A cluster in small: a leader's history, and a follower that applies it entry by entry or takes a snapshot. */
+/** A model of a cluster: a leader's history, and a follower that applies it entry by entry or takes a snapshot. */
 class Cluster {
   readonly leader = openStore();
   readonly follower = openStore();
   readonly #log: Op[] = [];
-  /** Revisions that touch what is followed, as often as they touch a key of it. */
+  /** The revisions that change watched keys, once for each key. */
   readonly relevant: number[] = [];
   readonly #from = this.leader.applied.index;
 
@@ -235,32 +235,32 @@ describe('a member that lags, takes snapshots and compacts', () => {
     { weight: 4, arbitrary: fc.constant('turns' as const) },
   );
 
-  test('no change is lost or told twice: each once, in order, or within a later snapshot', async () => {
+  test('each change is delivered exactly once and in order, or is covered by a later snapshot', async () => {
     let jumps = 0;
     let starts = 0;
     await fc.assert(
       fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 80 }), async (steps) => {
         const cluster = new Cluster();
-        const follower = new Follower(memberOf(cluster.follower));
-        await turns(4);
+        const follower = new Follower(fakeMember(cluster.follower));
+        await runEventLoop(4);
         for (const one of steps) {
           if (one === 'install') {
             await cluster.install();
             jumps++;
-          } else if (one === 'turns') await turns(4);
+          } else if (one === 'turns') await runEventLoop(4);
           else if (typeof one === 'string') follower.hold(one === 'hold');
           else if ('write' in one) cluster.write(one.write);
           else if ('apply' in one) cluster.apply(one.apply);
           else cluster.compact(one.compact);
         }
         follower.hold(false);
-        await turns(6);
+        await runEventLoop(6);
         cluster.write([0]);
         cluster.apply(Number.POSITIVE_INFINITY);
         await follower.at(cluster.leader.revision);
         starts += follower.snapshots.length;
 
-        // Up to each snapshot all is known by it; after it, each change is told.
+        // A snapshot covers everything up to its revision; after that, each change is delivered.
         let known = 0;
         for (const told of follower.told) {
           if (told < 0) {
@@ -292,7 +292,7 @@ describe('a member that lags, takes snapshots and compacts', () => {
       }),
       { numRuns: 400 },
     );
-    // The orders that matter were among them.
+    // The runs have included the interleavings that matter.
     expect(jumps).toBeGreaterThan(100);
     expect(starts).toBeGreaterThan(40);
   });

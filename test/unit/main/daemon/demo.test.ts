@@ -7,7 +7,7 @@ const argv = ['node', '/src/confetd/bin/confetd.cjs'];
 const cwd = '/src/confetd';
 const put = 'put --wait /services/web/a 127.0.0.1:8001\n';
 
-test('the hint is a command that works as it is', () => {
+test('the hint is a command that can be pasted unchanged', () => {
   const usual = 'http://localhost:2379';
   expect(demoHint(usual, { argv, cwd, env: { npm_command: 'run-script' } })).toContain(
     `npx confetctl ${put}`,

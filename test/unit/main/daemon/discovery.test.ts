@@ -37,7 +37,7 @@ class Rig {
   }
 }
 
-test('the service names the members, and its URL is the cluster’s token', async () => {
+test('the discovery service provides the members, and its URL is the cluster token', async () => {
   const rig = new Rig();
   const found = await rig.discover(['-discovery', FakeService.url]);
   if (found.kind !== 'member') throw new Error('full');
@@ -50,14 +50,14 @@ test('the service names the members, and its URL is the cluster’s token', asyn
   expect(members).toHaveLength(1);
 });
 
-test('a member that has data asks nobody', async () => {
+test('a member that has data skips discovery', async () => {
   const rig = new Rig();
   expect(await rig.discover(['--discovery', FakeService.url], true)).toMatchObject({ kind: 'member' });
   expect(await rig.discover(['--discovery-srv=example.com'], true)).toMatchObject({ kind: 'member' });
   expect(rig.service.requests).toEqual([]);
 });
 
-test('the fourth learns who the members are and how to join them', async () => {
+test('a member that finds the cluster full gets an error with the members and the command to join', async () => {
   const rig = new Rig();
   rig.service.put('ffff', 'b=http://b:2380');
   const found = await rig.discover(['--discovery', FakeService.url, '--discovery-fallback=exit']);
@@ -69,7 +69,7 @@ test('the fourth learns who the members are and how to join them', async () => {
   );
 });
 
-test('DNS names the members and this member’s URL', async () => {
+test('SRV records provide the members and this member’s peer URL', async () => {
   const found = await new Rig().discover(['--discovery-srv=example.com']);
   expect(found).toMatchObject({
     flags: {

@@ -43,7 +43,7 @@ test.each<[string, string[], Partial<StoredCluster>]>([
     [`--discovery=${DISCOVERY}`],
     { identity: { ...identity, tokenDigest: tokenDigest(DISCOVERY) } },
   ],
-])('%s is no contradiction', (_what, args, stored) => {
+])('%s is not a conflict', (_what, args, stored) => {
   expect(report(args, stored)).toEqual([]);
 });
 

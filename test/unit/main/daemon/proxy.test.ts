@@ -18,19 +18,19 @@ function config(...argv: readonly string[]): Config {
   return read;
 }
 
-/** The role of a daemon whose data directory has these entries. */
-function roleOf(argv: readonly string[], ...entries: readonly string[]) {
+/** The proxy configuration of a daemon whose data directory has these entries. */
+function proxyConfigFor(argv: readonly string[], ...entries: readonly string[]) {
   const present = entries.map((entry) => join(resolve('d'), entry));
   return proxyConfig(config('--data-dir=d', ...argv), (path) => present.includes(path));
 }
 
 test('existing data decides whether a daemon is a member or a proxy', () => {
-  expect(roleOf([])).toBeUndefined();
-  expect(roleOf(['--proxy=on'])).toEqual({ directory: resolve('d'), warnings: [] });
-  expect(roleOf(['--proxy=readonly'], 'proxy')).toEqual({ directory: resolve('d'), warnings: [] });
-  expect(roleOf(['--proxy=on'], 'member')).toBeUndefined();
-  expect(roleOf([], 'proxy')?.warnings.join()).toContain('continues as a proxy');
-  expect(roleOf(['--backend=etcdv3'], 'proxy')).toBeUndefined();
+  expect(proxyConfigFor([])).toBeUndefined();
+  expect(proxyConfigFor(['--proxy=on'])).toEqual({ directory: resolve('d'), warnings: [] });
+  expect(proxyConfigFor(['--proxy=readonly'], 'proxy')).toEqual({ directory: resolve('d'), warnings: [] });
+  expect(proxyConfigFor(['--proxy=on'], 'member')).toBeUndefined();
+  expect(proxyConfigFor([], 'proxy')?.warnings.join()).toContain('continues as a proxy');
+  expect(proxyConfigFor(['--backend=etcdv3'], 'proxy')).toBeUndefined();
 });
 
 test('a proxy that already uses another cluster says that --initial-cluster has no effect', () => {

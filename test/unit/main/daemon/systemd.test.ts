@@ -10,33 +10,33 @@ test.each([
   ['60000000', 45_000, 60_000],
   [undefined, 10_000, undefined],
 ])(
-  'a watchdog of %s µs, --watchdog-interval %i ms: a sign of life within half of %s ms',
+  'a watchdog of %s µs, --watchdog-interval %i ms: a keep-alive within half of %s ms',
   (time, interval, watchdogMs) => {
     const env = { NOTIFY_SOCKET: '/run/none', ...(time === undefined ? {} : { WATCHDOG_USEC: time }) };
     const notify = connectToSystemd(env, new ManualClock(), silentLog, interval);
     expect(notify.watchdogMs).toBe(watchdogMs);
-    // What this process starts can't speak for it.
+    // Child processes can't notify systemd in the daemon's name.
     expect(env).toEqual({});
   },
 );
 
-function flagsOf(argv: readonly string[], STATE_DIRECTORY = '/var/lib/confetd:/var/lib/b') {
+function flagsUnderSystemd(argv: readonly string[], STATE_DIRECTORY = '/var/lib/confetd:/var/lib/b') {
   const config = readConfig(argv, {});
-  if (config === undefined) throw new Error('help was not asked for');
+  if (config === undefined) throw new Error('help was not requested');
   return withStateDirectory(config, { STATE_DIRECTORY }).flags;
 }
 
 test('under systemd the data is in the state directory', () => {
-  expect(flagsOf([])['data-dir']).toBe('/var/lib/confetd/default.etcd');
-  expect(flagsOf(['--name', 'a'])['data-dir']).toBe('/var/lib/confetd/a.etcd');
+  expect(flagsUnderSystemd([])['data-dir']).toBe('/var/lib/confetd/default.etcd');
+  expect(flagsUnderSystemd(['--name', 'a'])['data-dir']).toBe('/var/lib/confetd/a.etcd');
 });
 
 test('a daemon without a member keeps the state of its files in the state directory', () => {
-  expect(flagsOf(['--backend', 'env'])['state-dir']).toBe('/var/lib/confetd/render');
+  expect(flagsUnderSystemd(['--backend', 'env'])['state-dir']).toBe('/var/lib/confetd/render');
 });
 
 test('nothing changes without systemd, with --data-dir, or without a member', () => {
-  expect(flagsOf([], '')['data-dir']).toBe('');
-  expect(flagsOf(['--data-dir', '/d'])['data-dir']).toBe('/d');
-  expect(flagsOf(['--backend', 'env'])['data-dir']).toBe('');
+  expect(flagsUnderSystemd([], '')['data-dir']).toBe('');
+  expect(flagsUnderSystemd(['--data-dir', '/d'])['data-dir']).toBe('/d');
+  expect(flagsUnderSystemd(['--backend', 'env'])['data-dir']).toBe('');
 });

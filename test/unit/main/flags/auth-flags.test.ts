@@ -29,7 +29,7 @@ const ED_PUBLIC = file('ed.pub', ed.publicKey.export({ type: 'spki', ...pem }));
 const ports = { clock: new NodeClock(), random: new NodeRandom() };
 const tokens = (setting: string) => createTokens({ 'auth-token': setting, 'auth-token-ttl': 300 }, ports);
 
-test('simple tokens are the default, whatever token a flag of confd names', async () => {
+test('simple tokens are the default, also if --auth-token is a token for vault or consul', async () => {
   for (const setting of ['', 'simple', 's.vault-token'])
     expect(await tokens(setting)).toBeInstanceOf(SimpleTokens);
 });
@@ -60,6 +60,6 @@ test.each([
     `jwt,sign-method=EdDSA,priv-key=${file('other', generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', ...pem }))},pub-key=${ED_PUBLIC}`,
     'do not belong together',
   ],
-])('%s is refused', async (setting, message) => {
+])('%s is rejected', async (setting, message) => {
   await expect(tokens(setting)).rejects.toThrow(message);
 });

@@ -89,7 +89,7 @@ role_id = "r"
     });
   });
 
-  test('gives way to the environment, and that to flags', () => {
+  test('is overridden by the environment, which flags override', () => {
     const path = file('interval = 1\nprefix = "/file"\nnodes = ["file:1"]\n');
     const env = { CONFD_INTERVAL: '2', CONFD_CONFIG_FILE: path, CONFD_CLIENT_CAKEYS: 'ca.pem' };
     expect(read([], env).flags).toMatchObject({
@@ -104,14 +104,14 @@ role_id = "r"
     });
   });
 
-  test('may be missing; a path that was asked for is then told', () => {
+  test('may be missing, with a warning if its path was given', () => {
     expect(read([]).warnings).toEqual([]);
     expect(read(['-config-file', join(directory, 'none.toml')]).warnings).toEqual([
       expect.stringMatching(/none\.toml: no such file/),
     ]);
   });
 
-  test('an unknown key is told with its place, and ignored', () => {
+  test('an unknown key is reported with its position, and ignored', () => {
     const path = file('# confd\nintervall = 5\n[template]\nsrc = "x"\n');
     expect(read(['-config-file', path]).warnings).toEqual([
       `${path}:2:1: unknown key "intervall"; it is ignored: did you mean interval?`,
@@ -125,18 +125,18 @@ role_id = "r"
     ['noop = [true]\n', /noop in .*: expected one value, not a list/],
     ['backend = "pigeon"\n', /Invalid backend: "pigeon"/],
     ['log-level = "zz"\n', /not a valid level: "zz"/],
-  ])('%j is refused', (text, sentence) => {
+  ])('%j is rejected', (text, sentence) => {
     const path = file(text);
     expect(() => read(['-config-file', path])).toThrow(sentence);
   });
 
-  test('what is no file is refused by name', () => {
+  test('a path that isn’t a regular file is rejected by name', () => {
     expect(() => read(['-config-file', directory])).toThrow(`${directory} can't be read: not a regular file`);
   });
 });
 
-describe('a backend as a word', () => {
-  test('is --backend, wherever global flags stand', () => {
+describe('a backend as an argument', () => {
+  test('means --backend, before or after other flags', () => {
     expect(read(['env', '--onetime']).flags).toMatchObject({ backend: 'env', onetime: true });
     expect(read(['--noop', 'etcd', '-n', 'http://a:1', '--prefix=/p']).flags).toMatchObject({
       backend: 'etcd',
@@ -146,7 +146,7 @@ describe('a backend as a word', () => {
     });
   });
 
-  test('named twice, or not supported here, is refused', () => {
+  test('named twice, or not supported here, is rejected', () => {
     expect(() => read(['--backend=env', 'file'])).toThrow('--backend and file both select a backend');
     expect(() => read(['ssm', '--onetime'])).toThrow('Invalid backend: ssm is not supported here');
     expect(() => read(['env', 'file'])).toThrow('unexpected argument "file"');
@@ -170,7 +170,7 @@ describe('the source', () => {
     });
   });
 
-  test('nodes without a backend are etcd’s, as confd’s own default has it: no member is run', () => {
+  test('nodes without --backend mean etcd, as in confd, and no member is started', () => {
     expect(spec('-node', 'http://a:1')).toMatchObject({ type: 'etcdv3', endpoints: ['http://a:1'] });
     expect(onetimeSourceSpec(read(['-onetime', '-node', 'http://a:1']).flags, {})).toMatchObject({
       endpoints: ['http://a:1'],
@@ -187,7 +187,7 @@ describe('the source', () => {
     });
   });
 
-  test('a login of etcd; --basic-auth without a name is refused', () => {
+  test('etcd credentials; --basic-auth without a name is rejected', () => {
     const login = { username: 'ann', password: 'x' };
     expect(spec('-backend=etcdv3', '-basic-auth', '-username=ann', '-password=x')).toMatchObject({ login });
     expect(() => spec('-backend=etcdv3', '-basic-auth')).toThrow('--basic-auth needs --username');
@@ -201,7 +201,7 @@ describe('the source', () => {
     });
   });
 
-  test('the files of certificates; a certificate and its key belong together', () => {
+  test('TLS files; a certificate requires its key', () => {
     const certified = ['-backend=etcdv3', '-client-cert=a.pem', '-client-key=b.pem'];
     expect(spec(...certified, '-client-ca-keys=c.pem', '-client-insecure')).toMatchObject({
       tls: { certFile: 'a.pem', keyFile: 'b.pem', caFile: 'c.pem', skipVerify: true },
@@ -225,7 +225,7 @@ describe('the source', () => {
     expect(spec('-backend=vault', ...flags)).toMatchObject({ login });
   });
 
-  test('vault’s token from the environment; a login that lacks a flag is refused by its name', () => {
+  test('vault’s token from the environment; a login that lacks a flag is rejected by its name', () => {
     const { flags } = read(['-backend=vault']);
     expect(sourceSpec(flags, { VAULT_TOKEN: 't' })).toMatchObject({ login: { type: 'token', token: 't' } });
     expect(() => sourceSpec(flags, {})).toThrow('the vault backend needs --auth-type');
@@ -252,7 +252,7 @@ describe('SRV records', () => {
     return { asked, node };
   };
 
-  test('a domain makes the record of the backend; nodes come by priority, then weight', async () => {
+  test('a domain implies the backend’s record; nodes are sorted by priority, then weight', async () => {
     expect(await nodes('-backend=etcdv3', '-srv-domain=example.com', '-scheme=https')).toEqual({
       asked: ['_etcdv3._tcp.example.com.'],
       node: ['https://a.example.com:1', 'https://b.example.com:2', 'https://c.example.com:3'],
@@ -260,7 +260,7 @@ describe('SRV records', () => {
     expect(logged).toContain('SRV record set to _etcdv3._tcp.example.com.');
   });
 
-  test('a record wins over a domain, other backends’ nodes have no scheme, env asks nobody', async () => {
+  test('a record wins over a domain, other backends’ nodes have no scheme, and env does no lookup', async () => {
     expect(await nodes('-backend=consul', '-srv-domain=x', '-srv-record=_r._tcp.y')).toEqual({
       asked: ['_r._tcp.y'],
       node: ['a.example.com:1', 'b.example.com:2', 'c.example.com:3'],
@@ -278,12 +278,12 @@ describe('SRV records', () => {
   });
 });
 
-test('flags of the checks that would have no effect are refused', () => {
+test('flags of the checks that would have no effect are rejected', () => {
   expect(() => read(['--mock-data=x.json'])).toThrow('--mock-data needs --validate');
   expect(() => read(['--resource=x.toml'])).toThrow('--resource needs --check-config or --validate');
 });
 
-test('log lines are confd’s', () => {
+test('log lines have confd’s format', () => {
   const lines: string[] = [];
   const log = textLog('info', (line) => lines.push(line));
   log.debug({}, 'not shown');
@@ -298,7 +298,7 @@ test('log lines are confd’s', () => {
   );
 });
 
-test('times have their zone', () => {
+test('timestamps include the time zone', () => {
   const date = new Date(Date.UTC(2026, 0, 2, 3, 4, 5));
   const at = (offset: number) => rfc3339(Object.assign(new Date(date), { getTimezoneOffset: () => -offset }));
   expect(at(0)).toBe('2026-01-02T03:04:05Z');

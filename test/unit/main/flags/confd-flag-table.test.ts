@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { flagLines } from '../../../../src/lib/flags/usage.js';
-import { WITHOUT_EFFECT } from '../../../../src/main/flags/confd-fork-flags.js';
+import { CONFD_IGNORED_REASONS } from '../../../../src/main/flags/confd-fork-flags.js';
 import { confdirOptions, readConfig } from '../../../../src/main/flags/config.js';
 import { DAEMON_FLAGS, type DaemonFlags } from '../../../../src/main/flags/flags.js';
 import { sourceSpec } from '../../../../src/main/flags/source-spec.js';
@@ -114,7 +114,7 @@ describe.each(TABLE)('--%s, %s in confd.toml', (flag, key, unset, given, value) 
     expect(read([config]).flags[name]).toEqual(unset);
   });
 
-  test('by the flag with one dash or two, by the variable, by the file', () => {
+  test('can be set with one dash or two, in the environment, and in the file', () => {
     for (const dashes of ['-', '--']) {
       expect(read([config, `${dashes}${flag}=${given}`]).flags[name]).toEqual(value);
       const words = typeof value === 'boolean' ? [] : [given];
@@ -133,9 +133,9 @@ describe.each(TABLE)('--%s, %s in confd.toml', (flag, key, unset, given, value) 
     expect(warnings.join()).not.toContain('unknown key');
   });
 
-  test('warns where it can do nothing, and only then; under --strict it is refused', () => {
+  test('warns only if it has no effect; under --strict it is rejected', () => {
     const { warnings } = read([config, `--${flag}=${given}`]);
-    const why = WITHOUT_EFFECT[flag];
+    const why = CONFD_IGNORED_REASONS[flag];
     const told = warnings.filter((warning) => warning.includes('has no effect'));
     expect(told).toEqual(why === undefined ? [] : [`--${flag} has no effect: ${why}`]);
     const strict = () => read([config, '--strict', `--${flag}=${given}`]);
@@ -144,22 +144,22 @@ describe.each(TABLE)('--%s, %s in confd.toml', (flag, key, unset, given, value) 
   });
 });
 
-test('the table has every flag that the fork has, and no reason stands for a flag that isn’t there', () => {
+test('the table has every flag that the fork has, and every ignored flag exists', () => {
   for (const [flag] of TABLE) expect(DAEMON_FLAGS).toHaveProperty([flag]);
-  for (const flag of Object.keys(WITHOUT_EFFECT)) expect(TABLE.map(([name]) => name)).toContain(flag);
+  for (const flag of Object.keys(CONFD_IGNORED_REASONS)) expect(TABLE.map(([name]) => name)).toContain(flag);
 });
 
 test('flags without effect are left out of --help, and listed in the migration page', () => {
   const page = readFileSync('docs/migrating-from-confd.md', 'utf8');
   const help = flagLines(DAEMON_FLAGS);
   expect(help).toContain('--interval=');
-  for (const [flag, why] of Object.entries(WITHOUT_EFFECT)) {
+  for (const [flag, why] of Object.entries(CONFD_IGNORED_REASONS)) {
     expect(help).not.toContain(`--${flag}`);
     expect(page).toContain(`| \`${flag}\` | ${why} |`);
   }
 });
 
-test('mock data and a resource go with the checks; --backend-timeout is another name of --timeout', () => {
+test('--mock-data and --resource are accepted with the checking flags; --backend-timeout is another name of --timeout', () => {
   const { flags } = read([
     '--validate',
     '--mock-data=m.json',
@@ -172,7 +172,7 @@ test('mock data and a resource go with the checks; --backend-timeout is another 
   expect(read(['--preflight', '--timeout=9s']).flags.timeout).toBe(9_000);
 });
 
-test('an unknown flag stays an error, and so does a negative time', () => {
+test('an unknown flag stays an error, and so does a negative duration', () => {
   expect(() => read(['--template-cache-size=5'])).toThrow('unknown flag: --template-cache-size');
   expect(() => read(['--debounce=-1s'])).toThrow('--debounce is negative: expected a duration such as 10s');
 });
@@ -192,7 +192,7 @@ test('--template-cache=false warns as --no-template-cache does', () => {
   ]);
 });
 
-test('what resources and the backend’s client are told by the flags', () => {
+test('flags set the defaults of resources and the timing of the backend', () => {
   const { flags } = read([
     '--debounce=1s',
     '--check-cmd-timeout=5s',

@@ -25,7 +25,7 @@ test('the defaults are etcd’s and confd’s', () => {
   expect([peerUrlsGiven, quotaBytes]).toEqual([false, 2 ** 31]);
 });
 
-test('a flag wins over CONFETD_, that over ETCD_, that over CONFD_', () => {
+test('the order of precedence is flags, CONFETD_, ETCD_, CONFD_', () => {
   const env = {
     CONFETD_NAME: 'a',
     ETCD_NAME: 'b',
@@ -41,7 +41,7 @@ test('a flag wins over CONFETD_, that over ETCD_, that over CONFD_', () => {
   expect(read([], env).flags.interval).toBe(30_000);
 });
 
-test('of a URL flag given twice the last counts, as in etcd; nodes add up', () => {
+test('the last value of a repeated URL flag wins, as in etcd; --node accumulates', () => {
   const { flags } = read([
     '--listen-peer-urls=http://a:1',
     '--listen-peer-urls=http://b:2,http://c:3',
@@ -81,7 +81,7 @@ test.each([
   ],
   [['--backend=zookeeper'], 'Invalid backend: zookeeper is not supported here'],
   [['zookeeper'], 'Invalid backend: zookeeper is not supported here'],
-])('%j is refused: %s', (argv, sentence) => {
+])('%j is rejected: %s', (argv, sentence) => {
   expect(() => read(argv)).toThrow(sentence);
 });
 
@@ -105,7 +105,7 @@ test.each([
   ],
   [['--name=a', '--initial-cluster=a=http://h1:2380'], 'make them equal'],
   [['--initial-cluster-state=existing'], '--initial-cluster-state existing needs --initial-cluster'],
-])('%j is refused at the first start: %s; later nobody looks at it', (argv, sentence) => {
+])('%j is rejected at the first start: %s; later starts ignore it', (argv, sentence) => {
   expect(() => memberConfig(read(argv), () => false)).toThrow(sentence);
   expect(memberConfig(read(argv), () => true).cluster.members).toHaveLength(1);
 });
@@ -116,7 +116,7 @@ test('--force-new-cluster needs the data of a member', () => {
   expect(memberConfig(config, () => true).directory).toBe('/nowhere');
 });
 
-test('a one-shot asks the member of this host, and opens no data directory', () => {
+test('a one-shot run reads from the member on this host, and opens no data directory', () => {
   expect(onetimeSourceSpec(read([]).flags)).toMatchObject({ type: 'etcdv3', endpoints: ['127.0.0.1:2379'] });
   expect(sourceSpec(read([]).flags)).toEqual({ type: 'embedded' });
   const nodes = ['-backend', 'etcdv3', '-node', 'http://a:1', '-node', 'b:2,c:3'];

@@ -3,24 +3,30 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { readConfig } from '../../../../src/main/flags/config.js';
-import { ETCD_WITHOUT_EFFECT, FEATURE_GATES } from '../../../../src/main/flags/etcd-ignored-flags.js';
+import { ETCD_IGNORED_REASONS, FEATURE_GATES } from '../../../../src/main/flags/etcd-ignored-flags.js';
 import type { DaemonFlags } from '../../../../src/main/flags/flags.js';
 
 /**
- * What becomes of a flag: it has an effect, a warning says that it has none, or that it has none on http:// URLs, or it
- * is refused.
+ * How a flag is handled: it has an effect, a warning says that it has none, or that it has none on http:// URLs, or it
+ * is rejected.
  */
-type Fate = 'works' | 'idle' | 'plain' | RegExp;
+type Handling = 'works' | 'idle' | 'plain' | RegExp;
 
 interface More {
   /** The flag's name here. */
   readonly as?: string;
-  /** Where it is etcd's. */
+  /** Set if the default is the same as etcd's. */
   readonly default?: unknown;
 }
 
 /** Every flag of etcd's tutorials, with a value as it is written and as it is read. */
-const TABLE: readonly (readonly [flag: string, given: string, read: unknown, fate?: Fate, more?: More])[] = [
+const TABLE: readonly (readonly [
+  flag: string,
+  given: string,
+  read: unknown,
+  handling?: Handling,
+  more?: More,
+])[] = [
   ['name', 'a', 'a', 'works', { default: 'default' }],
   ['data-dir', '/d', '/d'],
   ['wal-dir', '/w', '/w', 'works', { default: '' }],
@@ -135,11 +141,11 @@ function read(argv: readonly string[], env: Record<string, string> = {}) {
   return config;
 }
 
-for (const [flag, given, value, fate = 'works', more = {}] of TABLE) {
-  describe(`--${flag} ${given}`, () => check(flag, given, value, fate, more));
+for (const [flag, given, value, handling = 'works', more = {}] of TABLE) {
+  describe(`--${flag} ${given}`, () => check(flag, given, value, handling, more));
 }
 
-function check(flag: string, given: string, value: unknown, fate: Fate, more: More): void {
+function check(flag: string, given: string, value: unknown, handling: Handling, more: More): void {
   const { as = flag, default: unset } = more;
   const variable = flag.replaceAll('-', '_').toUpperCase();
   const [, peer = 'client-', key] =
@@ -159,18 +165,18 @@ function check(flag: string, given: string, value: unknown, fate: Fate, more: Mo
     ];
   };
 
-  test('by the flag with one dash or two, by the variable, by the file', () => {
+  test('can be set with one dash or two, in the environment, and in the file', () => {
     for (const [way, argv, env] of ways()) {
-      if (fate instanceof RegExp) {
-        expect(() => read([...advertise, ...argv], env), way).toThrow(fate);
+      if (handling instanceof RegExp) {
+        expect(() => read([...advertise, ...argv], env), way).toThrow(handling);
         continue;
       }
       const { flags, warnings } = read([...advertise, ...argv], env);
       expect(flags[as as keyof DaemonFlags], way).toEqual(value);
-      const why = ETCD_WITHOUT_EFFECT[as];
-      const idle = fate === 'idle' ? [`--${as} has no effect: ${why}`] : [];
+      const why = ETCD_IGNORED_REASONS[as];
+      const idle = handling === 'idle' ? [`--${as} has no effect: ${why}`] : [];
       const plain = [expect.stringMatching(/ has no effect on http:.*: for TLS, use https:/)];
-      expect(warnings, way).toEqual(fate === 'plain' ? plain : idle);
+      expect(warnings, way).toEqual(handling === 'plain' ? plain : idle);
     }
   });
 
@@ -179,7 +185,7 @@ function check(flag: string, given: string, value: unknown, fate: Fate, more: Mo
   });
 }
 
-test('features are accepted with a sentence about what confetd does', () => {
+test('feature gates are accepted with a warning about what confetd does instead', () => {
   const { warnings } = read(['--feature-gates=InitialCorruptCheck=true,LeaseCheckpoint=false']);
   expect(warnings).toEqual([
     expect.stringMatching(
@@ -190,14 +196,14 @@ test('features are accepted with a sentence about what confetd does', () => {
 });
 
 test.each([['--feature-gates=InitialCorruptCheck=1'], ['--experimental-initial-corrupt-check']])(
-  '%s is refused if members never compare their states',
+  '%s is rejected if members never compare their states',
   (flag) => {
     const sentence = /^--corrupt-check-time=0 turns off the comparison that --\S+ asks for: remove one/;
     expect(() => read([flag, '--corrupt-check-time=0'])).toThrow(sentence);
   },
 );
 
-test('URLs for HTTP clients are further client URLs', () => {
+test('URLs for HTTP clients are additional client URLs', () => {
   const urls = ['--listen-client-urls=http://h:1', '--advertise-client-urls=http://h:1'];
   const { flags } = read([...urls, '--listen-client-http-urls=http://h:2']);
   expect(flags['listen-client-urls']).toEqual(['http://h:1', 'http://h:2']);
@@ -205,7 +211,7 @@ test('URLs for HTTP clients are further client URLs', () => {
 
 test('the page about etcd lists the flags and features without effect', () => {
   const page = readFileSync('docs/etcd-settings.md', 'utf8');
-  for (const [flag, why] of Object.entries(ETCD_WITHOUT_EFFECT))
+  for (const [flag, why] of Object.entries(ETCD_IGNORED_REASONS))
     expect(page).toContain(`| \`--${flag}\` | ${why} |`);
   for (const [gate, why] of Object.entries(FEATURE_GATES)) expect(page).toContain(`| \`${gate}\` | ${why} |`);
 });

@@ -19,11 +19,11 @@ function read(argv: readonly string[], text = '') {
   return config;
 }
 
-test('without a command there is none', () => {
+test('no command is supervised by default', () => {
   expect(read([]).exec).toBeUndefined();
 });
 
-test('the words after -- are a command, flags of its own included', () => {
+test('the arguments after -- are a command, including its flags', () => {
   const { exec, flags } = read(['--prefix=/p', '--', 'nginx', '-g', '--', '--prefix=/q']);
   expect(exec?.command).toEqual(['nginx', '-g', '--', '--prefix=/q']);
   expect(flags.prefix).toBe('/p');
@@ -33,7 +33,7 @@ test('the words after -- are a command, flags of its own included', () => {
   });
 });
 
-test('[exec] of confd.toml says how it is treated, and a command after -- wins over its own', () => {
+test('[exec] of confd.toml configures the supervision, and a command after -- overrides its command', () => {
   const text = 'interval = 1\n[exec]\ncommand = "own"\nreload_signal = "SIGHUP"\nkill_timeout = "2s"\n';
   expect(read([], text).exec).toMatchObject({ command: 'own', reloadSignal: 'SIGHUP', killTimeoutMs: 2_000 });
   const { exec, warnings } = read(['--', 'other'], text);
@@ -41,7 +41,7 @@ test('[exec] of confd.toml says how it is treated, and a command after -- wins o
   expect(warnings).toEqual([]);
 });
 
-test('[exec] for a daemon leaves the one-shots of the same file alone', () => {
+test('[exec] doesn’t affect one-shot runs that use the same file', () => {
   expect(read(['--no-render'], '[exec]\ncommand = "own"\n').warnings).toEqual([
     expect.stringMatching(/^\[exec\] in .* has no effect with --no-render/),
   ]);
@@ -65,7 +65,7 @@ test.each([
   [['--', ''], '', /-- is followed by no command/],
   [['--onetime', '--', 'x'], '', /--onetime runs no command/],
   [['--no-render', '--', 'x'], '', /--no-render runs no command/],
-])('%j with %j is refused', (argv, text, sentence) => {
+])('%j with %j is rejected', (argv, text, sentence) => {
   expect(() => read(argv, text)).toThrow(sentence);
 });
 

@@ -43,4 +43,4 @@ test.each([
   ['--auto-compaction-mode=revision --auto-compaction-retention=1h', /expected a number of revisions/],
   ['--auto-compaction-mode=revision --auto-compaction-retention=-5', /expected a number of revisions/],
   ['--auto-compaction-mode=often', /expected one of periodic, revision/],
-])('refused: %s', (words, message) => expect(() => policy(words)).toThrow(message));
+])('rejected: %s', (words, message) => expect(() => policy(words)).toThrow(message));

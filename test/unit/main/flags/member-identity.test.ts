@@ -15,7 +15,7 @@ function settings(text: string) {
   return readMemberIdentity(join(directory, 'confetd'));
 }
 
-test('variables are read as systemd reads them: quoted, with comments, the last one of a name', () => {
+test('variables are read as systemd reads them: with quotes and comments, and the last assignment wins', () => {
   const text = `# of this host
 ETCD_NAME=old
 ; and
@@ -55,7 +55,7 @@ test('a file or a configuration file that isn’t there is an error: the member 
   );
 });
 
-test('a line that is no variable is named', () => {
+test('a line that isn’t an assignment is reported with its number', () => {
   expect(() => settings('ETCD_NAME=a\nname: a\n')).toThrow(
     /--settings .*confetd:2: expected a variable, such as ETCD_NAME=a/,
   );

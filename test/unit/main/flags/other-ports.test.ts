@@ -9,13 +9,13 @@ function suggest(argv: string[]): string {
   return commandWithOtherPorts(argv, resolveSettings(DAEMON_FLAGS, parseFlags(DAEMON_FLAGS, argv)).values);
 }
 
-test('all ports move together, and everything else that was typed stays', () => {
+test('all ports get the same offset, and the other arguments are kept', () => {
   expect(suggest(['--confdir', '.', '--name=a'])).toBe(
     'confetd --confdir . --name=a --listen-client-urls=http://localhost:12379 --advertise-client-urls=http://localhost:12379 --listen-peer-urls=http://localhost:12380',
   );
 });
 
-test('URLs that were typed are replaced, in either form', () => {
+test('given URLs are replaced, with or without an equals sign', () => {
   const argv = [
     '-listen-client-urls',
     'http://a:1,http://b:2',

@@ -18,8 +18,8 @@ const line = (argv: readonly string[], env: Readonly<Record<string, string>> = {
   return read;
 };
 
-describe('the line of confetd render', () => {
-  it('takes flags before and after destinations, and a backend as its first word', () => {
+describe('the command line of confetd render', () => {
+  it('takes flags before and after destinations, and a backend as its first argument', () => {
     const { flags, commandFlags, args } = line([
       'file',
       '--file=k.yaml',
@@ -37,7 +37,7 @@ describe('the line of confetd render', () => {
     );
   });
 
-  it('takes the daemon’s settings from the environment and the file, and what it shows from the line alone', () => {
+  it('takes the daemon’s settings from the environment and the file, and its own flags from the command line only', () => {
     const file = join(directory, 'confd.toml');
     writeFileSync(file, 'confdir = "/c"\ninterval = 5\nonetime = true\ndiff = true\nnodes = ["a:1"]\n');
     const { flags, commandFlags, warnings } = line(['--config-file', file], {
@@ -49,23 +49,23 @@ describe('the line of confetd render', () => {
     expect([commandFlags.diff, warnings]).toEqual([false, []]);
   });
 
-  it('asks the member on this host unless told otherwise', () => {
+  it('reads from the member on this host by default', () => {
     expect(line([]).flags.backend).toBe('embedded');
   });
 
-  it('refuses flags that mean nothing here', () => {
+  it('rejects flags that only the daemon has', () => {
     expect(() => line(['--onetime'])).toThrow('unknown flag: --onetime');
     expect(() => line(['--data-dir', 'x'])).toThrow('unknown flag: --data-dir');
     expect(() => parsePreviewCommandLine(VALIDATE_FLAGS, ['--diff'], {})).toThrow('unknown flag: --diff');
   });
 
-  it('help wins over all of it', () => {
+  it('--help overrides all other arguments', () => {
     expect(parsePreviewCommandLine(RENDER_FLAGS, ['--diff', '-h'], {})).toBeUndefined();
   });
 });
 
 describe('--between', () => {
-  it('takes two args, or one with both', () => {
+  it('takes two arguments, or one with both revisions', () => {
     const { commandFlags, args } = line(['--between', '5', '9', 'a.toml']);
     expect([parseRevisionRange(commandFlags.between), args]).toEqual([{ from: 5, to: 9 }, ['a.toml']]);
     expect(parseRevisionRange(line(['--between=5..9']).commandFlags.between)).toEqual({ from: 5, to: 9 });
@@ -73,13 +73,13 @@ describe('--between', () => {
     expect(parseRevisionRange('')).toBeUndefined();
   });
 
-  it.each(['5', 'a..b', '0..3', '1..99999999999999999999'])('refuses %s', (text) => {
+  it.each(['5', 'a..b', '0..3', '1..99999999999999999999'])('rejects %s', (text) => {
     expect(() => parseRevisionRange(text)).toThrow(
       '--between takes two revisions of at least 1, as in --between 5 9',
     );
   });
 
-  it('refuses the later one first, with the order to use', () => {
+  it('rejects revisions in descending order, and suggests the right order', () => {
     expect(() => parseRevisionRange('9..5')).toThrow('the earlier revision comes first: write --between 5 9');
   });
 });

@@ -72,7 +72,7 @@ test('JSON is YAML too', () => {
   expect(read('\n', 'empty.yml').flags.name).toBe('default');
 });
 
-test('unknown keys are reported with their place', () => {
+test('unknown keys are reported with their position', () => {
   const { warnings } = read(
     'name: a\npeer-transport-security:\n  crt-file: x\nunrelated: 1\nlisten-client-url: http://h:1\n',
   );
@@ -96,11 +96,11 @@ test.each([
   ['name: *a\n', /etcd\.conf\.yml:1:\d+: /],
   ['client-transport-security:\n  cert-file: /x\n', /cert-file in .*etcd\.conf\.yml needs --key-file/],
   ['peer-transport-security:\n  ca-file: a\n', /peer-ca-file in .* is not supported: use --peer-trusted/],
-])('%j is refused', (text, sentence) => {
+])('%j is rejected', (text, sentence) => {
   expect(() => read(text)).toThrow(sentence);
 });
 
-test('a TOML file with a mistake is not taken for YAML', () => {
+test('a TOML file with a syntax error is not parsed as YAML', () => {
   expect(() => read('interval = \n', 'confd.conf')).toThrow(/confd\.conf:1:\d+: /);
   expect(() => read('name: a\n', 'confd.toml')).toThrow(/confd\.toml:1:\d+: /);
 });

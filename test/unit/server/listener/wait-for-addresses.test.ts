@@ -17,21 +17,21 @@ function waiting(code: string, readyMs: number) {
   return { clock, stop, warnings, done };
 }
 
-test.each(['EADDRNOTAVAIL', 'ENOTFOUND', 'EAI_AGAIN'])('%s is waited out, with one warning', async (code) => {
+test.each(['EADDRNOTAVAIL', 'ENOTFOUND', 'EAI_AGAIN'])('%s is retried, with one warning', async (code) => {
   const { clock, warnings, done } = waiting(code, 20_000);
   await done();
   expect(clock.monotonicMs()).toBe(20_000);
   expect(warnings).toEqual([expect.stringMatching(/a\.example:2380.*waiting.*correct --listen-peer-urls/)]);
 });
 
-test('an address that never comes ends in an error after which systemd restarts the daemon', async () => {
+test('an address that never appears causes an error after which systemd restarts the daemon', async () => {
   await expect(waiting('EADDRNOTAVAIL', Number.POSITIVE_INFINITY).done()).rejects.toMatchObject({
     code: 'unavailable',
     message: expect.stringContaining('no network interface has this address, even after 120 s') as string,
   });
 });
 
-test('a signal ends the wait', async () => {
+test('a signal aborts the wait', async () => {
   const { clock, stop, done } = waiting('EADDRNOTAVAIL', Number.POSITIVE_INFINITY);
   clock.schedule(700, () => stop.abort());
   await done();
@@ -44,7 +44,7 @@ test('other errors are left to the listener', async () => {
   expect([clock.monotonicMs(), warnings]).toEqual([0, []]);
 });
 
-test('the probe tells an address of this host from another', async () => {
+test('the probe distinguishes local from foreign addresses', async () => {
   expect(await probeAddress('127.0.0.1')).toBeUndefined();
   expect(await probeAddress('192.0.2.1')).toBe('EADDRNOTAVAIL');
 });

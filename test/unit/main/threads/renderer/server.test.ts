@@ -90,8 +90,8 @@ async function declare(name: string, template: string, more = ''): Promise<void>
 
 const out = (name: string): Promise<string> => readFile(join(directory, `${name}.out`), 'utf8');
 
-describe('a renderer behind a port', () => {
-  it('renders what the member has and what changes, checks and reloads, and answers for it', async () => {
+describe('a renderer behind a message port', () => {
+  it('renders the member’s keys and their changes, checks and reloads, and reports the result', async () => {
     await declare(
       'a',
       'v={{getv "/app/v"}}\n',
@@ -129,13 +129,13 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     await expect(connection.call('status')).rejects.toThrow('the renderer has stopped');
   });
 
-  it('a wait on a follower that lags is for its revision: not over before that is applied here and rendered', async () => {
+  it('a wait on a lagging follower returns only after its revision is applied and rendered', async () => {
     await declare('a', '{{getv "/app/v"}}');
     store.put({ '/app/v': '1' });
     const connection = connect();
     await connection.call('start', settings());
     await connection.call('wait', 1, 10_000, '');
-    // Of a put elsewhere, which this member has yet to apply.
+    // The revision of a put at another member, which this member has yet to apply.
     const waiting = connection.call('wait', 3, 10_000, '');
     store.put({ '/app/v': '2' });
     await connection.call('wait', 2, 10_000, '');
@@ -145,7 +145,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     store.put({ '/app/v': '3' });
     expect(await waiting).toMatchObject({ files: [{ revision: 3 }], timedOut: false });
     expect(await out('a')).toBe('3');
-    // By a snapshot of the leader, several revisions at once.
+    // A snapshot from the leader brings several revisions at once.
     const jumped = connection.call('wait', 5, 10_000, '');
     store.install(4, { '/app/v': '7' });
     expect(await jumped).toMatchObject({ files: [{ revision: 7 }], timedOut: false });
@@ -153,7 +153,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     await connection.shutdown(1000);
   });
 
-  it('takes up changed configuration when told, reports what is broken, and keeps the last good version', async () => {
+  it('loads a changed configuration on reload, reports its errors, and keeps the last valid version', async () => {
     const setHooks = vi.spyOn(HookSet.prototype, 'setHooks');
     onTestFinished(() => setHooks.mockRestore());
     await declare('a', '{{getv "/app/v"}}');
@@ -175,7 +175,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     await connection.shutdown(1000);
   });
 
-  /** As a new process would: with what the state directory holds. */
+  /** Starts from the state directory, as a new process would. */
   async function restarted(connection: RendererConnection): Promise<RendererConnection> {
     await connection.shutdown(1000);
     channel = new MessageChannel();
@@ -184,7 +184,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     return next;
   }
 
-  it('goes on with the last valid conf.d, templates and partials after a restart that finds errors in them', async () => {
+  it('continues with the last valid conf.d, templates and partials after a restart that finds errors in them', async () => {
     await declare('a', '{{> part}} {{getv "/app/v"}}');
     await declare('b', 'b {{getv "/app/v"}}');
     await writeFile(join(directory, 'templates/part.hbs'), 'part');
@@ -205,7 +205,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
         expect.stringContaining('templates/a.hbs:1:'),
       ]);
     }
-    // Of a.hbs the saved version is older than a partial of the same name.
+    // The saved version of a.hbs is older than a partial of the same name.
     await writeFile(join(directory, 'templates/part.hbs'), 'new');
     await rm(join(directory, 'conf.d/b.toml'));
     await connection.call('reload');
@@ -234,7 +234,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     await connection.shutdown(1000);
   });
 
-  it('a wait for a key fails where what is broken may read it, and warns otherwise', async () => {
+  it('a wait for a key fails if a broken resource may read it, and warns otherwise', async () => {
     await declare('a', '{{getv "/app/v"}}');
     store.put({ '/app/v': '1' });
     const connection = connect();
@@ -253,7 +253,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     expect(await connection.call('wait', 1, 10_000, '')).toMatchObject({ errors: [error], warnings: [] });
     const { resources } = await connection.call('status');
     expect(resources).toMatchObject([{ state: 'in_sync', configError: error }]);
-    // Nobody knows which keys a file wants that was never valid.
+    // The keys of a file that was never valid are unknown.
     await writeFile(join(directory, 'conf.d/new.toml'), 'broken');
     await connection.call('reload');
     expect((await connection.call('wait', 1, 10_000, '/elsewhere')).errors).toEqual([
@@ -262,7 +262,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     await connection.shutdown(1000);
   });
 
-  it('saves what is in force for its owner only', async () => {
+  it('saves the active configuration so that only its owner can read it', async () => {
     await declare('a', '{{getv "/app/v"}}');
     const connection = connect();
     await connection.call('start', settings());
@@ -290,7 +290,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     await connection.shutdown(1000);
   });
 
-  it('answers a failed call with its code, and everyone who waits when it is gone', async () => {
+  it('rejects a failed call with its code, and all pending calls when the connection closes', async () => {
     const connection = connect();
     await connection.call('start', settings());
     await expect(connection.call('accept', '/nowhere')).rejects.toMatchObject({ code: 'not_found' });

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { flagLines } from '../../../../src/lib/flags/usage.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
 import { DAEMON_FLAGS } from '../../../../src/main/flags/flags.js';
-import { tlsProtocol } from '../../../../src/main/flags/tls-flags.js';
+import { tlsProtocol } from '../../../../src/main/flags/tls-settings.js';
 
 const CERTIFICATE = { ETCD_CERT_FILE: '/c', ETCD_KEY_FILE: '/k' };
 const URL = 'https://10.0.0.1:2379';
@@ -16,11 +16,11 @@ test.each([
   ['ETCD_PEER_CA_FILE', '/x', /^ETCD_PEER_CA_FILE .* use --peer-trusted-ca-file/],
   ['ETCD_CERT_FILE', '/x', /^ETCD_CERT_FILE in the environment needs --key-file/],
   ['ETCD_CLIENT_KEY_FILE', '/x', /^ETCD_CLIENT_KEY_FILE in the environment needs --client-cert-file/],
-])('%s=%s is refused: without it the port would be open', (variable, value, sentence) => {
+])('%s=%s is rejected: without it the port would be open', (variable, value, sentence) => {
   expect(() => readConfig([], { [variable]: value })).toThrow(sentence);
 });
 
-test('a file is named where its setting is refused', () => {
+test('the error names the configuration file that has the setting', () => {
   const directory = mkdtempSync(join(tmpdir(), 'confetd-tls-flags-'));
   const file = join(directory, 'confd.toml');
   writeFileSync(file, 'cert_file = "/x"\n');
@@ -28,7 +28,7 @@ test('a file is named where its setting is refused', () => {
   rmSync(directory, { recursive: true });
 });
 
-test('etcd’s own defaults ask for nothing, and a one-shot serves nobody', () => {
+test('etcd’s default values are accepted, and a one-shot run skips the checks', () => {
   const off = { ETCD_CERT_FILE: '', ETCD_AUTO_TLS: 'false', ETCD_TLS_MIN_VERSION: 'TLS1.2' };
   expect(readConfig([], off)?.warnings).toEqual([]);
   expect(readConfig(['--onetime'], { ETCD_CERT_FILE: '/x' })?.warnings).toEqual([]);
@@ -42,7 +42,7 @@ test.each([
   ['--peer-auto-tls --peer-trusted-ca-file=/x', /no CA has signed.*use --peer-cert-file/],
   ['--tls-min-version=TLS1.3 --tls-max-version=TLS1.2', /TLS1.3 is newer than --tls-max-version TLS1.2/],
   ['--listen-metrics-urls=https://h:1', /--listen-metrics-urls: https:\/\/h:1 needs a certificate/],
-])('%s is refused', (flags, sentence) => {
+])('%s is rejected', (flags, sentence) => {
   expect(() => readConfig(flags.split(' '), {})).toThrow(sentence);
 });
 
