@@ -1,4 +1,5 @@
 import { ConfetdError } from '../lib/index.js';
+import { withoutUserinfo } from '../lib/text/index.js';
 
 /** The address at which a member serves clients. */
 export interface Endpoint {
@@ -24,6 +25,12 @@ export function parseEndpoint(input: string): Endpoint {
   const scheme = rawScheme?.toLowerCase();
   if (scheme === 'unix' || scheme === 'unixs')
     return { text, target: `unix:${rest}`, tls: scheme === 'unixs', isHostName: false };
+  if (rest.includes('@')) {
+    throw new ConfetdError(
+      'usage',
+      `endpoint ${withoutUserinfo(text)}: a user and password can't be part of the address: pass them with their own flags`,
+    );
+  }
   if (scheme !== undefined && scheme !== 'http' && scheme !== 'https') {
     throw new ConfetdError(
       'usage',

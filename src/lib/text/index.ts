@@ -28,4 +28,5 @@ export { printable, printableData, printableJson, printableLine } from './printa
 export { shellOperand, shellQuote } from './shell-quote.js';
 export { TRIGGER_TEXT } from './trigger-text.js';
 export { truncated, truncatedList } from './truncate.js';
+export { withoutUserinfo } from './userinfo.js';
 export { withoutVolatile } from './volatile.js';

@@ -1,5 +1,6 @@
 import { ConfetdError, systemCode } from '../../lib/index.js';
 import type { Clock, Log, Random } from '../../lib/io/index.js';
+import { withoutUserinfo } from '../../lib/text/index.js';
 import type { ConsulSpec } from './consul/store.js';
 import type { EtcdSpec } from './etcd/source.js';
 import type { FileSpec, WatchPaths } from './file/source.js';
@@ -126,7 +127,7 @@ export async function importOptional<Module>(name: string, load: () => Promise<M
 /** The addresses or files from which a backend reads, for messages. Credentials in URLs are removed. */
 export function sourceAddresses(spec: SourceSpec): readonly string[] {
   if (spec.type === 'file') return spec.paths;
-  if (spec.type === 'etcdv3') return spec.endpoints;
+  if (spec.type === 'etcdv3') return spec.endpoints.map(withoutUserinfo);
   if (!('nodes' in spec)) return ['the environment'];
-  return spec.nodes.map((node) => node.replace(/\/\/[^@/]*@/, '//'));
+  return spec.nodes.map(withoutUserinfo);
 }

@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import type { Login } from '../../../client/index.js';
 import { ConfetdError, messageOf } from '../../../lib/index.js';
 import { type Clock, withDeadline } from '../../../lib/io/index.js';
-import { byteText } from '../../../lib/text/index.js';
+import { byteText, withoutUserinfo } from '../../../lib/text/index.js';
 import {
   basicAuthorization,
   encodePath,
@@ -73,7 +73,7 @@ export class ConsulStore implements KeyStore {
     const { nodes, scheme, timing } = spec;
     this.#spec = spec;
     this.#clock = clock;
-    this.nodes = nodes.join(', ');
+    this.nodes = nodes.map(withoutUserinfo).join(', ');
     this.#http = new HttpNodes(nodes, {
       scheme,
       clock,

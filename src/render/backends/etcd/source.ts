@@ -1,6 +1,7 @@
 import type { Login } from '../../../client/index.js';
 import { ConfetdError, messageOf, RESERVED_DIRECTORY } from '../../../lib/index.js';
 import { type Log, sleep, unlessAborted, withDeadline } from '../../../lib/io/index.js';
+import { withoutUserinfo } from '../../../lib/text/index.js';
 import { HttpNodes, type HttpNodesOptions } from '../http-nodes.js';
 import { type PollPorts, retryDelayMs } from '../polling.js';
 import { RelistingSource, type RelistOptions } from '../relisting.js';
@@ -185,7 +186,7 @@ export class EtcdSource implements Source {
 
   /** The nodes as shown in messages, without passwords. */
   get #nodes(): string {
-    return this.#spec.endpoints.map((node) => node.replace(/\/\/[^@/]*@/, '//')).join(', ');
+    return this.#spec.endpoints.map(withoutUserinfo).join(', ');
   }
 
   #failure(reason: string, cause?: unknown): ConfetdError {

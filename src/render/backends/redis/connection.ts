@@ -1,7 +1,7 @@
 import { createClient, RESP_TYPES } from '@redis/client';
 import type { TlsOptions } from '../../../client/index.js';
 import { unlessAborted } from '../../../lib/io/index.js';
-import { bytesOf, byteText } from '../../../lib/text/index.js';
+import { bytesOf, byteText, withoutUserinfo } from '../../../lib/text/index.js';
 import { ChangeSignal } from '../change-signal.js';
 import type { RelistOptions } from '../relisting.js';
 import type { SourceTiming } from '../source.js';
@@ -63,7 +63,7 @@ export class RedisConnection {
       destroyClient(client);
       throw error;
     });
-    return new RedisConnection(node, client, database);
+    return new RedisConnection(withoutUserinfo(node), client, database);
   }
 
   /** Subscribes to the keyspace notifications for the patterns. Returns false if the server sends none. */

@@ -1,4 +1,5 @@
 import { messageOf } from '../../../lib/index.js';
+import { withoutUserinfo } from '../../../lib/text/index.js';
 import type { KeyStore, Listing } from '../relisting.js';
 import type { Subtree } from '../source.js';
 import { cleanKey } from '../subtree.js';
@@ -27,7 +28,7 @@ export class RedisStore implements KeyStore {
   constructor(spec: RedisSpec, tls?: TlsProvider) {
     this.#tls = tls;
     this.#spec = spec;
-    this.nodes = spec.nodes.join(', ');
+    this.nodes = spec.nodes.map(withoutUserinfo).join(', ');
   }
 
   get disconnects(): number {
@@ -109,7 +110,7 @@ export class RedisStore implements KeyStore {
       } catch (error) {
         if (signal.aborted) throw error;
         lastError = error;
-        failures.push(`${node}: ${describeError(error)}`);
+        failures.push(`${withoutUserinfo(node)}: ${describeError(error)}`);
         this.#current = (this.#current + 1) % nodes.length;
       }
     }

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { isRecord } from '../../../lib/text/index.js';
+import { isRecord, withoutUserinfo } from '../../../lib/text/index.js';
 import { flatten } from '../flatten.js';
 import { encodePath, HttpNodes, lenient, type NodeResponse, parseBody } from '../http-nodes.js';
 import type { KeyStore, Listing, Version } from '../relisting.js';
@@ -66,7 +66,7 @@ export class VaultStore implements KeyStore {
   constructor(spec: VaultSpec, ports: VaultPorts, tls?: TlsProvider) {
     const { nodes, timing } = spec;
     const { clock } = ports;
-    this.nodes = nodes.join(', ');
+    this.nodes = nodes.map(withoutUserinfo).join(', ');
     this.#http = new HttpNodes(nodes, { scheme: 'https', clock, tls, dialTimeoutMs: timing?.dialTimeoutMs });
     this.#session = new VaultSession(this.#http, spec, ports);
   }

@@ -111,6 +111,6 @@ function sortByLength(
     })
     .sort((a, b) => a.length - b.length)
     .map(({ item }) => item);
-  if (language === 'go') (list as Value[]).splice(0, list.length, ...sorted);
+  if (language === 'go') Object.assign(list, sorted);
   return sorted;
 }

@@ -223,6 +223,11 @@ describe('data', () => {
     expect(() => go('parseBool', 'yes')).toThrow('invalid syntax');
     expect(() => go('sortByLength', [1])).toThrow('a list of texts');
   });
+  test('sortByLength sorts a list with more items than a call can have arguments, in place as in confd', () => {
+    const list = ['aa', ...Array.from({ length: 200_000 }, () => 'b')];
+    go('sortByLength', list);
+    expect(list.at(-1)).toBe('aa');
+  });
   test('reverse doesn’t modify its argument', () => {
     const list = [1, 2];
     go('reverse', list);
