@@ -513,15 +513,15 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"revision","number":3,"type":"int64"},
     {"name":"limit","number":4,"type":"int64"},
     {"name":"serializable","number":5,"type":"bool"},
-    {"name":"next","number":6,"type":"message","typeName":"confetdpb.ChangePlace"},
+    {"name":"next","number":6,"type":"message","typeName":"confetdpb.ChangeCursor"},
   ],
   "confetdpb.ChangesResponse": [
     {"name":"header","number":1,"type":"message","typeName":"etcdserverpb.ResponseHeader"},
     {"name":"changes","number":2,"type":"message","typeName":"confetdpb.KeyChange","repeated":true},
-    {"name":"next","number":3,"type":"message","typeName":"confetdpb.ChangePlace"},
+    {"name":"next","number":3,"type":"message","typeName":"confetdpb.ChangeCursor"},
     {"name":"compact_revision","jsonName":"compactRevision","number":4,"type":"int64"},
   ],
-  "confetdpb.ChangePlace": [
+  "confetdpb.ChangeCursor": [
     {"name":"revision","number":1,"type":"int64"},
     {"name":"sub","number":2,"type":"int64"},
   ],

@@ -26,7 +26,7 @@ export interface ChangesRequest {
   /** Read from this member's state, without confirming with the leader that it is current. */
   serializable: boolean;
   /** The `next` of the previous response, to continue after it. `revision` is ignored then. */
-  next: ChangePlace | undefined;
+  next: ChangeCursor | undefined;
 }
 
 export interface ChangesResponse {
@@ -37,13 +37,13 @@ export interface ChangesResponse {
   changes: KeyChange[];
   /** Where to continue; absent: there are no more changes. */
   next:
-    | ChangePlace
+    | ChangeCursor
     | undefined;
   /** Changes up to this revision were compacted; 0: none were. */
   compactRevision: number;
 }
 
-export interface ChangePlace {
+export interface ChangeCursor {
   revision: number;
   /** The position within the revision. */
   sub: number;
@@ -116,7 +116,7 @@ export const ChangesRequest: MessageFns<ChangesRequest> = {
       writer.uint32(40).bool(message.serializable);
     }
     if (message.next !== undefined) {
-      ChangePlace.encode(message.next, writer.uint32(50).fork()).join();
+      ChangeCursor.encode(message.next, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -167,7 +167,7 @@ export const ChangesRequest: MessageFns<ChangesRequest> = {
           case 6: {
             if (tag !== 50) throw wrongWireType(tag);
 
-            message.next = ChangePlace.decode(reader, reader.uint32());
+            message.next = ChangeCursor.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -191,7 +191,7 @@ export const ChangesRequest: MessageFns<ChangesRequest> = {
     message.limit = object.limit ?? 0;
     message.serializable = object.serializable ?? false;
     message.next = (object.next !== undefined && object.next !== null)
-      ? ChangePlace.fromPartial(object.next)
+      ? ChangeCursor.fromPartial(object.next)
       : undefined;
     return message;
   },
@@ -210,7 +210,7 @@ export const ChangesResponse: MessageFns<ChangesResponse> = {
       KeyChange.encode(v!, writer.uint32(18).fork()).join();
     }
     if (message.next !== undefined) {
-      ChangePlace.encode(message.next, writer.uint32(26).fork()).join();
+      ChangeCursor.encode(message.next, writer.uint32(26).fork()).join();
     }
     if (message.compactRevision !== 0) {
       writer.uint32(32).int64(message.compactRevision);
@@ -246,7 +246,7 @@ export const ChangesResponse: MessageFns<ChangesResponse> = {
           case 3: {
             if (tag !== 26) throw wrongWireType(tag);
 
-            message.next = ChangePlace.decode(reader, reader.uint32());
+            message.next = ChangeCursor.decode(reader, reader.uint32());
             continue;
           }
           case 4: {
@@ -275,19 +275,19 @@ export const ChangesResponse: MessageFns<ChangesResponse> = {
       : undefined;
     message.changes = object.changes?.map((e) => KeyChange.fromPartial(e)) || [];
     message.next = (object.next !== undefined && object.next !== null)
-      ? ChangePlace.fromPartial(object.next)
+      ? ChangeCursor.fromPartial(object.next)
       : undefined;
     message.compactRevision = object.compactRevision ?? 0;
     return message;
   },
 };
 
-function createBaseChangePlace(): ChangePlace {
+function createBaseChangeCursor(): ChangeCursor {
   return { revision: 0, sub: 0 };
 }
 
-export const ChangePlace: MessageFns<ChangePlace> = {
-  encode(message: ChangePlace, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const ChangeCursor: MessageFns<ChangeCursor> = {
+  encode(message: ChangeCursor, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.revision !== 0) {
       writer.uint32(8).int64(message.revision);
     }
@@ -297,7 +297,7 @@ export const ChangePlace: MessageFns<ChangePlace> = {
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): ChangePlace {
+  decode(input: BinaryReader | Uint8Array, length?: number): ChangeCursor {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = reader.depth;
     if (previousRecursionDepth >= 100) {
@@ -306,7 +306,7 @@ export const ChangePlace: MessageFns<ChangePlace> = {
     reader.depth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseChangePlace();
+      const message = createBaseChangeCursor();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -332,11 +332,11 @@ export const ChangePlace: MessageFns<ChangePlace> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<ChangePlace>, I>>(base?: I): ChangePlace {
-    return ChangePlace.fromPartial(base ?? ({} as any));
+  create<I extends Exact<DeepPartial<ChangeCursor>, I>>(base?: I): ChangeCursor {
+    return ChangeCursor.fromPartial(base ?? ({} as any));
   },
-  fromPartial<I extends Exact<DeepPartial<ChangePlace>, I>>(object: I): ChangePlace {
-    const message = createBaseChangePlace();
+  fromPartial<I extends Exact<DeepPartial<ChangeCursor>, I>>(object: I): ChangeCursor {
+    const message = createBaseChangeCursor();
     message.revision = object.revision ?? 0;
     message.sub = object.sub ?? 0;
     return message;

@@ -30,7 +30,8 @@ export const protobufFileName = "peer.proto";
 
 /** The protocol between members, on their peer ports. Field numbers are never reused. */
 
-export enum Refusal {
+/** Whether the callee admits the caller, or why not. */
+export enum HandshakeResult {
   ADMITTED = 0,
   OTHER_CLUSTER = 1,
   /** REMOVED - The caller was removed from the cluster: it must stop. */
@@ -82,7 +83,7 @@ export interface Hello {
 }
 
 export interface Welcome {
-  refusal: Refusal;
+  handshake: HandshakeResult;
   /** The callee's identity. */
   hello:
     | Hello
@@ -102,7 +103,7 @@ export interface MessageBatch {
 }
 
 /** The first part holds hello, `to` and the SNAP message; all others data; the last one the digest. */
-export interface SnapshotPart {
+export interface SnapshotChunk {
   hello: Hello | undefined;
   to: bigint;
   message: Message | undefined;
@@ -111,8 +112,8 @@ export interface SnapshotPart {
   digest: Buffer;
 }
 
-export interface SnapshotReceipt {
-  refusal: Refusal;
+export interface SnapshotResponse {
+  handshake: HandshakeResult;
 }
 
 export interface PeerRequest {
@@ -132,7 +133,7 @@ export interface PeerRequest {
 }
 
 export interface PeerResponse {
-  refusal: Refusal;
+  handshake: HandshakeResult;
   /** The request failed; code and message are a ConfetdError's. */
   error: PeerError | undefined;
   kind:
@@ -341,13 +342,13 @@ export const Hello: MessageFns<Hello> = {
 };
 
 function createBaseWelcome(): Welcome {
-  return { refusal: 0, hello: undefined, ticket: "" };
+  return { handshake: 0, hello: undefined, ticket: "" };
 }
 
 export const Welcome: MessageFns<Welcome> = {
   encode(message: Welcome, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.refusal !== 0) {
-      writer.uint32(8).int32(message.refusal);
+    if (message.handshake !== 0) {
+      writer.uint32(8).int32(message.handshake);
     }
     if (message.hello !== undefined) {
       Hello.encode(message.hello, writer.uint32(18).fork()).join();
@@ -374,7 +375,7 @@ export const Welcome: MessageFns<Welcome> = {
           case 1: {
             if (tag !== 8) throw wrongWireType(tag);
 
-            message.refusal = reader.int32() as any;
+            message.handshake = reader.int32() as any;
             continue;
           }
           case 2: {
@@ -404,7 +405,7 @@ export const Welcome: MessageFns<Welcome> = {
   },
   fromPartial<I extends Exact<DeepPartial<Welcome>, I>>(object: I): Welcome {
     const message = createBaseWelcome();
-    message.refusal = object.refusal ?? 0;
+    message.handshake = object.handshake ?? 0;
     message.hello = (object.hello !== undefined && object.hello !== null) ? Hello.fromPartial(object.hello) : undefined;
     message.ticket = object.ticket ?? "";
     return message;
@@ -482,12 +483,12 @@ export const MessageBatch: MessageFns<MessageBatch> = {
   },
 };
 
-function createBaseSnapshotPart(): SnapshotPart {
+function createBaseSnapshotChunk(): SnapshotChunk {
   return { hello: undefined, to: 0n, message: undefined, data: EMPTY, digest: EMPTY };
 }
 
-export const SnapshotPart: MessageFns<SnapshotPart> = {
-  encode(message: SnapshotPart, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const SnapshotChunk: MessageFns<SnapshotChunk> = {
+  encode(message: SnapshotChunk, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.hello !== undefined) {
       Hello.encode(message.hello, writer.uint32(10).fork()).join();
     }
@@ -506,7 +507,7 @@ export const SnapshotPart: MessageFns<SnapshotPart> = {
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): SnapshotPart {
+  decode(input: BinaryReader | Uint8Array, length?: number): SnapshotChunk {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = reader.depth;
     if (previousRecursionDepth >= 100) {
@@ -515,7 +516,7 @@ export const SnapshotPart: MessageFns<SnapshotPart> = {
     reader.depth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseSnapshotPart();
+      const message = createBaseSnapshotChunk();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -559,11 +560,11 @@ export const SnapshotPart: MessageFns<SnapshotPart> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SnapshotPart>, I>>(base?: I): SnapshotPart {
-    return SnapshotPart.fromPartial(base ?? ({} as any));
+  create<I extends Exact<DeepPartial<SnapshotChunk>, I>>(base?: I): SnapshotChunk {
+    return SnapshotChunk.fromPartial(base ?? ({} as any));
   },
-  fromPartial<I extends Exact<DeepPartial<SnapshotPart>, I>>(object: I): SnapshotPart {
-    const message = createBaseSnapshotPart();
+  fromPartial<I extends Exact<DeepPartial<SnapshotChunk>, I>>(object: I): SnapshotChunk {
+    const message = createBaseSnapshotChunk();
     message.hello = (object.hello !== undefined && object.hello !== null) ? Hello.fromPartial(object.hello) : undefined;
     message.to = (object.to !== undefined && object.to !== null) ? BigInt(object.to) : 0n;
     message.message = (object.message !== undefined && object.message !== null)
@@ -575,19 +576,19 @@ export const SnapshotPart: MessageFns<SnapshotPart> = {
   },
 };
 
-function createBaseSnapshotReceipt(): SnapshotReceipt {
-  return { refusal: 0 };
+function createBaseSnapshotResponse(): SnapshotResponse {
+  return { handshake: 0 };
 }
 
-export const SnapshotReceipt: MessageFns<SnapshotReceipt> = {
-  encode(message: SnapshotReceipt, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.refusal !== 0) {
-      writer.uint32(8).int32(message.refusal);
+export const SnapshotResponse: MessageFns<SnapshotResponse> = {
+  encode(message: SnapshotResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.handshake !== 0) {
+      writer.uint32(8).int32(message.handshake);
     }
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): SnapshotReceipt {
+  decode(input: BinaryReader | Uint8Array, length?: number): SnapshotResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = reader.depth;
     if (previousRecursionDepth >= 100) {
@@ -596,14 +597,14 @@ export const SnapshotReceipt: MessageFns<SnapshotReceipt> = {
     reader.depth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseSnapshotReceipt();
+      const message = createBaseSnapshotResponse();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
           case 1: {
             if (tag !== 8) throw wrongWireType(tag);
 
-            message.refusal = reader.int32() as any;
+            message.handshake = reader.int32() as any;
             continue;
           }
         }
@@ -616,12 +617,12 @@ export const SnapshotReceipt: MessageFns<SnapshotReceipt> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<SnapshotReceipt>, I>>(base?: I): SnapshotReceipt {
-    return SnapshotReceipt.fromPartial(base ?? ({} as any));
+  create<I extends Exact<DeepPartial<SnapshotResponse>, I>>(base?: I): SnapshotResponse {
+    return SnapshotResponse.fromPartial(base ?? ({} as any));
   },
-  fromPartial<I extends Exact<DeepPartial<SnapshotReceipt>, I>>(object: I): SnapshotReceipt {
-    const message = createBaseSnapshotReceipt();
-    message.refusal = object.refusal ?? 0;
+  fromPartial<I extends Exact<DeepPartial<SnapshotResponse>, I>>(object: I): SnapshotResponse {
+    const message = createBaseSnapshotResponse();
+    message.handshake = object.handshake ?? 0;
     return message;
   },
 };
@@ -782,13 +783,13 @@ export const PeerRequest: MessageFns<PeerRequest> = {
 };
 
 function createBasePeerResponse(): PeerResponse {
-  return { refusal: 0, error: undefined, kind: undefined };
+  return { handshake: 0, error: undefined, kind: undefined };
 }
 
 export const PeerResponse: MessageFns<PeerResponse> = {
   encode(message: PeerResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.refusal !== 0) {
-      writer.uint32(8).int32(message.refusal);
+    if (message.handshake !== 0) {
+      writer.uint32(8).int32(message.handshake);
     }
     if (message.error !== undefined) {
       PeerError.encode(message.error, writer.uint32(18).fork()).join();
@@ -829,7 +830,7 @@ export const PeerResponse: MessageFns<PeerResponse> = {
           case 1: {
             if (tag !== 8) throw wrongWireType(tag);
 
-            message.refusal = reader.int32() as any;
+            message.handshake = reader.int32() as any;
             continue;
           }
           case 2: {
@@ -883,7 +884,7 @@ export const PeerResponse: MessageFns<PeerResponse> = {
   },
   fromPartial<I extends Exact<DeepPartial<PeerResponse>, I>>(object: I): PeerResponse {
     const message = createBasePeerResponse();
-    message.refusal = object.refusal ?? 0;
+    message.handshake = object.handshake ?? 0;
     message.error = (object.error !== undefined && object.error !== null)
       ? PeerError.fromPartial(object.error)
       : undefined;
@@ -1300,10 +1301,10 @@ export const PeerService = {
     path: "/peerpb.Peer/InstallSnapshot" as const,
     requestStream: true as const,
     responseStream: false as const,
-    requestSerialize: (value: SnapshotPart): Buffer => SnapshotPart.encode(value).finish(),
-    requestDeserialize: (value: Buffer): SnapshotPart => SnapshotPart.decode(new BinaryReader(value, true)),
-    responseSerialize: (value: SnapshotReceipt): Buffer => SnapshotReceipt.encode(value).finish(),
-    responseDeserialize: (value: Buffer): SnapshotReceipt => SnapshotReceipt.decode(value),
+    requestSerialize: (value: SnapshotChunk): Buffer => SnapshotChunk.encode(value).finish(),
+    requestDeserialize: (value: Buffer): SnapshotChunk => SnapshotChunk.decode(new BinaryReader(value, true)),
+    responseSerialize: (value: SnapshotResponse): Buffer => SnapshotResponse.encode(value).finish(),
+    responseDeserialize: (value: Buffer): SnapshotResponse => SnapshotResponse.decode(value),
   },
   /** All unary requests. */
   call: {
@@ -1325,7 +1326,7 @@ export interface PeerServer extends UntypedServiceImplementation {
    */
   messages: handleBidiStreamingCall<MessageBatch, Welcome>;
   /** The state of the leader, for a member whose log is too far behind. */
-  installSnapshot: handleClientStreamingCall<SnapshotPart, SnapshotReceipt>;
+  installSnapshot: handleClientStreamingCall<SnapshotChunk, SnapshotResponse>;
   /** All unary requests. */
   call: handleUnaryCall<PeerRequest, PeerResponse>;
 }

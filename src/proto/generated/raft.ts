@@ -100,7 +100,7 @@ export interface Message {
   rejectHint: number;
   context: Buffer;
   /** An append without entries that only announces a new commit index: the follower needn't acknowledge it. */
-  unanswered: boolean;
+  commitOnly: boolean;
 }
 
 function createBaseEntry(): Entry {
@@ -579,7 +579,7 @@ function createBaseMessage(): Message {
     reject: false,
     rejectHint: 0,
     context: EMPTY,
-    unanswered: false,
+    commitOnly: false,
   };
 }
 
@@ -621,8 +621,8 @@ export const Message: MessageFns<Message> = {
     if (message.context.length !== 0) {
       writer.uint32(98).bytes(message.context);
     }
-    if (message.unanswered !== false) {
-      writer.uint32(104).bool(message.unanswered);
+    if (message.commitOnly !== false) {
+      writer.uint32(104).bool(message.commitOnly);
     }
     return writer;
   },
@@ -715,7 +715,7 @@ export const Message: MessageFns<Message> = {
           case 13: {
             if (tag !== 104) throw wrongWireType(tag);
 
-            message.unanswered = reader.bool();
+            message.commitOnly = reader.bool();
             continue;
           }
         }
@@ -747,7 +747,7 @@ export const Message: MessageFns<Message> = {
     message.reject = object.reject ?? false;
     message.rejectHint = object.rejectHint ?? 0;
     message.context = object.context ?? EMPTY;
-    message.unanswered = object.unanswered ?? false;
+    message.commitOnly = object.commitOnly ?? false;
     return message;
   },
 };

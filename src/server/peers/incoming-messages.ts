@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
-import { type Hello, MessageBatch, Refusal, type Welcome } from '../../proto/generated/peer.js';
+import { HandshakeResult, type Hello, MessageBatch, type Welcome } from '../../proto/generated/peer.js';
 import { type Message, MessageType } from '../../proto/generated/raft.js';
 import { MessageReader } from '../../proto/index.js';
 import type { PeerHost, PeerLimits, PeerTraffic } from '../../store/transport/index.js';
@@ -27,7 +27,7 @@ export interface AdmittedPeer {
 }
 
 /** Checks the hello of a peer and the member ID that it wants to reach. */
-export type Admit = (hello: Hello | undefined, to: bigint) => Promise<AdmittedPeer | Refusal>;
+export type Admit = (hello: Hello | undefined, to: bigint) => Promise<AdmittedPeer | HandshakeResult>;
 
 /** A listener for the streams of admitted peers. */
 export interface StreamTracker {
@@ -130,10 +130,14 @@ export class IncomingMessages implements StreamHandler<Buffer> {
     if (this.#isClosed) return;
     if (typeof admitted === 'object') {
       this.#peer = admitted;
-      this.#call.send({ refusal: Refusal.ADMITTED, hello: admitted.host.hello, ticket: this.ticket });
+      this.#call.send({
+        handshake: HandshakeResult.ADMITTED,
+        hello: admitted.host.hello,
+        ticket: this.ticket,
+      });
       this.#tracker.onStreamOpened(this, admitted.hello);
     } else {
-      this.#call.send({ refusal: admitted, hello: undefined, ticket: '' });
+      this.#call.send({ handshake: admitted, hello: undefined, ticket: '' });
       this.end();
     }
   }

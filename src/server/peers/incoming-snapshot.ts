@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import type { Timer } from '../../lib/io/index.js';
-import { Refusal, type SnapshotPart, type SnapshotReceipt } from '../../proto/generated/peer.js';
+import { HandshakeResult, type SnapshotChunk, type SnapshotResponse } from '../../proto/generated/peer.js';
 import { MessageType } from '../../proto/generated/raft.js';
 import type { PeerStats } from '../../store/transport/index.js';
 import { snapshotChunks } from '../../store/transport/index.js';
@@ -10,10 +10,10 @@ import { Status } from '../grpc/status.js';
 import type { Admit, PeerServerDeps } from './incoming-messages.js';
 
 /** Receives a snapshot from the leader. */
-export class IncomingSnapshot implements StreamHandler<SnapshotPart> {
+export class IncomingSnapshot implements StreamHandler<SnapshotChunk> {
   /** Resolves when this member has stored or discarded the snapshot. */
   readonly ended: Promise<void>;
-  readonly #call: StreamCall<SnapshotReceipt>;
+  readonly #call: StreamCall<SnapshotResponse>;
   readonly #deps: PeerServerDeps;
   /**
    * Requests the next part when the previous one has been read, so that flow control limits how far the peer is ahead.
@@ -24,7 +24,7 @@ export class IncomingSnapshot implements StreamHandler<SnapshotPart> {
 
   /** `begin` resolves when this transfer may replace an earlier one. */
   constructor(
-    call: StreamCall<SnapshotReceipt>,
+    call: StreamCall<SnapshotResponse>,
     deps: PeerServerDeps,
     admit: Admit,
     begin: (transfer: IncomingSnapshot) => Promise<void>,
@@ -36,7 +36,7 @@ export class IncomingSnapshot implements StreamHandler<SnapshotPart> {
     this.ended = this.#receive(admit, begin);
   }
 
-  onMessage(part: SnapshotPart): void {
+  onMessage(part: SnapshotChunk): void {
     this.#stallTimer?.cancel();
     this.#call.pause();
     this.#parts.push(part);
@@ -74,11 +74,11 @@ export class IncomingSnapshot implements StreamHandler<SnapshotPart> {
   }
 
   async #receive(admit: Admit, begin: (transfer: IncomingSnapshot) => Promise<void>): Promise<void> {
-    const parts: AsyncIterableIterator<SnapshotPart> = this.#parts[Symbol.asyncIterator]();
+    const parts: AsyncIterableIterator<SnapshotChunk> = this.#parts[Symbol.asyncIterator]();
     try {
       const first = await parts.next();
       if (first.done === true) throw new ConfetdError('invalid_argument', 'an empty snapshot');
-      const { hello, to, message }: SnapshotPart = first.value;
+      const { hello, to, message }: SnapshotChunk = first.value;
       const admitted = await admit(hello, to);
       if (typeof admitted === 'object') {
         const from = admitted.hello.memberId;
@@ -88,7 +88,7 @@ export class IncomingSnapshot implements StreamHandler<SnapshotPart> {
         this.#stats = this.#deps.traffic.forPeer(from);
         await admitted.host.receiveSnapshot(message, snapshotChunks(parts));
       }
-      this.#call.send({ refusal: typeof admitted === 'object' ? Refusal.ADMITTED : admitted });
+      this.#call.send({ handshake: typeof admitted === 'object' ? HandshakeResult.ADMITTED : admitted });
       this.#call.end();
     } catch (error) {
       const details = `a snapshot was rejected: ${messageOf(error)}`;

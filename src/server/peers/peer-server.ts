@@ -2,12 +2,12 @@ import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { withTimeout } from '../../lib/io/index.js';
 import {
+  HandshakeResult,
   type Hello,
   type PeerRequest,
   type PeerResponse,
   PeerService,
-  Refusal,
-  type SnapshotReceipt,
+  type SnapshotResponse,
   type Welcome,
 } from '../../proto/generated/peer.js';
 import type { IncomingPeerListener, IncomingPeers, PeerHost } from '../../store/transport/index.js';
@@ -53,7 +53,7 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
     this.#deps = deps;
     const handlers = {
       messages: (call: StreamCall<Welcome>) => new IncomingMessages(call, deps, this.#admit, this),
-      installSnapshot: (call: StreamCall<SnapshotReceipt>) =>
+      installSnapshot: (call: StreamCall<SnapshotResponse>) =>
         new IncomingSnapshot(call, deps, this.#admit, this.#replaceTransfer),
       call: (request: PeerRequest) => this.#handleCall(request),
     };
@@ -135,11 +135,11 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
 
   readonly #admit: Admit = async (hello, to) => {
     const host = this.#host;
-    if (host === undefined) return Refusal.STARTING;
-    if (hello === undefined) return Refusal.OTHER_PROTOCOL;
-    if (to !== 0n && to !== host.hello.memberId) return Refusal.OTHER_MEMBER;
-    const refusal = await host.admit(hello);
-    return refusal === Refusal.ADMITTED ? { host, hello } : refusal;
+    if (host === undefined) return HandshakeResult.STARTING;
+    if (hello === undefined) return HandshakeResult.OTHER_PROTOCOL;
+    if (to !== 0n && to !== host.hello.memberId) return HandshakeResult.OTHER_MEMBER;
+    const handshake = await host.admit(hello);
+    return handshake === HandshakeResult.ADMITTED ? { host, hello } : handshake;
   };
 
   /** The newer state supersedes the older one, and a leader that starts again has abandoned its first transfer. */
@@ -156,9 +156,9 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
     const admitted = await this.#admit(request.hello, request.to);
     if (typeof admitted === 'object') return await admitted.host.handleCall(request);
     const message =
-      admitted === Refusal.STARTING
+      admitted === HandshakeResult.STARTING
         ? 'the member is starting'
         : `the member rejected the request: ${rejectionName(admitted)}`;
-    return { refusal: admitted, error: { code: 'unavailable', message }, kind: undefined };
+    return { handshake: admitted, error: { code: 'unavailable', message }, kind: undefined };
   }
 }

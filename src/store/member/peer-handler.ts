@@ -2,10 +2,10 @@ import { ConfetdError, codeOf, etcdError, messageOf, unreachable } from '../../l
 import type { Log } from '../../lib/io/index.js';
 import {
   type Description,
+  HandshakeResult,
   type Hello,
   type PeerRequest,
   type PeerResponse,
-  Refusal,
 } from '../../proto/generated/peer.js';
 import type { Message } from '../../proto/generated/raft.js';
 import { formatId, isStarted, type RaftCluster, samePeerUrls } from '../cluster/index.js';
@@ -59,7 +59,7 @@ export class PeerHandler implements PeerHost {
     return this.#deps.admission.hello;
   }
 
-  async admit(hello: Hello): Promise<Refusal> {
+  async admit(hello: Hello): Promise<HandshakeResult> {
     try {
       return await this.#deps.admission.admit(hello);
     } catch (error) {
@@ -70,18 +70,18 @@ export class PeerHandler implements PeerHost {
           { peer: this.memberName(hello.memberId) },
           `could not record a peer: ${messageOf(error)}`,
         );
-      return Refusal.STARTING;
+      return HandshakeResult.STARTING;
     }
   }
 
-  onRejected(by: bigint, refusal: Refusal): void {
+  onRejected(by: bigint, handshake: HandshakeResult): void {
     const { hello, log } = this.#deps;
-    const reason = fatalRejectionError(refusal, hello.memberId, by);
+    const reason = fatalRejectionError(handshake, hello.memberId, by);
     if (reason !== undefined) this.#deps.halt.trigger(reason);
-    else if (refusal !== Refusal.STARTING) {
+    else if (handshake !== HandshakeResult.STARTING) {
       log.warn(
-        { peer: this.memberName(by), reason: Refusal[refusal] },
-        REJECTION_MESSAGES[refusal] ?? 'a peer rejects this member',
+        { peer: this.memberName(by), reason: HandshakeResult[handshake] },
+        REJECTION_MESSAGES[handshake] ?? 'a peer rejects this member',
       );
     }
   }
@@ -118,10 +118,10 @@ export class PeerHandler implements PeerHost {
       // All other requests come from admitted peers, which a single-member cluster doesn't have.
       if (request.kind?.$case === 'describe' && this.#deps.cluster.isSingleMember())
         return SINGLE_MEMBER_RESPONSE;
-      return { refusal: Refusal.ADMITTED, error: undefined, kind: await this.#dispatch(request) };
+      return { handshake: HandshakeResult.ADMITTED, error: undefined, kind: await this.#dispatch(request) };
     } catch (error) {
       const failure = { code: codeOf(error) ?? 'internal', message: messageOf(error) };
-      return { refusal: Refusal.ADMITTED, error: failure, kind: undefined };
+      return { handshake: HandshakeResult.ADMITTED, error: failure, kind: undefined };
     }
   }
 
@@ -185,20 +185,22 @@ export class PeerHandler implements PeerHost {
 
 /** A bootstrapping peer recognizes a single-member cluster by this error code. */
 const SINGLE_MEMBER_RESPONSE: PeerResponse = {
-  refusal: Refusal.ALONE,
+  handshake: HandshakeResult.ALONE,
   error: { code: 'failed_precondition', message: 'this member has no peers' },
   kind: undefined,
 };
 
-const REJECTION_MESSAGES: Readonly<Partial<Record<Refusal, string>>> = {
-  [Refusal.ALONE]: 'a peer is a cluster of its own: compare `confetctl member list` here and there',
-  [Refusal.UNKNOWN_MEMBER]:
+const REJECTION_MESSAGES: Readonly<Partial<Record<HandshakeResult, string>>> = {
+  [HandshakeResult.ALONE]: 'a peer is a cluster of its own: compare `confetctl member list` here and there',
+  [HandshakeResult.UNKNOWN_MEMBER]:
     'a peer does not know this member yet. If it stays so, that peer is too far behind: remove it and add it again',
-  [Refusal.OTHER_CLUSTER]:
+  [HandshakeResult.OTHER_CLUSTER]:
     'a peer belongs to another cluster: compare --initial-cluster and --initial-cluster-token of both',
-  [Refusal.OTHER_MEMBER]: 'another member listens on a peer URL: compare the peer URLs in `member list`',
-  [Refusal.OTHER_PROTOCOL]: 'a peer runs an older confetd that does not understand this one: upgrade it',
-  [Refusal.OLDER_VERSION]:
+  [HandshakeResult.OTHER_MEMBER]:
+    'another member listens on a peer URL: compare the peer URLs in `member list`',
+  [HandshakeResult.OTHER_PROTOCOL]:
+    'a peer runs an older confetd that does not understand this one: upgrade it',
+  [HandshakeResult.OLDER_VERSION]:
     'a peer runs a newer confetd, whose log this version cannot apply: upgrade this member',
 };
 
@@ -206,18 +208,18 @@ const DUPLICATE_MESSAGE =
   'another daemon has called with the identity of this member and was rejected: its data directory is a copy of the one here, as on a cloned host; stop it there, and give it an empty --data-dir';
 
 /** Returns the error with which member `id` must halt because member `by` rejects it, or undefined if it may retry. */
-function fatalRejectionError(refusal: Refusal, id: bigint, by: bigint): ConfetdError | undefined {
+function fatalRejectionError(handshake: HandshakeResult, id: bigint, by: bigint): ConfetdError | undefined {
   const [self, peer] = [formatId(id), formatId(by)];
-  if (refusal === Refusal.REMOVED) return removedError(id);
-  if (refusal === Refusal.OLDER_COPY)
+  if (handshake === HandshakeResult.REMOVED) return removedError(id);
+  if (handshake === HandshakeResult.OLDER_COPY)
     return staleDirectoryError(id, `member ${peer} has seen a later start of it`);
-  if (refusal === Refusal.OTHER_INSTANCE) {
+  if (handshake === HandshakeResult.OTHER_INSTANCE) {
     return new ConfetdError(
       'data_dir',
       `member ${peer} knows this member (${self}) with another data directory: what it has voted for and acknowledged there is missing here, and continuing could lose data. Restore the previous data directory; or ${replacementAdvice(id)}`,
     );
   }
-  if (refusal === Refusal.DUPLICATE) {
+  if (handshake === HandshakeResult.DUPLICATE) {
     return new ConfetdError(
       'data_dir',
       `another daemon has this identity (member ${self}) and is connected to member ${peer}: the data directory here is a copy of that one's, as on a cloned host. Start here with an empty --data-dir; to make this host a further member, \`confetctl member add\` it first and add --initial-cluster-state existing`,

@@ -9,7 +9,7 @@ export function onAppend(raft: RaftState, message: Message): void {
   const { index: previous, logTerm, entries } = message;
   if (previous < log.committed) {
     // An outdated message: the leader has all entries that are committed here.
-    if (!message.unanswered) raft.acknowledge(message.from, log.committed);
+    if (!message.commitOnly) raft.acknowledge(message.from, log.committed);
     return;
   }
   if (!log.matches(previous, logTerm)) {
@@ -32,7 +32,7 @@ export function onAppend(raft: RaftState, message: Message): void {
   const last = previous + entries.length;
   // Our log may differ after these entries, so the leader's commit index applies only up to the last of them.
   log.commitTo(Math.min(message.commit, last));
-  if (!message.unanswered) raft.acknowledge(message.from, last);
+  if (!message.commitOnly) raft.acknowledge(message.from, last);
 }
 
 export function onHeartbeat(raft: RaftState, message: Message): void {

@@ -24,7 +24,7 @@ export function createMessage(
     reject: false,
     rejectHint: 0,
     context: NO_BYTES,
-    unanswered: false,
+    commitOnly: false,
     ...fields,
   };
 }

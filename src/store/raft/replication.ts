@@ -50,7 +50,7 @@ export function sendAppend(raft: RaftState, progress: Progress, sendIfEmpty: boo
     entries,
     commit: log.committed,
     // The follower has confirmed its entries, or will. A lost confirmation is found by the next check after a heartbeat.
-    unanswered: entries.length === 0 && !sendIfEmpty && progress.state === 'replicate',
+    commitOnly: entries.length === 0 && !sendIfEmpty && progress.state === 'replicate',
   });
   progress.sent(previous + entries.length, payloadBytes(entries), log.committed);
   return true;

@@ -1,10 +1,10 @@
 import { backoffMs, messageOf } from '../../lib/index.js';
 import { type Log, type Random, sleep, type Timer } from '../../lib/io/index.js';
 import {
+  HandshakeResult,
   type Hello,
   type MessageBatch,
   PeerService,
-  Refusal,
   type Welcome,
 } from '../../proto/generated/peer.js';
 import type { Message } from '../../proto/generated/raft.js';
@@ -50,7 +50,7 @@ export class Link {
   #isDropping = false;
   #failures = 0;
   #lastLogged: string | undefined;
-  #lastRejection: Refusal | undefined;
+  #lastRejection: HandshakeResult | undefined;
   #closed = false;
   readonly #closing = new AbortController();
   /** Aborted to cut the current backoff short. */
@@ -267,5 +267,5 @@ export class Link {
 
 /** Whether the failure is normal while a cluster is starting. */
 function isStarting(failure: Error | undefined): boolean {
-  return failure instanceof HandshakeRejectedError && failure.reason === Refusal.STARTING;
+  return failure instanceof HandshakeRejectedError && failure.reason === HandshakeResult.STARTING;
 }

@@ -1,5 +1,5 @@
 import type { Delay } from '../../lib/io/index.js';
-import type { Hello, PeerRequest, PeerResponse, Refusal } from '../../proto/generated/peer.js';
+import type { HandshakeResult, Hello, PeerRequest, PeerResponse } from '../../proto/generated/peer.js';
 import type { Message } from '../../proto/generated/raft.js';
 
 /** Another member and its addresses. */
@@ -94,12 +94,12 @@ export interface PeerHost {
    * and with each call, before anything else is processed. Resolves only after the peer's identity has been stored
    * durably.
    */
-  admit(hello: Hello): Promise<Refusal>;
+  admit(hello: Hello): Promise<HandshakeResult>;
   /**
    * A peer has rejected this member's hello. The member stops if the reason is that its data directory can't be used;
    * otherwise the transport retries.
    */
-  onRejected(by: bigint, reason: Refusal): void;
+  onRejected(by: bigint, reason: HandshakeResult): void;
   /** Raft messages from an admitted peer, in the order of its stream. */
   receive(messages: readonly Message[]): void;
   /** Messages to this member may have been lost. */

@@ -7,12 +7,12 @@ import { NodeClock } from '../../../src/lib/node/clock.js';
 import { ClusterService } from '../../../src/proto/generated/etcd_rpc.js';
 import { MemberChange, MemberChange_Kind } from '../../../src/proto/generated/member.js';
 import {
+  HandshakeResult,
   Hello,
   MessageBatch,
   PeerRequest,
   PeerService,
-  Refusal,
-  SnapshotPart,
+  SnapshotChunk,
 } from '../../../src/proto/generated/peer.js';
 import { memberId } from '../../../src/store/cluster/identity.js';
 import { parseMembers } from '../../../src/store/cluster/initial-cluster.js';
@@ -44,12 +44,12 @@ async function callPeerPort({ peerUrl }: ClusterMember, fields: Partial<Hello>) 
     messages.request(MessageBatch.fromPartial({ hello }));
     const welcome = await messages.next();
     const snapshot = session.call(PeerService.installSnapshot);
-    snapshot.request(SnapshotPart.fromPartial({ hello }));
+    snapshot.request(SnapshotChunk.fromPartial({ hello }));
     const receipt = await snapshot.next();
     const changed = await call({ $case: 'changeMembers', value: change });
     return {
       described: await call({ $case: 'describe', value: { about: hello.memberId } }),
-      refusals: new Set([welcome, receipt, changed].map(({ refusal }) => Refusal[refusal])),
+      rejections: new Set([welcome, receipt, changed].map(({ handshake }) => HandshakeResult[handshake])),
     };
   } finally {
     session.destroy();
@@ -86,12 +86,12 @@ describe('a single-member cluster', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => 
   afterAll(() => cluster?.close());
 
   test('rejects all requests on its peer port', async () => {
-    const { described, refusals } = await callPeerPort(single, {
+    const { described, rejections } = await callPeerPort(single, {
       clusterId: await getClusterId(single),
       memberId: 7n,
     });
-    expect(described).toMatchObject({ refusal: Refusal.ALONE, kind: undefined });
-    expect(refusals).toEqual(new Set(['ALONE']));
+    expect(described).toMatchObject({ refusal: HandshakeResult.ALONE, kind: undefined });
+    expect(rejections).toEqual(new Set(['ALONE']));
     for (const path of ['/members', '/version', '/'])
       expect((await fetch(single.peerUrl + path)).status, path).toBe(403);
     expect(await listMembers(single)).toHaveLength(1);
@@ -136,14 +136,14 @@ describe('a cluster', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
     const leader = await cluster.leader();
     const clusterId = await getClusterId(leader);
     for (const id of [7n, 0n]) {
-      const { refusals } = await callPeerPort(leader, { clusterId, memberId: id });
-      expect(refusals).toEqual(new Set(['UNKNOWN_MEMBER']));
+      const { rejections } = await callPeerPort(leader, { clusterId, memberId: id });
+      expect(rejections).toEqual(new Set(['UNKNOWN_MEMBER']));
     }
     for (const [name, urls] of parseMembers(cluster.initialCluster)) {
       if (name === leader.name) continue;
       await leader.process?.printed(new RegExp(`"peer":"${name}".*"connected to a member`));
-      const { refusals } = await callPeerPort(leader, { clusterId, memberId: memberId(urls, 'known') });
-      expect(refusals).toEqual(new Set(['OTHER_INSTANCE']));
+      const { rejections } = await callPeerPort(leader, { clusterId, memberId: memberId(urls, 'known') });
+      expect(rejections).toEqual(new Set(['OTHER_INSTANCE']));
     }
     expect(await listMembers(leader)).toHaveLength(3);
   });

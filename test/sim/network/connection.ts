@@ -1,5 +1,5 @@
 import { type Backoff, backoffMs } from '../../../src/lib/backoff.js';
-import { Hello, MessageBatch, Refusal } from '../../../src/proto/generated/peer.js';
+import { HandshakeResult, Hello, MessageBatch } from '../../../src/proto/generated/peer.js';
 import type { Message } from '../../../src/proto/generated/raft.js';
 import type { Peer } from '../../../src/store/transport/types.js';
 import type { Endpoint } from './endpoint.js';
@@ -126,11 +126,11 @@ export class Connection {
     process.schedule(HANDSHAKE_MS, failed);
     const hello = Buffer.from(Hello.encode(host.hello).finish());
     const deliver = () =>
-      void target.admit({ hello: Hello.decode(hello), to: this.#id }).then((refusal) => {
+      void target.admit({ hello: Hello.decode(hello), to: this.#id }).then((handshake) => {
         const remoteHello = target.host === undefined ? undefined : Hello.encode(target.host.hello).finish();
         network.send(target, this.#from, () => {
           if (attempt === this.#attempt && !this.#closed)
-            void this.#onHandshakeResponse(target, refusal, remoteHello);
+            void this.#onHandshakeResponse(target, handshake, remoteHello);
         });
       });
     network.send(this.#from, target, deliver, { undeliverable: failed });
@@ -138,23 +138,23 @@ export class Connection {
 
   async #onHandshakeResponse(
     target: Endpoint,
-    refusal: Refusal,
+    handshake: HandshakeResult,
     remoteHello: Uint8Array | undefined,
   ): Promise<void> {
     const { host, process, network, machine } = this.#from;
     const attempt = ++this.#attempt;
     if (host === undefined) return;
-    if (refusal !== Refusal.ADMITTED || remoteHello === undefined) {
-      network.trace.add(machine, `rejected by ${target.machine}: ${Refusal[refusal]}`);
-      if (refusal !== Refusal.STARTING) host.onRejected(this.#id, refusal);
+    if (handshake !== HandshakeResult.ADMITTED || remoteHello === undefined) {
+      network.trace.add(machine, `rejected by ${target.machine}: ${HandshakeResult[handshake]}`);
+      if (handshake !== HandshakeResult.STARTING) host.onRejected(this.#id, handshake);
       this.#retry();
       return;
     }
     const hello = Hello.decode(remoteHello);
     const verdict = await host.admit(hello);
     if (attempt !== this.#attempt || this.#closed) return;
-    if (verdict !== Refusal.ADMITTED) {
-      network.trace.add(machine, `rejects ${target.machine}: ${Refusal[verdict]}`);
+    if (verdict !== HandshakeResult.ADMITTED) {
+      network.trace.add(machine, `rejects ${target.machine}: ${HandshakeResult[verdict]}`);
       this.#retry();
       return;
     }

@@ -1,5 +1,5 @@
 import { ConfetdError } from '../../../src/lib/errors.js';
-import { Hello, PeerRequest, PeerResponse, Refusal } from '../../../src/proto/generated/peer.js';
+import { HandshakeResult, Hello, PeerRequest, PeerResponse } from '../../../src/proto/generated/peer.js';
 import type { Message } from '../../../src/proto/generated/raft.js';
 import { MessageType } from '../../../src/proto/generated/raft.js';
 import type { Peer, PeerHost, PeerNetwork, Transport } from '../../../src/store/transport/types.js';
@@ -133,25 +133,26 @@ export class Endpoint implements PeerNetwork, Transport {
     const host = this.#host;
     if (host === undefined) return undefined;
     const request = PeerRequest.decode(bytes);
-    const refusal = request.kind?.$case === 'describe' ? Refusal.ADMITTED : await this.admit(request);
+    const handshake =
+      request.kind?.$case === 'describe' ? HandshakeResult.ADMITTED : await this.admit(request);
     const response: PeerResponse =
-      refusal === Refusal.ADMITTED
+      handshake === HandshakeResult.ADMITTED
         ? await host.handleCall(request)
-        : { refusal, error: rejectionError(refusal), kind: undefined };
+        : { handshake, error: rejectionError(handshake), kind: undefined };
     return Buffer.from(PeerResponse.encode(response).finish());
   }
 
   /** Whether this process admits a caller that wants to reach member `to` (0: any member). */
-  async admit({ hello, to }: { hello: Hello | undefined; to: bigint }): Promise<Refusal> {
+  async admit({ hello, to }: { hello: Hello | undefined; to: bigint }): Promise<HandshakeResult> {
     const host = this.#host;
-    if (host === undefined || hello === undefined) return Refusal.STARTING;
-    if (to !== 0n && to !== host.hello.memberId) return Refusal.OTHER_MEMBER;
+    if (host === undefined || hello === undefined) return HandshakeResult.STARTING;
+    if (to !== 0n && to !== host.hello.memberId) return HandshakeResult.OTHER_MEMBER;
     const remoteHello = Hello.decode(Hello.encode(hello).finish());
-    const refusal = await host.admit(remoteHello);
-    if (refusal !== Refusal.ADMITTED) return refusal;
+    const handshake = await host.admit(remoteHello);
+    if (handshake !== HandshakeResult.ADMITTED) return handshake;
     this.network.admitted(this, remoteHello);
     this.#addPeer(remoteHello);
-    return refusal;
+    return handshake;
   }
 
   /** Every admitted member can be sent responses, even if its addition hasn't been applied here yet. */
@@ -176,6 +177,6 @@ export class Endpoint implements PeerNetwork, Transport {
   }
 }
 
-function rejectionError(refusal: Refusal): { code: string; message: string } {
-  return { code: 'unavailable', message: `rejected by the peer: ${Refusal[refusal]}` };
+function rejectionError(handshake: HandshakeResult): { code: string; message: string } {
+  return { code: 'unavailable', message: `rejected by the peer: ${HandshakeResult[handshake]}` };
 }

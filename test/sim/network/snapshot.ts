@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { ConfetdError, messageOf } from '../../../src/lib/errors.js';
 import { type Clock, sleep, type Timer } from '../../../src/lib/io/clock.js';
-import { Refusal } from '../../../src/proto/generated/peer.js';
+import { HandshakeResult } from '../../../src/proto/generated/peer.js';
 import { Message } from '../../../src/proto/generated/raft.js';
 import type { Endpoint } from './endpoint.js';
 import { describeMessage, type Stream, unavailable } from './network.js';
@@ -95,8 +95,8 @@ async function receive(
   const message = Message.decode(bytes);
   const { host } = target;
   if (host === undefined || from.host === undefined) return false;
-  const refusal = await target.admit({ hello: from.host.hello, to: message.to });
-  if (refusal !== Refusal.ADMITTED) return false;
+  const handshake = await target.admit({ hello: from.host.hello, to: message.to });
+  if (handshake !== HandshakeResult.ADMITTED) return false;
   try {
     await host.receiveSnapshot(message, parts.read());
     return true;

@@ -1,4 +1,4 @@
-import { Refusal } from '../../../src/proto/generated/peer.js';
+import { HandshakeResult } from '../../../src/proto/generated/peer.js';
 import { type Entry, MessageType, type Snapshot } from '../../../src/proto/generated/raft.js';
 import { Membership } from '../../../src/store/raft/confchange.js';
 import { majority } from '../../../src/store/raft/quorum.js';
@@ -156,8 +156,8 @@ function admitEveryone(host: PeerHost): PeerHost {
       return host.hello;
     },
     memberName: (id) => host.memberName(id),
-    admit: () => Promise.resolve(Refusal.ADMITTED),
-    onRejected: (by, refusal) => host.onRejected(by, refusal),
+    admit: () => Promise.resolve(HandshakeResult.ADMITTED),
+    onRejected: (by, handshake) => host.onRejected(by, handshake),
     receive: (messages) => host.receive(messages),
     unreachable: (id) => host.unreachable(id),
     snapshotSent: (to, succeeded) => host.snapshotSent(to, succeeded),

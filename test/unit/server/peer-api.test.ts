@@ -6,7 +6,7 @@ import { json } from 'node:stream/consumers';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Log } from '../../../src/lib/io/log.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
-import { type PeerRequest, Refusal } from '../../../src/proto/generated/peer.js';
+import { HandshakeResult, type PeerRequest } from '../../../src/proto/generated/peer.js';
 import { type ListenerTls, loadTls, type TlsFiles } from '../../../src/server/listener/tls-files.js';
 import { PeerApi } from '../../../src/server/peer-api.js';
 import { GrpcNetwork } from '../../../src/server/peers/grpc-network.js';
@@ -104,7 +104,7 @@ describe('the peer port', () => {
     first.connect();
     expect((await fetch(`${first.url}/members`)).status).toBe(200);
     await expect(caller.network.call(first.url, DESCRIBE, 2_000)).resolves.toMatchObject({
-      refusal: Refusal.ADMITTED,
+      handshake: HandshakeResult.ADMITTED,
     });
   });
 
@@ -154,7 +154,7 @@ describe('TLS', () => {
     transport.send([append(1n, 2n, 2, 3_000_000)]);
     await second.host.until(() => second.host.received.length === 2);
     await expect(first.network.call(second.url, DESCRIBE, 2_000)).resolves.toMatchObject({
-      refusal: Refusal.ADMITTED,
+      handshake: HandshakeResult.ADMITTED,
     });
     const body = await new Promise<string>((resolve, reject) => {
       const { ca, cert, key } = tls;

@@ -1,5 +1,5 @@
 import type { Log } from '../../../lib/io/index.js';
-import { type Hello, Refusal } from '../../../proto/generated/peer.js';
+import { HandshakeResult, type Hello } from '../../../proto/generated/peer.js';
 import { formatId, type RaftCluster } from '../../cluster/index.js';
 import type { Incarnation, LocalState, MembershipLookup } from '../directory/local-state.js';
 
@@ -17,14 +17,14 @@ const MAX_REFERENCES = 64;
 /** The URLs in a hello are untrusted input. */
 const MAX_LOGGED_URL_CHARS = 200;
 
-const REJECTION_MESSAGES: Readonly<Partial<Record<Refusal, string>>> = {
-  [Refusal.ALONE]:
+const REJECTION_MESSAGES: Readonly<Partial<Record<HandshakeResult, string>>> = {
+  [HandshakeResult.ALONE]:
     'rejected a peer: this member has no peers. If that host is to join it, run `confetctl member add` here first',
-  [Refusal.UNKNOWN_MEMBER]:
+  [HandshakeResult.UNKNOWN_MEMBER]:
     'rejected a peer that is not in the member list. If it was just added, it is admitted as soon as this member has caught up',
-  [Refusal.OTHER_CLUSTER]:
+  [HandshakeResult.OTHER_CLUSTER]:
     'rejected a peer: another cluster has this host in its member list. If this host belongs there, it was started without its data directory or with the wrong --initial-cluster',
-  [Refusal.OLDER_VERSION]:
+  [HandshakeResult.OLDER_VERSION]:
     'rejected a peer: it runs an older confetd that cannot apply the log of this cluster. Upgrade it',
 };
 
@@ -72,21 +72,21 @@ export class PeerAdmission {
   }
 
   /** Decides on a peer's hello. Resolves with `ADMITTED` only once the peer's incarnation is recorded durably. */
-  async admit(remote: Hello): Promise<Refusal> {
+  async admit(remote: Hello): Promise<HandshakeResult> {
     const { localState, cluster } = this.#deps;
     if (this.#isOtherIncarnation(remote) && (await this.#deps.isConnected(remote.memberId))) {
       this.#deps.onDuplicate(remote);
-      return this.#reject(remote, Refusal.DUPLICATE);
+      return this.#reject(remote, HandshakeResult.DUPLICATE);
     }
     const verdict = this.#check(remote);
-    if (verdict !== Refusal.ADMITTED) return this.#reject(remote, verdict);
+    if (verdict !== HandshakeResult.ADMITTED) return this.#reject(remote, verdict);
     await localState.recordPeer(remote.memberId, toIncarnation(remote), cluster);
     this.#hello = this.#helloWithReferences();
     // While the disk was busy, the peer may have been removed, or another directory may have been admitted first.
     return this.#check(remote);
   }
 
-  #reject(remote: Hello, verdict: Refusal): Refusal {
+  #reject(remote: Hello, verdict: HandshakeResult): HandshakeResult {
     const { hello, log, cluster } = this.#deps;
     log.warn(
       {
@@ -94,7 +94,7 @@ export class PeerAdmission {
         url: remote.peerUrls.join().slice(0, MAX_LOGGED_URL_CHARS),
         theirCluster: formatId(remote.clusterId),
         ourCluster: formatId(hello.clusterId),
-        reason: Refusal[verdict],
+        reason: HandshakeResult[verdict],
       },
       REJECTION_MESSAGES[verdict] ?? 'rejected a peer: its own log says why, and what to do',
     );
@@ -108,23 +108,23 @@ export class PeerAdmission {
     return (
       known !== undefined &&
       known.bootId !== remote.bootId &&
-      (verdict === Refusal.ADMITTED || verdict === Refusal.OLDER_COPY)
+      (verdict === HandshakeResult.ADMITTED || verdict === HandshakeResult.OLDER_COPY)
     );
   }
 
-  #check(remote: Hello): Refusal {
+  #check(remote: Hello): HandshakeResult {
     const { hello, localState, cluster } = this.#deps;
-    if (remote.protocol > PEER_PROTOCOL) return Refusal.OTHER_PROTOCOL;
-    if (remote.clusterId !== hello.clusterId) return Refusal.OTHER_CLUSTER;
-    if (remote.memberId === hello.memberId) return Refusal.OTHER_MEMBER;
-    if (cluster.isRemoved(remote.memberId)) return Refusal.REMOVED;
-    if (cluster.isSingleMember()) return Refusal.ALONE;
-    if (!this.#belongsToCluster(remote)) return Refusal.UNKNOWN_MEMBER;
-    if (remote.logVersion < LOG_VERSION) return Refusal.OLDER_VERSION;
+    if (remote.protocol > PEER_PROTOCOL) return HandshakeResult.OTHER_PROTOCOL;
+    if (remote.clusterId !== hello.clusterId) return HandshakeResult.OTHER_CLUSTER;
+    if (remote.memberId === hello.memberId) return HandshakeResult.OTHER_MEMBER;
+    if (cluster.isRemoved(remote.memberId)) return HandshakeResult.REMOVED;
+    if (cluster.isSingleMember()) return HandshakeResult.ALONE;
+    if (!this.#belongsToCluster(remote)) return HandshakeResult.UNKNOWN_MEMBER;
+    if (remote.logVersion < LOG_VERSION) return HandshakeResult.OLDER_VERSION;
     const known = localState.knownPeer(remote.memberId);
-    if (known === undefined) return Refusal.ADMITTED;
-    if (known.instance !== remote.instance) return Refusal.OTHER_INSTANCE;
-    return isOlder(toIncarnation(remote), known) ? Refusal.OLDER_COPY : Refusal.ADMITTED;
+    if (known === undefined) return HandshakeResult.ADMITTED;
+    if (known.instance !== remote.instance) return HandshakeResult.OTHER_INSTANCE;
+    return isOlder(toIncarnation(remote), known) ? HandshakeResult.OLDER_COPY : HandshakeResult.ADMITTED;
   }
 
   /**

@@ -1,6 +1,11 @@
 import { type Backoff, backoffMs, ConfetdError, codeOf, messageOf } from '../../../lib/index.js';
 import { type Clock, type Log, sleep } from '../../../lib/io/index.js';
-import { type Description, type Hello, type PeerResponse, Refusal } from '../../../proto/generated/peer.js';
+import {
+  type Description,
+  HandshakeResult,
+  type Hello,
+  type PeerResponse,
+} from '../../../proto/generated/peer.js';
 import {
   bootstrapEntries,
   formatId,
@@ -309,8 +314,9 @@ async function describe(
   return undefined;
 }
 
-function extractDescription({ refusal, error, kind }: PeerResponse): Description | undefined {
-  if (refusal !== Refusal.ADMITTED || error !== undefined || kind?.$case !== 'description') return undefined;
+function extractDescription({ handshake, error, kind }: PeerResponse): Description | undefined {
+  if (handshake !== HandshakeResult.ADMITTED || error !== undefined || kind?.$case !== 'description')
+    return undefined;
   return kind.value;
 }
 

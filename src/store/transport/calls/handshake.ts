@@ -1,5 +1,10 @@
 import { ConfetdError } from '../../../lib/index.js';
-import { type Hello, type MessageBatch, Refusal, type Welcome } from '../../../proto/generated/peer.js';
+import {
+  HandshakeResult,
+  type Hello,
+  type MessageBatch,
+  type Welcome,
+} from '../../../proto/generated/peer.js';
 import { formatId } from '../../cluster/index.js';
 import type { PeerHost } from '../types.js';
 import type { OutgoingCall } from './outgoing-call.js';
@@ -7,9 +12,9 @@ import type { OutgoingCall } from './outgoing-call.js';
 /** The peer has rejected this member's hello, or isn't the member that was expected. */
 export class HandshakeRejectedError extends Error {
   override readonly name = 'HandshakeRejectedError';
-  readonly reason: Refusal;
+  readonly reason: HandshakeResult;
 
-  constructor(reason: Refusal, message: string) {
+  constructor(reason: HandshakeResult, message: string) {
     super(message);
     this.reason = reason;
   }
@@ -25,13 +30,13 @@ export async function handshake(
   host: PeerHost,
 ): Promise<{ readonly hello: Hello; readonly ticket: string }> {
   call.request({ hello: host.hello, to, messages: [] });
-  const { refusal, hello, ticket } = await call.next();
-  if (refusal !== Refusal.ADMITTED)
-    throw new HandshakeRejectedError(refusal, `it rejected this member: ${rejectionName(refusal)}`);
+  const { handshake, hello, ticket } = await call.next();
+  if (handshake !== HandshakeResult.ADMITTED)
+    throw new HandshakeRejectedError(handshake, `it rejected this member: ${rejectionName(handshake)}`);
   if (hello?.memberId !== to)
-    throw new HandshakeRejectedError(Refusal.OTHER_MEMBER, 'another member is listening there');
+    throw new HandshakeRejectedError(HandshakeResult.OTHER_MEMBER, 'another member is listening there');
   const admission = await host.admit(hello);
-  if (admission !== Refusal.ADMITTED) {
+  if (admission !== HandshakeResult.ADMITTED) {
     throw new ConfetdError(
       'unavailable',
       `this member rejects member ${formatId(to)}: ${rejectionName(admission)}`,
@@ -41,6 +46,6 @@ export async function handshake(
 }
 
 /** The name of a rejection reason, for messages. */
-export function rejectionName(reason: Refusal): string {
-  return Refusal[reason] ?? `unknown reason ${reason}`;
+export function rejectionName(reason: HandshakeResult): string {
+  return HandshakeResult[reason] ?? `unknown reason ${reason}`;
 }

@@ -1,6 +1,11 @@
 import { ConfetdError, isErrorCode } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
-import { type PeerRequest, type PeerResponse, PeerService, Refusal } from '../../../proto/generated/peer.js';
+import {
+  HandshakeResult,
+  type PeerRequest,
+  type PeerResponse,
+  PeerService,
+} from '../../../proto/generated/peer.js';
 import type { PeerSession } from './dial.js';
 import { rejectionName } from './handshake.js';
 
@@ -32,16 +37,16 @@ export async function unaryCall(
 }
 
 function checkResponse(response: PeerResponse, url: string): PeerResponse {
-  const { refusal, error } = response;
+  const { handshake, error } = response;
   if (error !== undefined) {
     // The peer's own message may be passed on to clients: etcd's errors keep their texts.
-    const message = refusal === Refusal.ADMITTED ? error.message : `${url}: ${error.message}`;
+    const message = handshake === HandshakeResult.ADMITTED ? error.message : `${url}: ${error.message}`;
     throw new ConfetdError(isErrorCode(error.code) ? error.code : 'unknown', message);
   }
-  if (refusal !== Refusal.ADMITTED) {
+  if (handshake !== HandshakeResult.ADMITTED) {
     throw new ConfetdError(
       'unavailable',
-      `${url}: the member rejected the request: ${rejectionName(refusal)}`,
+      `${url}: the member rejected the request: ${rejectionName(handshake)}`,
     );
   }
   return response;

@@ -1,10 +1,10 @@
 import { ConfetdError, messageOf } from '../../../lib/index.js';
 import { type Clock, sleep, type Timer } from '../../../lib/io/index.js';
 import {
+  HandshakeResult,
   PeerService,
-  Refusal,
-  type SnapshotPart,
-  type SnapshotReceipt,
+  type SnapshotChunk,
+  type SnapshotResponse,
 } from '../../../proto/generated/peer.js';
 import type { Message } from '../../../proto/generated/raft.js';
 import { dial } from '../calls/dial.js';
@@ -103,7 +103,7 @@ export class OutgoingSnapshots {
   async #stream(
     message: Message,
     copy: OutgoingSnapshot,
-    call: OutgoingCall<SnapshotPart, SnapshotReceipt>,
+    call: OutgoingCall<SnapshotChunk, SnapshotResponse>,
     markAlive: () => void,
   ): Promise<void> {
     const { host, clock, limits } = this.#ports;
@@ -114,7 +114,7 @@ export class OutgoingSnapshots {
         call.cancel();
       });
     // An early response is a rejection and ends the transfer. The call may fail before anything awaits the response.
-    let receipt: SnapshotReceipt | undefined;
+    let receipt: SnapshotResponse | undefined;
     const response = call.next().then((received) => {
       receipt = received;
     });
@@ -141,10 +141,10 @@ export class OutgoingSnapshots {
     } finally {
       timer.cancel();
     }
-    if (receipt?.refusal !== Refusal.ADMITTED) {
+    if (receipt?.handshake !== HandshakeResult.ADMITTED) {
       throw new ConfetdError(
         'unavailable',
-        `the receiver rejected it: ${rejectionName(receipt?.refusal ?? Refusal.STARTING)}`,
+        `the receiver rejected it: ${rejectionName(receipt?.handshake ?? HandshakeResult.STARTING)}`,
       );
     }
   }

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import { ConfetdError } from '../../../lib/index.js';
-import { type Hello, SnapshotPart } from '../../../proto/generated/peer.js';
+import { type Hello, SnapshotChunk } from '../../../proto/generated/peer.js';
 import type { Message } from '../../../proto/generated/raft.js';
 import { EMPTY, MESSAGE_PREFIX_BYTES, WireType, writeMessagePrefix } from '../../../proto/index.js';
 
-/** Field number of SnapshotPart.data. */
+/** Field number of SnapshotChunk.data. */
 const DATA_FIELD = 4;
 
 /** The first part's contents: sender, receiver and the SNAP message that the state belongs to. */
@@ -19,7 +19,7 @@ export async function* snapshotParts(
   { hello, to, message }: SnapshotHead,
   chunks: AsyncIterable<Buffer>,
   partBytes: number,
-): AsyncGenerator<SnapshotPart, void, undefined> {
+): AsyncGenerator<SnapshotChunk, void, undefined> {
   yield { hello, to, message, data: EMPTY, digest: EMPTY };
   const hash = createHash('sha256');
   for await (const chunk of chunks) {
@@ -32,7 +32,7 @@ export async function* snapshotParts(
   yield part(EMPTY, hash.digest());
 }
 
-function part(data: Buffer, digest: Buffer): SnapshotPart {
+function part(data: Buffer, digest: Buffer): SnapshotChunk {
   return { hello: undefined, to: 0n, message: undefined, data, digest };
 }
 
@@ -40,9 +40,9 @@ function part(data: Buffer, digest: Buffer): SnapshotPart {
  * Encodes a part as a gRPC frame in several buffers. The data comes last and isn't copied: with gigabytes of state,
  * copies would cause garbage collection pauses.
  */
-export function framePart(part: SnapshotPart): readonly Buffer[] {
+export function framePart(part: SnapshotChunk): readonly Buffer[] {
   const { data } = part;
-  const writer = SnapshotPart.encode({ ...part, data: EMPTY });
+  const writer = SnapshotChunk.encode({ ...part, data: EMPTY });
   if (data.length > 0) writer.tag(DATA_FIELD, WireType.LengthDelimited).uint32(data.length);
   const fields = writer.finish();
   const head = Buffer.alloc(MESSAGE_PREFIX_BYTES);
@@ -56,7 +56,7 @@ export function framePart(part: SnapshotPart): readonly Buffer[] {
  * @throws `data_loss` if the parts end without a digest or with a wrong one, or continue after it.
  */
 export async function* snapshotChunks(
-  parts: AsyncIterable<SnapshotPart>,
+  parts: AsyncIterable<SnapshotChunk>,
 ): AsyncGenerator<Buffer, void, undefined> {
   const hash = createHash('sha256');
   let digest: Buffer | undefined;

@@ -2,7 +2,11 @@ import { expect, test } from 'vitest';
 import type { Timer } from '../../../../src/lib/io/clock.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { Refusal, SnapshotPart, type SnapshotReceipt } from '../../../../src/proto/generated/peer.js';
+import {
+  HandshakeResult,
+  SnapshotChunk,
+  type SnapshotResponse,
+} from '../../../../src/proto/generated/peer.js';
 import type { StreamCall } from '../../../../src/server/grpc/call.js';
 import { IncomingSnapshot } from '../../../../src/server/peers/incoming-snapshot.js';
 import { ANONYMOUS_CALLER } from '../../../../src/store/auth/types.js';
@@ -18,8 +22,8 @@ test('a rejected snapshot leaves no timer behind, which would delay the exit of 
       return timer;
     },
   });
-  const receipts: SnapshotReceipt[] = [];
-  const call: StreamCall<SnapshotReceipt> = {
+  const receipts: SnapshotResponse[] = [];
+  const call: StreamCall<SnapshotResponse> = {
     caller: ANONYMOUS_CALLER,
     unsentBytes: 0,
     isBackpressured: () => false,
@@ -29,10 +33,10 @@ test('a rejected snapshot leaves no timer behind, which would delay the exit of 
     resume() {},
   };
   const deps = { clock, log: silentLog, limits: DEFAULT_PEER_LIMITS, traffic: new PeerTraffic() };
-  const reject = () => Promise.resolve(Refusal.STARTING);
+  const reject = () => Promise.resolve(HandshakeResult.STARTING);
   const snapshot = new IncomingSnapshot(call, deps, reject, () => Promise.resolve());
-  snapshot.onMessage(SnapshotPart.fromPartial({}));
+  snapshot.onMessage(SnapshotChunk.fromPartial({}));
   await snapshot.ended;
-  expect(receipts).toEqual([{ refusal: Refusal.STARTING }]);
+  expect(receipts).toEqual([{ handshake: HandshakeResult.STARTING }]);
   expect(timers.size).toBe(0);
 });

@@ -112,17 +112,17 @@ describe('replication', () => {
 
   it('an update of the commit index needs no response, but probes and entries do', () => {
     const node = leader();
-    const unanswered = (sent: readonly Message[]) => appendsTo(2n, sent).map((item) => item.unanswered);
-    expect(unanswered(propose(node, 'a'))).toEqual([false]);
-    expect(unanswered(node.acknowledge(3))).toEqual([true]);
+    const commitOnly = (sent: readonly Message[]) => appendsTo(2n, sent).map((item) => item.commitOnly);
+    expect(commitOnly(propose(node, 'a'))).toEqual([false]);
+    expect(commitOnly(node.acknowledge(3))).toEqual([true]);
     node.tick(1);
-    expect(unanswered(node.step(MessageType.HEARTBEAT_RESP, 2))).toEqual([false]);
+    expect(commitOnly(node.step(MessageType.HEARTBEAT_RESP, 2))).toEqual([false]);
   });
 
   it('a follower does not respond to an update of the commit index, unless its log differs', () => {
     const node = new SingleNode({ confState: confState(3) });
-    const lead = { term: 1, unanswered: true };
-    node.step(MessageType.APP, 2, { ...lead, entries: entries(1, 1, 1), unanswered: false });
+    const lead = { term: 1, commitOnly: true };
+    node.step(MessageType.APP, 2, { ...lead, entries: entries(1, 1, 1), commitOnly: false });
     expect(node.step(MessageType.APP, 2, { ...lead, index: 2, logTerm: 1, commit: 1 })).toEqual([]);
     expect(node.raft.status.commit).toBe(1);
     // Outdated, as an overtaken message is.

@@ -4,10 +4,10 @@ import type { Log } from '../../../../src/lib/io/log.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import {
+  HandshakeResult,
   type Hello,
   type PeerRequest,
   type PeerResponse,
-  Refusal,
 } from '../../../../src/proto/generated/peer.js';
 import { type Entry, EntryType, type Message, MessageType } from '../../../../src/proto/generated/raft.js';
 import { sniff } from '../../../../src/server/listener/sniff.js';
@@ -58,12 +58,12 @@ export class FakeHost implements PeerHost {
   readonly received: Message[] = [];
   readonly batches: number[] = [];
   readonly unreachables: bigint[] = [];
-  readonly rejections: [bigint, Refusal][] = [];
+  readonly rejections: [bigint, HandshakeResult][] = [];
   readonly sent: [bigint, boolean][] = [];
   readonly requests: PeerRequest[] = [];
-  admission: (hello: Hello) => Refusal | Promise<Refusal> = () => Refusal.ADMITTED;
+  admission: (hello: Hello) => HandshakeResult | Promise<HandshakeResult> = () => HandshakeResult.ADMITTED;
   reply: (request: PeerRequest) => Promise<PeerResponse> = () =>
-    Promise.resolve({ refusal: Refusal.ADMITTED, error: undefined, kind: undefined });
+    Promise.resolve({ handshake: HandshakeResult.ADMITTED, error: undefined, kind: undefined });
   snapshot: () => Promise<OutgoingSnapshot> = () => Promise.reject(new Error('no snapshot here'));
   onSnapshot: (message: Message, chunks: AsyncIterable<Buffer>) => Promise<void> = () => Promise.resolve();
   onReceive: (messages: readonly Message[]) => void = () => {};
@@ -77,12 +77,12 @@ export class FakeHost implements PeerHost {
     return `m${id}`;
   }
 
-  async admit(hello: Hello): Promise<Refusal> {
+  async admit(hello: Hello): Promise<HandshakeResult> {
     return await this.admission(hello);
   }
 
-  onRejected(by: bigint, refusal: Refusal): void {
-    this.rejections.push([by, refusal]);
+  onRejected(by: bigint, handshake: HandshakeResult): void {
+    this.rejections.push([by, handshake]);
     this.#checkWaiters();
   }
 

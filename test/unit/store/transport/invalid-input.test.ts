@@ -6,12 +6,12 @@ import { Client, credentials, Server, ServerCredentials, status } from '@grpc/gr
 import fc from 'fast-check';
 import { afterEach, describe, expect, it } from 'vitest';
 import {
+  HandshakeResult,
   MessageBatch,
   type PeerRequest,
   type PeerResponse,
   PeerService,
-  Refusal,
-  SnapshotPart,
+  SnapshotChunk,
   type Welcome,
 } from '../../../../src/proto/generated/peer.js';
 import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
@@ -219,7 +219,7 @@ describe('invalid input on the peer port', () => {
       data: Buffer.alloc(0),
       digest: Buffer.alloc(0),
     };
-    expect(await rawCall(node, install, [framed(SnapshotPart.encode(part).finish())])).toEqual(internal);
+    expect(await rawCall(node, install, [framed(SnapshotChunk.encode(part).finish())])).toEqual(internal);
     await expectHealthy(node);
   });
 
@@ -264,14 +264,14 @@ describe('interoperability with grpc-js', () => {
         (error, response) => (error === null ? resolve(response) : reject(error)),
       );
     });
-    expect(reply?.refusal).toBe(Refusal.ADMITTED);
+    expect(reply?.handshake).toBe(HandshakeResult.ADMITTED);
     const stream = client.makeBidiStreamRequest(
       messages.path,
       messages.requestSerialize,
       messages.responseDeserialize,
     );
     stream.on('data', (welcome: Welcome) => {
-      expect(welcome).toMatchObject({ refusal: Refusal.ADMITTED, hello: node.host.hello });
+      expect(welcome).toMatchObject({ handshake: HandshakeResult.ADMITTED, hello: node.host.hello });
       stream.write({ hello: undefined, to: 0n, messages: [append(5n, 1n, 1, 10)] });
     });
     stream.write({ hello: createHello(5n), to: 1n, messages: [] });
@@ -289,13 +289,13 @@ describe('interoperability with grpc-js', () => {
         stream.on('data', ({ hello, messages }: MessageBatch) => {
           received.push(...messages);
           if (hello !== undefined)
-            stream.write({ refusal: Refusal.ADMITTED, hello: createHello(2n), ticket: '' });
+            stream.write({ handshake: HandshakeResult.ADMITTED, hello: createHello(2n), ticket: '' });
         });
         stream.on('end', () => stream.end());
       },
       installSnapshot: (_stream: unknown, done: (error: Error) => void) => done(new Error('no')),
       call: (_call: unknown, done: (error: null, response: PeerResponse) => void) =>
-        done(null, { refusal: Refusal.ADMITTED, error: undefined, kind: undefined }),
+        done(null, { handshake: HandshakeResult.ADMITTED, error: undefined, kind: undefined }),
     });
     const port = await new Promise<number>((resolve, reject) =>
       server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (error, bound) =>
@@ -310,7 +310,7 @@ describe('interoperability with grpc-js', () => {
     expect(received.map(({ index }) => index)).toEqual([0, 1]);
     const request: PeerRequest = { hello: undefined, to: 0n, kind: undefined };
     await expect(one.transport.call(2n, request, 1_000)).resolves.toMatchObject({
-      refusal: Refusal.ADMITTED,
+      handshake: HandshakeResult.ADMITTED,
     });
   });
 });

@@ -33,7 +33,7 @@ const anyMessage: fc.Arbitrary<Message> = fc.record({
   reject: fc.boolean(),
   rejectHint: count,
   context: bytes,
-  unanswered: fc.boolean(),
+  commitOnly: fc.boolean(),
 });
 
 function decoded(encoder: MessageEncoder, messages: readonly Message[]): readonly Message[] {

@@ -1,6 +1,6 @@
 import net, { type Socket } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { Refusal } from '../../../../src/proto/generated/peer.js';
+import { HandshakeResult } from '../../../../src/proto/generated/peer.js';
 import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
 import { append, createHello, eventually, message, PeerNode, Port } from './harness.js';
 import { pair, start } from './nodes.js';
@@ -227,23 +227,23 @@ describe('a peer that does not read', () => {
 
 describe('the handshake', () => {
   it.each([
-    ['another cluster', Refusal.OTHER_CLUSTER],
-    ['another data directory', Refusal.OTHER_INSTANCE],
-    ['a removed member', Refusal.REMOVED],
-    ['a newer protocol', Refusal.OTHER_PROTOCOL],
-  ])('rejects %s, and the sender is notified once', async (_who, refusal) => {
+    ['another cluster', HandshakeResult.OTHER_CLUSTER],
+    ['another data directory', HandshakeResult.OTHER_INSTANCE],
+    ['a removed member', HandshakeResult.REMOVED],
+    ['a newer protocol', HandshakeResult.OTHER_PROTOCOL],
+  ])('rejects %s, and the sender is notified once', async (_who, handshake) => {
     const one = await start(1n);
     const two = await start(2n);
     let handshakes = 0;
     two.host.admission = (hello) => {
       handshakes++;
       expect(hello).toEqual(one.host.hello);
-      return refusal;
+      return handshake;
     };
     one.transport.setPeers([{ id: 2n, peerUrls: [two.port.url] }]);
     one.transport.send([append(1n, 2n, 1, 10)]);
     await eventually(() => handshakes >= 3);
-    expect(one.host.rejections).toEqual([[2n, refusal]]);
+    expect(one.host.rejections).toEqual([[2n, handshake]]);
     expect(two.host.received).toEqual([]);
     expect(one.transport.activeSince(2n)).toBeUndefined();
   });
@@ -253,7 +253,7 @@ describe('the handshake', () => {
     let handshakes = 0;
     one.host.admission = () => {
       handshakes++;
-      return Refusal.OTHER_INSTANCE;
+      return HandshakeResult.OTHER_INSTANCE;
     };
     one.transport.send([append(1n, 2n, 1, 10)]);
     await eventually(() => handshakes >= 3);
@@ -266,7 +266,7 @@ describe('the handshake', () => {
     const three = await start(3n);
     one.transport.setPeers([{ id: 2n, peerUrls: [three.port.url] }]);
     await one.host.until(() => one.host.rejections.length > 0);
-    expect(one.host.rejections[0]).toEqual([2n, Refusal.OTHER_MEMBER]);
+    expect(one.host.rejections[0]).toEqual([2n, HandshakeResult.OTHER_MEMBER]);
   });
 
   it('waits for a member that starts', async () => {
@@ -274,7 +274,9 @@ describe('the handshake', () => {
     const two = await PeerNode.listen(2n);
     onTestFinished(() => two.close());
     one.transport.setPeers([{ id: 2n, peerUrls: [two.port.url] }]);
-    await one.host.until(() => one.host.rejections.some(([, refusal]) => refusal === Refusal.STARTING));
+    await one.host.until(() =>
+      one.host.rejections.some(([, handshake]) => handshake === HandshakeResult.STARTING),
+    );
     two.connect();
     await eventually(() => one.transport.activeSince(2n) !== undefined);
   });
@@ -283,7 +285,8 @@ describe('the handshake', () => {
     const [one, two] = await pair();
     await eventually(() => one.transport.activeSince(2n) !== undefined);
     const waiting: (() => void)[] = [];
-    one.host.admission = () => new Promise((resolve) => waiting.push(() => resolve(Refusal.ADMITTED)));
+    one.host.admission = () =>
+      new Promise((resolve) => waiting.push(() => resolve(HandshakeResult.ADMITTED)));
     two.port.cut();
     await one.host.until(() => one.host.unreachables.length > 0);
     one.transport.send([append(1n, 2n, 1, 10)]);
@@ -305,7 +308,7 @@ describe('calls', () => {
   it('work on the open connection and without one', async () => {
     const [one, two] = await pair();
     two.host.reply = async (request) => ({
-      refusal: Refusal.ADMITTED,
+      handshake: HandshakeResult.ADMITTED,
       error: undefined,
       kind: {
         $case: 'description',
@@ -334,7 +337,7 @@ describe('calls', () => {
   it('fail with the peer’s error', async () => {
     const [one, two] = await pair();
     two.host.reply = async () => ({
-      refusal: Refusal.ADMITTED,
+      handshake: HandshakeResult.ADMITTED,
       error: { code: 'not_found', message: 'etcdserver: requested lease not found' },
       kind: undefined,
     });
@@ -381,9 +384,9 @@ describe('calls', () => {
   it('from another cluster are rejected, except for describe', async () => {
     const one = await start(1n, { hello: { ...createHello(1n), clusterId: 4n } });
     const two = await start(2n);
-    two.host.admission = () => Refusal.OTHER_CLUSTER;
+    two.host.admission = () => HandshakeResult.OTHER_CLUSTER;
     await expect(one.network.call(two.port.url, describeRequest, 500)).resolves.toMatchObject({
-      refusal: Refusal.ADMITTED,
+      handshake: HandshakeResult.ADMITTED,
     });
     const renew = { hello: undefined, to: 2n, kind: { $case: 'renewLease' as const, value: { ID: 1n } } };
     await expect(one.network.call(two.port.url, renew, 500)).rejects.toMatchObject({ code: 'unavailable' });

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { SnapshotPart } from '../../../../src/proto/generated/peer.js';
+import type { SnapshotChunk } from '../../../../src/proto/generated/peer.js';
 import { MessageType } from '../../../../src/proto/generated/raft.js';
 import { snapshotChunks, snapshotParts } from '../../../../src/store/transport/snapshots/snapshot-stream.js';
 import { createHello, message } from './harness.js';
@@ -11,13 +11,13 @@ async function* from<T>(list: readonly T[]): AsyncGenerator<T> {
   for (const item of list) yield item;
 }
 
-async function collectParts(chunks: readonly Buffer[], partBytes: number): Promise<SnapshotPart[]> {
-  const parts: SnapshotPart[] = [];
+async function collectParts(chunks: readonly Buffer[], partBytes: number): Promise<SnapshotChunk[]> {
+  const parts: SnapshotChunk[] = [];
   for await (const part of snapshotParts(HEAD, from(chunks), partBytes)) parts.push(part);
   return parts;
 }
 
-async function read(parts: readonly SnapshotPart[]): Promise<Buffer> {
+async function read(parts: readonly SnapshotChunk[]): Promise<Buffer> {
   const chunks: Buffer[] = [];
   for await (const chunk of snapshotChunks(from(parts.slice(1)))) chunks.push(chunk);
   return Buffer.concat(chunks);
@@ -50,11 +50,11 @@ describe("a snapshot's parts", () => {
           const other = 1 + (b % (parts.length - 1));
           const before = Buffer.concat(parts.map(({ data }) => data));
           const damaged = [...parts];
-          const chosen = parts[at] as SnapshotPart;
+          const chosen = parts[at] as SnapshotChunk;
           if (how === 0) damaged.splice(at, 1);
           else if (how === 1) damaged.splice(at, 0, chosen);
           else if (how === 2) {
-            damaged[at] = parts[other] as SnapshotPart;
+            damaged[at] = parts[other] as SnapshotChunk;
             damaged[other] = chosen;
           } else {
             const field = chosen.data.length > 0 ? 'data' : 'digest';

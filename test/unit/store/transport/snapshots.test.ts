@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import net from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Delay } from '../../../../src/lib/io/clock.js';
-import { Refusal } from '../../../../src/proto/generated/peer.js';
+import { HandshakeResult } from '../../../../src/proto/generated/peer.js';
 import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
 import type { OutgoingSnapshot } from '../../../../src/store/transport/types.js';
 import { eventually, message, type NodeOptions, PeerNode, Port } from './harness.js';
@@ -310,7 +310,7 @@ describe('a snapshot', () => {
     };
     one.transport.send([message(1n, 8n, { type: MessageType.SNAP })]);
     await one.host.until(() => one.host.sent.length === 1);
-    two.host.admission = () => Refusal.OTHER_INSTANCE;
+    two.host.admission = () => HandshakeResult.OTHER_INSTANCE;
     one.transport.send([SNAP]);
     await one.host.until(() => one.host.sent.length === 2);
     await two.port.close();

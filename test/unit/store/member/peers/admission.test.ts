@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { silentLog } from '../../../../../src/lib/io/log.js';
 import { Prng } from '../../../../../src/lib/prng.js';
-import { Hello, Refusal } from '../../../../../src/proto/generated/peer.js';
+import { HandshakeResult, Hello } from '../../../../../src/proto/generated/peer.js';
 import { LocalState } from '../../../../../src/store/member/directory/local-state.js';
 import { LOG_VERSION, PeerAdmission } from '../../../../../src/store/member/peers/admission.js';
 import { VirtualClock } from '../../../../sim/clock.js';
@@ -56,56 +56,56 @@ async function host(clock = new VirtualClock(), disk?: SimDisk) {
 describe('a member is admitted', () => {
   test('with the data directory that it was first seen with, and no other', async () => {
     const { admit } = await host();
-    expect(await admit(hello(2n, 22n))).toBe(Refusal.ADMITTED);
-    expect(await admit(hello(2n, 22n))).toBe(Refusal.ADMITTED);
-    expect(await admit(hello(2n, 23n))).toBe(Refusal.OTHER_INSTANCE);
-    expect(await admit(hello(3n, 23n))).toBe(Refusal.ADMITTED);
+    expect(await admit(hello(2n, 22n))).toBe(HandshakeResult.ADMITTED);
+    expect(await admit(hello(2n, 22n))).toBe(HandshakeResult.ADMITTED);
+    expect(await admit(hello(2n, 23n))).toBe(HandshakeResult.OTHER_INSTANCE);
+    expect(await admit(hello(3n, 23n))).toBe(HandshakeResult.ADMITTED);
   });
 
   test('only once its record is durable: the record survives a power loss', async () => {
     const first = await host();
     await first.admit(hello(2n, 22n));
     const again = await host(first.clock, first.disk.losePower());
-    expect(await again.admit(hello(2n, 23n))).toBe(Refusal.OTHER_INSTANCE);
+    expect(await again.admit(hello(2n, 23n))).toBe(HandshakeResult.OTHER_INSTANCE);
   });
 
   test('only once if two data directories connect with its ID concurrently', async () => {
     const { admit } = await host();
     const both = Promise.all([admit(hello(2n, 22n)), admit(hello(2n, 23n))]);
-    expect(await both).toEqual([Refusal.ADMITTED, Refusal.OTHER_INSTANCE]);
+    expect(await both).toEqual([HandshakeResult.ADMITTED, HandshakeResult.OTHER_INSTANCE]);
   });
 
   test('not from another cluster, under our own ID, with a newer protocol, or removed', async () => {
     const { admit, removed, warnings } = await host();
     removed.add(9n);
-    expect(await admit(hello(2n, 22n, { clusterId: 8n }))).toBe(Refusal.OTHER_CLUSTER);
+    expect(await admit(hello(2n, 22n, { clusterId: 8n }))).toBe(HandshakeResult.OTHER_CLUSTER);
     expect(warnings).toEqual([expect.stringContaining('has this host in its member list')]);
-    expect(await admit(hello(1n, 22n))).toBe(Refusal.OTHER_MEMBER);
-    expect(await admit(hello(2n, 22n, { protocol: 2 }))).toBe(Refusal.OTHER_PROTOCOL);
-    expect(await admit(hello(9n, 22n))).toBe(Refusal.REMOVED);
+    expect(await admit(hello(1n, 22n))).toBe(HandshakeResult.OTHER_MEMBER);
+    expect(await admit(hello(2n, 22n, { protocol: 2 }))).toBe(HandshakeResult.OTHER_PROTOCOL);
+    expect(await admit(hello(9n, 22n))).toBe(HandshakeResult.REMOVED);
     // None of them was recorded.
-    expect(await admit(hello(2n, 24n))).toBe(Refusal.ADMITTED);
+    expect(await admit(hello(2n, 24n))).toBe(HandshakeResult.ADMITTED);
   });
 
   test('unless its log version is older; the warning says to upgrade it', async () => {
     const { admit, warnings } = await host();
-    expect(await admit(hello(2n, 22n, { logVersion: LOG_VERSION - 1 }))).toBe(Refusal.OLDER_VERSION);
+    expect(await admit(hello(2n, 22n, { logVersion: LOG_VERSION - 1 }))).toBe(HandshakeResult.OLDER_VERSION);
     expect(warnings).toEqual([expect.stringContaining('Upgrade it')]);
-    expect(await admit(hello(2n, 22n, { logVersion: LOG_VERSION + 1 }))).toBe(Refusal.ADMITTED);
+    expect(await admit(hello(2n, 22n, { logVersion: LOG_VERSION + 1 }))).toBe(HandshakeResult.ADMITTED);
   });
 
   test('at each of its starts, but not from an older copy of its data directory', async () => {
     const first = await host();
     const start = (boot: number, bootId: bigint) => hello(2n, 22n, { boot, bootId });
-    expect(await first.admit(start(1, 5n))).toBe(Refusal.ADMITTED);
-    expect(await first.admit(start(3, 6n))).toBe(Refusal.ADMITTED);
-    expect(await first.admit(start(2, 7n))).toBe(Refusal.OLDER_COPY);
+    expect(await first.admit(start(1, 5n))).toBe(HandshakeResult.ADMITTED);
+    expect(await first.admit(start(3, 6n))).toBe(HandshakeResult.ADMITTED);
+    expect(await first.admit(start(2, 7n))).toBe(HandshakeResult.OLDER_COPY);
     // A copy of the directory after its second start, which starts for the third time too.
-    expect(await first.admit(start(3, 8n))).toBe(Refusal.OLDER_COPY);
+    expect(await first.admit(start(3, 8n))).toBe(HandshakeResult.OLDER_COPY);
     const again = await host(first.clock, first.disk.losePower());
-    expect(await again.admit(start(3, 8n))).toBe(Refusal.OLDER_COPY);
-    expect(await again.admit(start(3, 6n))).toBe(Refusal.ADMITTED);
-    expect(await again.admit(start(0, 0n))).toBe(Refusal.OLDER_COPY);
+    expect(await again.admit(start(3, 8n))).toBe(HandshakeResult.OLDER_COPY);
+    expect(await again.admit(start(3, 6n))).toBe(HandshakeResult.ADMITTED);
+    expect(await again.admit(start(0, 0n))).toBe(HandshakeResult.OLDER_COPY);
   });
 
   test('not while another daemon is connected as the same member, which is notified', async () => {
@@ -114,23 +114,23 @@ describe('a member is admitted', () => {
       hello(2n, 22n, { boot: 4, bootId: 5n }),
       hello(2n, 22n, { boot: 5, bootId: 6n }),
     ];
-    expect(await admit(original)).toBe(Refusal.ADMITTED);
+    expect(await admit(original)).toBe(HandshakeResult.ADMITTED);
     connected.add(2n);
-    expect(await admit(clone)).toBe(Refusal.DUPLICATE);
+    expect(await admit(clone)).toBe(HandshakeResult.DUPLICATE);
     expect(duplicates).toEqual([2n]);
-    expect(await admit(original)).toBe(Refusal.ADMITTED);
+    expect(await admit(original)).toBe(HandshakeResult.ADMITTED);
     // The data directory was moved to another host.
     connected.delete(2n);
-    expect(await admit(clone)).toBe(Refusal.ADMITTED);
-    expect(await admit(original)).toBe(Refusal.OLDER_COPY);
+    expect(await admit(clone)).toBe(HandshakeResult.ADMITTED);
+    expect(await admit(original)).toBe(HandshakeResult.OLDER_COPY);
   });
 });
 
 describe('a caller that is not in the member list', () => {
   test('is rejected with an unknown ID or ID 0, and is not recorded', async () => {
     const { admit, local } = await host();
-    expect(await admit(hello(4n, 44n, { references: [0n, 44n] }))).toBe(Refusal.UNKNOWN_MEMBER);
-    expect(await admit(hello(0n, 44n, { references: [11n] }))).toBe(Refusal.UNKNOWN_MEMBER);
+    expect(await admit(hello(4n, 44n, { references: [0n, 44n] }))).toBe(HandshakeResult.UNKNOWN_MEMBER);
+    expect(await admit(hello(0n, 44n, { references: [11n] }))).toBe(HandshakeResult.UNKNOWN_MEMBER);
     expect(local.knownInstances()).toEqual([]);
   });
 
@@ -141,16 +141,16 @@ describe('a caller that is not in the member list', () => {
     const { admit, references, removed } = await host(first.clock, first.disk.losePower());
     expect(references()).toEqual([22n]);
     removed.add(2n);
-    expect(await admit(hello(4n, 44n, { references: [23n] }))).toBe(Refusal.UNKNOWN_MEMBER);
-    expect(await admit(hello(4n, 44n, { references: [23n, 22n] }))).toBe(Refusal.ADMITTED);
-    expect(await admit(hello(4n, 44n))).toBe(Refusal.ADMITTED);
+    expect(await admit(hello(4n, 44n, { references: [23n] }))).toBe(HandshakeResult.UNKNOWN_MEMBER);
+    expect(await admit(hello(4n, 44n, { references: [23n, 22n] }))).toBe(HandshakeResult.ADMITTED);
+    expect(await admit(hello(4n, 44n))).toBe(HandshakeResult.ADMITTED);
   });
 
   test('is admitted by a joining member that has no member list and knows no peer yet', async () => {
     const { admit, cluster } = await host();
     cluster.isUnknown = true;
-    expect(await admit(hello(4n, 44n))).toBe(Refusal.ADMITTED);
-    expect(await admit(hello(5n, 55n))).toBe(Refusal.UNKNOWN_MEMBER);
+    expect(await admit(hello(4n, 44n))).toBe(HandshakeResult.ADMITTED);
+    expect(await admit(hello(5n, 55n))).toBe(HandshakeResult.UNKNOWN_MEMBER);
   });
 
   test('is always rejected by a single-member cluster, which still reports a removal', async () => {
@@ -158,21 +158,21 @@ describe('a caller that is not in the member list', () => {
     await admit(hello(2n, 22n));
     cluster.isSingleMember = true;
     removed.add(2n);
-    expect(await admit(hello(4n, 44n, { references: [11n, 22n] }))).toBe(Refusal.ALONE);
-    expect(await admit(hello(2n, 22n))).toBe(Refusal.REMOVED);
+    expect(await admit(hello(4n, 44n, { references: [11n, 22n] }))).toBe(HandshakeResult.ALONE);
+    expect(await admit(hello(2n, 22n))).toBe(HandshakeResult.REMOVED);
   });
 });
 
 test('with a full disk, no new peer is admitted and no known peer is forgotten', async () => {
   const { admit, local, disk, clock } = await host();
-  expect(await admit(hello(2n, 22n))).toBe(Refusal.ADMITTED);
+  expect(await admit(hello(2n, 22n))).toBe(HandshakeResult.ADMITTED);
   const open = disk.open.bind(disk);
   disk.open = () => Promise.reject(Object.assign(new Error('ENOSPC'), { code: 'ENOSPC' }));
   await expect(admit(hello(3n, 33n))).rejects.toThrow('ENOSPC');
-  expect(await admit(hello(2n, 22n))).toBe(Refusal.ADMITTED);
+  expect(await admit(hello(2n, 22n))).toBe(HandshakeResult.ADMITTED);
   disk.open = open;
   expect(local.knownPeer(3n)).toBeUndefined();
-  expect(await admit(hello(3n, 34n))).toBe(Refusal.ADMITTED);
+  expect(await admit(hello(3n, 34n))).toBe(HandshakeResult.ADMITTED);
   expect(await clock.until(local.setCaughtUp().then(() => local.caughtUp))).toBe(true);
 });
 
@@ -188,5 +188,5 @@ test('beyond 1,000 known peers, removed members are evicted first, then non-memb
   await admit(referred(2_001n));
   await admit(referred(2_002n));
   expect(local.knownPeer(3n)).toBeUndefined();
-  expect(await admit(hello(2n, 23n))).toBe(Refusal.OTHER_INSTANCE);
+  expect(await admit(hello(2n, 23n))).toBe(HandshakeResult.OTHER_INSTANCE);
 });

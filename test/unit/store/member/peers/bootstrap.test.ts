@@ -3,9 +3,9 @@ import { ConfetdError } from '../../../../../src/lib/errors.js';
 import { type Log, silentLog } from '../../../../../src/lib/io/log.js';
 import {
   type Description,
+  HandshakeResult,
   type PeerRequest,
   type PeerResponse,
-  Refusal,
 } from '../../../../../src/proto/generated/peer.js';
 import { formatId, tokenDigest } from '../../../../../src/store/cluster/identity.js';
 import { parseInitialCluster } from '../../../../../src/store/cluster/initial-cluster.js';
@@ -104,7 +104,7 @@ class FakePeers {
         const response = respond(about);
         if (response === SINGLE_MEMBER)
           throw new ConfetdError('failed_precondition', 'this member has no peers');
-        if ('refusal' in response) return response;
+        if ('handshake' in response) return response;
         const value = {
           clusterId: 0n,
           memberId: 1n,
@@ -116,7 +116,11 @@ class FakePeers {
           applied: 0,
           ...response,
         };
-        return { refusal: Refusal.ADMITTED, error: undefined, kind: { $case: 'description', value } };
+        return {
+          handshake: HandshakeResult.ADMITTED,
+          error: undefined,
+          kind: { $case: 'description', value },
+        };
       },
     };
     return bootstrap(options, { network, clock: this.clock, log: this.log }, instance);
@@ -164,9 +168,9 @@ describe('an initial member of a new cluster', () => {
   });
 
   test('ignores peers that are starting or failing', async () => {
-    const starting: PeerResponse = { refusal: Refusal.STARTING, error: undefined, kind: undefined };
+    const starting: PeerResponse = { handshake: HandshakeResult.STARTING, error: undefined, kind: undefined };
     const broken: PeerResponse = {
-      refusal: Refusal.ADMITTED,
+      handshake: HandshakeResult.ADMITTED,
       error: { code: 'internal', message: 'broken' },
       kind: undefined,
     };

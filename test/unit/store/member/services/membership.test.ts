@@ -275,7 +275,7 @@ describe('forwarding to the leader', () => {
     fake.leader = 2n;
     fake.active.clear();
     fake.leaderResponse = {
-      refusal: 0,
+      handshake: 0,
       error: undefined,
       kind: { $case: 'membersChanged', value: { member: undefined, members: [started(2n)] } },
     };
