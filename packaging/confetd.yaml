@@ -5,7 +5,7 @@
 #
 # For a cluster, see confetd-setup(8). It selects another file instead of this one.
 
-# A lone member has no peers, so it doesn't listen for them.
+# A single member has no peers, so it doesn't listen for them.
 listen-peer-urls: ""
 
 # Other hosts reach this one only at URLs that are listed here. Read docs/access.md about TLS and users first.

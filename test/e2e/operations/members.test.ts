@@ -71,7 +71,7 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: members', { timeout: LA
       'a',
       'ETCD_LISTEN_PEER_URLS=http://10.0.0.1:2480\nETCD_INITIAL_ADVERTISE_PEER_URLS=http://10.0.0.1:2480',
     );
-    await lan.run('a', page.section('### Go on after the majority is lost').block('on a'));
+    await lan.run('a', page.section('### Recover after the majority is lost').block('on a'));
     expect(await lan.run('a', 'confetctl member list')).toMatch(
       /^\w+, started, a, http:\/\/10.0.0.1:2480, .*\n$/,
     );
