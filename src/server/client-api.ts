@@ -55,7 +55,7 @@ export class ClientApi extends Listener {
     const served = Object.values(services).filter((service) => service !== undefined);
     const counts = registry === undefined ? undefined : new CallCounts(registry, clock);
     const deps = { clock, log, maxReceiveBytes: maxReceiveBytes(methods.limits) };
-    const gate = new AdminGroupGate(options.adminGroup, options.member.rules);
+    const gate = new AdminGroupGate(options.adminGroup, options.member.authRules);
     const requestBudget = new RequestBudget(options.requestBudgetBytes);
     const grpc = new Http2Server({
       requestBudget,

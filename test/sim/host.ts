@@ -5,7 +5,7 @@ import { parseInitialCluster } from '../../src/store/cluster/initial-cluster.js'
 import type { Member } from '../../src/store/member/member.js';
 import type { MemberOptions } from '../../src/store/member/options.js';
 import { startMember } from '../../src/store/member/start.js';
-import { quickLogins } from '../support/logins.js';
+import { quickAuthProviders } from '../support/auth-providers.js';
 import type { MemoryBackend } from '../support/memory-backend.js';
 import { type SimBackend, SimBackends } from './backend.js';
 import type { VirtualClock } from './clock.js';
@@ -85,7 +85,7 @@ export class SimHost {
         disk,
         clock: process,
         random,
-        logins: quickLogins(process, random),
+        authProviders: quickAuthProviders(process, random),
         log,
         openBackend: async (path) => {
           this.#backend = await this.#backends.open(disk, path);

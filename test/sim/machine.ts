@@ -3,10 +3,10 @@ import type { Log } from '../../src/lib/io/log.js';
 import type { Prng } from '../../src/lib/prng.js';
 import type { InitialCluster } from '../../src/store/cluster/initial-cluster.js';
 import type { Member } from '../../src/store/member/member.js';
-import type { MemberOptions, MemberPorts } from '../../src/store/member/options.js';
+import type { MemberOptions, StartMemberDeps } from '../../src/store/member/options.js';
 import { startMember } from '../../src/store/member/start.js';
 import { readApplied } from '../../src/store/mvcc/meta.js';
-import { quickLogins } from '../support/logins.js';
+import { quickAuthProviders } from '../support/auth-providers.js';
 import { type SimBackend, SimBackends } from './backend.js';
 import { SimDisk } from './disk.js';
 import { Endpoint } from './network/endpoint.js';
@@ -47,7 +47,7 @@ export interface ProcessExit {
 }
 
 /** Modifies a member's ports, for the planted bugs. */
-export type PortsWrapper = (ports: MemberPorts, machine: Machine) => MemberPorts;
+export type PortsWrapper = (ports: StartMemberDeps, machine: Machine) => StartMemberDeps;
 
 /**
  * A host with its disk, and the process on it, if one runs. The disk outlives processes; a new process has a new clock,
@@ -180,7 +180,7 @@ export class Machine {
     };
   }
 
-  #ports(process: ProcessClock, halted: (reason: ConfetdError) => void): MemberPorts {
+  #ports(process: ProcessClock, halted: (reason: ConfetdError) => void): StartMemberDeps {
     const disk = this.#disk;
     const backends = this.#backends;
     const prng = this.#prng;
@@ -189,7 +189,7 @@ export class Machine {
       disk,
       clock: process,
       random,
-      logins: quickLogins(process, random),
+      authProviders: quickAuthProviders(process, random),
       log: this.#log(),
       openBackend: async (path) => {
         const backend = await backends.open(disk, path);

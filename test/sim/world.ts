@@ -1,7 +1,7 @@
 import { Prng } from '../../src/lib/prng.js';
 import type { Hello } from '../../src/proto/generated/peer.js';
 import { type Message, MessageType } from '../../src/proto/generated/raft.js';
-import type { MemberPorts } from '../../src/store/member/options.js';
+import type { StartMemberDeps } from '../../src/store/member/options.js';
 import { HistoryCheck } from './check/history-check.js';
 import { LeaseCheck, MAX_RATE } from './check/lease-check.js';
 import { LogCheck } from './check/log-check.js';
@@ -152,7 +152,7 @@ export class World {
     machine.crash('process');
   }
 
-  wrapPorts(ports: MemberPorts, machine: Machine): MemberPorts {
+  wrapPorts(ports: StartMemberDeps, machine: Machine): StartMemberDeps {
     return this.#wrapPorts?.(ports, machine) ?? ports;
   }
 

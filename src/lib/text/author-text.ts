@@ -5,14 +5,14 @@ export interface NamedAuthor {
   /** The common name in the client's certificate; empty if it had none. */
   readonly certificate: string;
   /** Whether the member made the change without a request, as when a lease expires. */
-  readonly byMember: boolean;
+  readonly isInternal: boolean;
   /** The name of the member that proposed the change, or its ID. */
   readonly member: string;
 }
 
 /** Names the author of a change, such as `alice through m1`. */
-export function authorText({ user, certificate, byMember, member }: NamedAuthor): string {
-  if (byMember) return `${member} itself`;
+export function authorText({ user, certificate, isInternal, member }: NamedAuthor): string {
+  if (isInternal) return `${member} itself`;
   const client = user !== '' ? user : certificate !== '' ? `certificate ${certificate}` : 'anonymous';
   return `${client} through ${member}`;
 }

@@ -2,7 +2,7 @@ import type { LocalMember } from '../../fleet/index.js';
 import { byteStringToUtf8, prefixEnd, utf8ToByteString } from '../../lib/index.js';
 import { byteText } from '../../lib/text/index.js';
 import { MemberListRequest } from '../../proto/generated/etcd_rpc.js';
-import { BY_MEMBER } from '../../store/auth/index.js';
+import { INTERNAL_PRINCIPAL } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
 import type { Watcher } from '../../store/mvcc/index.js';
 
@@ -11,10 +11,10 @@ export function memberKeys(member: MemberService): LocalMember {
   return {
     clusterSize: async () =>
       (await member.memberList(MemberListRequest.fromPartial({ linearizable: false }))).members.length,
-    range: (request) => member.range(request, BY_MEMBER),
-    txn: async (request) => await member.txn(request, BY_MEMBER),
-    leaseGrant: (request) => member.leaseGrant(request, BY_MEMBER),
-    leaseRevoke: (request) => member.leaseRevoke(request, BY_MEMBER),
+    range: (request) => member.range(request, INTERNAL_PRINCIPAL),
+    txn: async (request) => await member.txn(request, INTERNAL_PRINCIPAL),
+    leaseGrant: (request) => member.leaseGrant(request, INTERNAL_PRINCIPAL),
+    leaseRevoke: (request) => member.leaseRevoke(request, INTERNAL_PRINCIPAL),
     leaseKeepAlive: (id) => member.leaseKeepAlive(id),
     watch(prefix, onPut) {
       const key = utf8ToByteString(prefix);

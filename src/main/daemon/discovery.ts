@@ -1,7 +1,7 @@
 import { ConfetdError } from '../../lib/index.js';
 import type { Dns, SendHttp } from '../../lib/io/index.js';
 import {
-  type DiscoveryPorts,
+  type DiscoveryDeps,
   type DiscoveryResult,
   discover,
   discoverSrv,
@@ -12,7 +12,7 @@ import type { Config } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { type MemberConfig, memberConfig } from '../flags/member-config.js';
 
-export interface DiscoveryNetwork extends Omit<DiscoveryPorts, 'send'> {
+export interface DiscoveryNetwork extends Omit<DiscoveryDeps, 'send'> {
   readonly dns: Dns;
   /** Returns an HTTP client, which uses `proxy` if that is set. */
   http(proxy: URL | undefined): SendHttp;

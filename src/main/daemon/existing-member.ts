@@ -3,9 +3,15 @@
 import { join } from 'node:path';
 import { codeOf, messageOf } from '../../lib/index.js';
 import { lockDirectory } from '../../lib/node/index.js';
-import { formatId, memberId, parseMembers, samePeerUrls, tokenDigest } from '../../store/cluster/index.js';
+import {
+  formatId,
+  hashClusterToken,
+  memberId,
+  parseMembers,
+  samePeerUrls,
+} from '../../store/cluster/index.js';
 import type { DirectoryIdentity, StoredCluster } from '../../store/index.js';
-import { archiveUnusedMember, findUnusedMember, type UnusedMemberPorts } from '../../store/index.js';
+import { archiveUnusedMember, findUnusedMember, type UnusedMemberDeps } from '../../store/index.js';
 import type { Config } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { dataDirectory } from '../flags/member-config.js';
@@ -14,7 +20,7 @@ import { dataDirectory } from '../flags/member-config.js';
  * Archives a member that never had keys or users, if the flags ask for a proxy or for another cluster.
  * @throws `data_dir_in_use`, or `usage` if --initial-cluster is malformed.
  */
-export async function archiveMemberIfUnused(flags: DaemonFlags, ports: UnusedMemberPorts): Promise<void> {
+export async function archiveMemberIfUnused(flags: DaemonFlags, ports: UnusedMemberDeps): Promise<void> {
   const { proxy, discovery, 'discovery-srv': domain, 'initial-cluster': initial } = flags;
   const hasClusterSettings = proxy !== 'off' || discovery !== '' || domain !== '' || initial !== '';
   if (!hasClusterSettings || flags['force-new-cluster']) return;
@@ -34,7 +40,7 @@ export async function archiveMemberIfUnused(flags: DaemonFlags, ports: UnusedMem
 /** Whether the cluster settings are those that created this lone member. */
 function describesLoneMember(flags: DaemonFlags, identity: DirectoryIdentity): boolean {
   if (flags.proxy !== 'off' || flags['discovery-srv'] !== '') return false;
-  if (flags.discovery !== '') return identity.tokenDigest.equals(tokenDigest(flags.discovery));
+  if (flags.discovery !== '') return identity.clusterTokenDigest.equals(hashClusterToken(flags.discovery));
   const listed = [...parseMembers(flags['initial-cluster']).values()];
   return listed.every((urls) => memberId(urls, flags['initial-cluster-token']) === identity.memberId);
 }
@@ -42,7 +48,7 @@ function describesLoneMember(flags: DaemonFlags, identity: DirectoryIdentity): b
 /** For a daemon with an external backend: returns a warning if --data-dir has a member with data, which nothing serves. */
 export async function abandonedMemberWarnings(
   flags: DaemonFlags,
-  ports: UnusedMemberPorts,
+  ports: UnusedMemberDeps,
 ): Promise<string[]> {
   const path = join(dataDirectory(flags), 'member');
   if (flags['data-dir'] === '' || !(await ports.disk.exists(path))) return [];
@@ -113,7 +119,7 @@ function otherClusterSetting(flags: DaemonFlags, stored: StoredCluster): string 
   const { identity, members, removed, isRestored } = stored;
   if (members.length === 1 && removed === 0) {
     if (flags['discovery-srv'] !== '') return '--discovery-srv has no effect';
-    if (flags.discovery !== '' && !identity.tokenDigest.equals(tokenDigest(flags.discovery)))
+    if (flags.discovery !== '' && !identity.clusterTokenDigest.equals(hashClusterToken(flags.discovery)))
       return '--discovery has no effect';
   }
   if (flags['initial-cluster'] === '') return undefined;
@@ -128,7 +134,7 @@ function otherClusterSetting(flags: DaemonFlags, stored: StoredCluster): string 
     const unknown = [...listed].filter((entry) => !isMember(entry));
     // A restore may choose other members, and the list with which a member has joined may include proxies.
     const knowsPeer = [...listed].some((entry) => entry[0] !== flags.name && isMember(entry));
-    if (members.length > 1 && knowsPeer && (isRestored || identity.joined)) return undefined;
+    if (members.length > 1 && knowsPeer && (isRestored || identity.joinedExistingCluster)) return undefined;
     // Only the IDs of removed members are stored, so each removal explains any one name.
     if (unknown.length <= removed) return undefined;
     return `--initial-cluster has no effect: ${unknown.map(([name]) => name).join(', ')} never joined this member`;

@@ -19,7 +19,7 @@ import { Passwords } from '../../store/auth/index.js';
 import { formatId } from '../../store/cluster/index.js';
 import type { Member, MemberOptions } from '../../store/index.js';
 import { prepareDirectory, setRootPassword, startMember } from '../../store/index.js';
-import { ScheduledSnapshots, type ScheduledSnapshotsPorts, Snapshots } from '../../store/snapshot/index.js';
+import { ScheduledSnapshots, type ScheduledSnapshotsDeps, Snapshots } from '../../store/snapshot/index.js';
 import { lmdbStatePorts } from '../adapters/lmdb-state.js';
 import { createTokens, readRootPassword } from '../flags/auth-flags.js';
 import type { DaemonFlags } from '../flags/flags.js';
@@ -65,7 +65,7 @@ export async function startMemberServer(
   });
   const suggestion = commandWithOtherPorts(process.argv.slice(2), flags);
   const versions = apiVersions(flags['reported-version']);
-  const exposure = createExposure(flags, () => member.rules.isEnabled);
+  const exposure = createExposure(flags, () => member.authRules.isEnabled);
 
   const network = new GrpcNetwork({
     clock,
@@ -97,7 +97,7 @@ export async function startMemberServer(
         random,
         log,
         network,
-        logins: {
+        authProviders: {
           tokens,
           passwords: new Passwords({ bcrypt: new BcryptClient(), cost: flags['bcrypt-cost'], random, clock }),
           acceptsCertificates: flags['client-cert-auth'],
@@ -208,7 +208,7 @@ function clientApiOptions(flags: DaemonFlags) {
 /** Returns undefined without --snapshot-dir. */
 function scheduleSnapshots(
   flags: DaemonFlags,
-  ports: ScheduledSnapshotsPorts,
+  ports: ScheduledSnapshotsDeps,
 ): ScheduledSnapshots | undefined {
   if (flags['snapshot-dir'] === '') return undefined;
   const directory = resolve(flags['snapshot-dir']);

@@ -29,7 +29,7 @@ export function createRenderer(server: DaemonServer, context: DaemonContext): Re
     ? terminal({ write: progress.write, color: true, cwd: process.cwd() })
     : undefined;
   // A proxy can read from a cluster with authentication only if it logs in.
-  const isAuthEnabled = () => member?.rules.isEnabled ?? logsIn(flags);
+  const isAuthEnabled = () => member?.authRules.isEnabled ?? logsIn(flags);
   const warnIfOpen = openToLocalUsersWarner(flags, { uid: process.geteuid?.(), isAuthEnabled, log });
   const renderer: RendererClient = new RendererClient({
     flags: server.rendererFlags,

@@ -2,13 +2,13 @@ import { ConfetdError } from '../../lib/index.js';
 import {
   type AccessPolicy,
   ANONYMOUS,
-  type Author,
   type Credentials,
+  type Principal,
   requirePermission,
 } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
 
-type Member = Pick<MemberService, 'rules' | 'authenticator' | 'linearizable'>;
+type Member = Pick<MemberService, 'authRules' | 'authenticator' | 'linearizable'>;
 
 /** A request whose caller hasn't been authenticated yet. */
 export interface AccessRequest<Request> {
@@ -39,13 +39,13 @@ export class Authorizer {
    * password, or if the local permissions deny the request and may be stale.
    * @throws etcd's errors for missing or invalid credentials, and `permission_denied`.
    */
-  authorize<Request>(access: AccessRequest<Request>): Author | Promise<Author> {
+  authorize<Request>(access: AccessRequest<Request>): Principal | Promise<Principal> {
     const { credentials, guest } = access;
-    const author = this.#member.authenticator.identify(credentials);
-    if (author instanceof Promise)
-      return author.then((identified) => this.#checkPermission(identified, access));
+    const principal = this.#member.authenticator.identify(credentials);
+    if (principal instanceof Promise)
+      return principal.then((identified) => this.#checkPermission(identified, access));
     return this.#checkPermission(
-      author.user === '' && guest !== '' ? { ...author, user: guest } : author,
+      principal.user === '' && guest !== '' ? { ...principal, user: guest } : principal,
       access,
     );
   }
@@ -54,7 +54,7 @@ export class Authorizer {
    * Returns the author of a request while authentication is disabled. Consecutive requests of a client usually get the
    * same object, because the log encodes each object only once.
    */
-  unauthenticatedAuthor(certificate: string): Author {
+  unauthenticatedAuthor(certificate: string): Principal {
     if (certificate === '') return ANONYMOUS;
     if (certificate !== this.#lastUnauthenticated.certificate)
       this.#lastUnauthenticated = { ...ANONYMOUS, certificate };
@@ -65,38 +65,43 @@ export class Authorizer {
    * Identifies the caller of a stream that was opened before authentication was enabled. Returns the anonymous author
    * if the credentials are invalid or can't be verified synchronously.
    */
-  identifySync(credentials: Credentials): Author {
+  identifySync(credentials: Credentials): Principal {
     try {
-      const author = this.#member.authenticator.identify(credentials);
-      if (!(author instanceof Promise)) return author;
+      const principal = this.#member.authenticator.identify(credentials);
+      if (!(principal instanceof Promise)) return principal;
       // The client will reconnect, and its credentials are verified then.
-      author.catch(() => {});
+      principal.catch(() => {});
     } catch (error) {
       if (!(error instanceof ConfetdError)) throw error;
     }
     return ANONYMOUS;
   }
 
-  #checkPermission<Request>(author: Author, access: AccessRequest<Request>): Author | Promise<Author> {
-    const { rules } = this.#member;
+  #checkPermission<Request>(
+    principal: Principal,
+    access: AccessRequest<Request>,
+  ): Principal | Promise<Principal> {
+    const { authRules } = this.#member;
     const { permission, request, isLocal } = access;
     try {
-      requirePermission(rules, author.user, permission, request);
+      requirePermission(authRules, principal.user, permission, request);
     } catch (error) {
       if (isLocal || !(error instanceof ConfetdError)) throw error;
-      return this.#recheckAfterReadIndex(author, access);
+      return this.#recheckAfterReadIndex(principal, access);
     }
-    return author.authRevision === rules.revision ? author : { ...author, authRevision: rules.revision };
+    return principal.authRevision === authRules.revision
+      ? principal
+      : { ...principal, authRevision: authRules.revision };
   }
 
   /** The permission may have been granted through another member a moment ago. */
   async #recheckAfterReadIndex<Request>(
-    author: Author,
+    principal: Principal,
     { permission, request }: AccessRequest<Request>,
-  ): Promise<Author> {
-    const { rules } = this.#member;
+  ): Promise<Principal> {
+    const { authRules } = this.#member;
     await this.#member.linearizable();
-    requirePermission(rules, author.user, permission, request);
-    return { ...author, authRevision: rules.revision };
+    requirePermission(authRules, principal.user, permission, request);
+    return { ...principal, authRevision: authRules.revision };
   }
 }

@@ -1,6 +1,6 @@
 import { ConfetdError, FROM_KEY_END, isLoopback, utf8ToByteString } from '../../lib/index.js';
 import type { Caller } from '../../store/auth/index.js';
-import { ANONYMOUS, type Author, type KeyAccess } from '../../store/auth/index.js';
+import { ANONYMOUS, type KeyAccess, type Principal } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
 import { type MemberGate, type Method, method, type UnarySpec } from '../methods/method.js';
 import { denyIfRestricted } from './restricted-callers.js';
@@ -10,7 +10,7 @@ export interface RenderAuthorizer {
   /** Creates a method that is available in any state of the cluster. */
   method<Request, Response>(spec: UnarySpec<Request, Response>): Method<Request, Response>;
   /** Whether the author may access everything that a template with these subtrees may see. */
-  allows(author: Author, subtrees: readonly string[], access: KeyAccess['access']): boolean;
+  allows(principal: Principal, subtrees: readonly string[], access: KeyAccess['access']): boolean;
   /** False if a caller may be anyone who reaches the port. */
   authenticatesCallers(): boolean;
 }
@@ -18,22 +18,22 @@ export interface RenderAuthorizer {
 /** Authorizes by the cluster's users and roles, in a daemon with a member. */
 export function memberRenderAuthorizer(
   gate: MemberGate,
-  member: Pick<MemberService, 'rules' | 'hasVersions'>,
+  member: Pick<MemberService, 'authRules' | 'hasVersions'>,
 ): RenderAuthorizer {
-  const { rules } = member;
+  const { authRules } = member;
   const allowsSubtree = (user: string, subtree: string, access: KeyAccess['access']) => {
     const ranges = subtreeRanges(subtree, access);
-    const denied = ranges.filter((range) => !rules.allows(user, [range]));
+    const denied = ranges.filter((range) => !authRules.allows(user, [range]));
     return denied.length < ranges.length && !denied.some((range) => member.hasVersions(range));
   };
   return {
     method: (spec) => gate.method({ ...spec, learner: () => true }),
     allows({ user }, subtrees, access) {
-      if (!rules.isEnabled || rules.isRoot(user)) return true;
+      if (!authRules.isEnabled || authRules.isRoot(user)) return true;
       // A file without keys belongs to root.
       return subtrees.length > 0 && subtrees.every((subtree) => allowsSubtree(user, subtree, access));
     },
-    authenticatesCallers: () => rules.isEnabled,
+    authenticatesCallers: () => authRules.isEnabled,
   };
 }
 
@@ -52,7 +52,7 @@ function subtreeRanges(subtree: string, access: KeyAccess['access']): readonly K
 }
 
 /** Represents the local callers that may control this daemon; compared by identity. */
-const LOCAL: Author = { ...ANONYMOUS };
+const LOCAL: Principal = { ...ANONYMOUS };
 
 /**
  * Authorizes by the origin of the connection, because a daemon without a member has no users. Only its own host may
@@ -60,7 +60,7 @@ const LOCAL: Author = { ...ANONYMOUS };
  * reveal protected keys, so both are limited to root and the daemon's account, which can read its credentials anyway.
  */
 export function localRenderAuthorizer(logsIn: boolean): RenderAuthorizer {
-  const identify = async (caller: Caller): Promise<Author> => {
+  const identify = async (caller: Caller): Promise<Principal> => {
     // A proxy admits restricted callers if its cluster has users, but the renderer doesn't know those users.
     denyIfRestricted(caller);
     if (!isLoopback(caller.address)) return ANONYMOUS;
@@ -74,8 +74,8 @@ export function localRenderAuthorizer(logsIn: boolean): RenderAuthorizer {
         ...spec,
         run: async (request, _author, caller) => spec.run(request, await identify(caller), caller),
       }),
-    allows(author, _subtrees, access) {
-      if (author === LOCAL) return true;
+    allows(principal, _subtrees, access) {
+      if (principal === LOCAL) return true;
       if (access === 'read') return !logsIn;
       throw new ConfetdError(
         'permission_denied',

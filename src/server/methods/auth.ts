@@ -7,7 +7,7 @@ export type AuthMethods = ServiceMethods<typeof AuthService>;
 
 /** The Auth service. Every user may read their own record and their own roles; only root may read others. */
 export function authMethods(
-  { users, rules }: Pick<MemberService, 'users' | 'rules'>,
+  { users, authRules }: Pick<MemberService, 'users' | 'authRules'>,
   gate: MemberGate,
 ): AuthMethods {
   type ChangeCase = Parameters<typeof users.change>[0]['$case'];
@@ -30,7 +30,7 @@ export function authMethods(
       permission: 'user',
       linearizableAuth: true,
       run: ({ name }, { user }) => {
-        if (user !== name) requirePermission(rules, user, 'root', undefined);
+        if (user !== name) requirePermission(authRules, user, 'root', undefined);
         return users.user(name);
       },
     }),
@@ -44,7 +44,7 @@ export function authMethods(
       permission: 'user',
       linearizableAuth: true,
       run: ({ role }, { user }) => {
-        if (!rules.hasRole(user, role)) requirePermission(rules, user, 'root', undefined);
+        if (!authRules.hasRole(user, role)) requirePermission(authRules, user, 'root', undefined);
         return users.role(role);
       },
     }),

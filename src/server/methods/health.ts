@@ -6,7 +6,7 @@ import {
   type HealthCheckResponse,
   HealthCheckResponse_ServingStatus as Status,
 } from '../../proto/generated/grpc_health.js';
-import { BY_MEMBER } from '../../store/auth/index.js';
+import { INTERNAL_PRINCIPAL } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
 import { alarmName } from '../../store/index.js';
 import type { Messages } from './method.js';
@@ -126,7 +126,7 @@ async function linearizableRead(member: MemberService, clock: Clock): Promise<vo
 
 /** Reads with the member's own permissions: health checks need no user, and the result isn't revealed. */
 function readAnyKey(member: MemberService): Promise<unknown> {
-  return member.range(ANY_KEY, BY_MEMBER);
+  return member.range(ANY_KEY, INTERNAL_PRINCIPAL);
 }
 
 async function activeAlarms(member: MemberService): Promise<readonly string[]> {

@@ -31,7 +31,7 @@ export function leaseMethods({
   accesses,
   clock,
 }: LeaseDeps): ServiceMethods<typeof LeaseService> {
-  const { rules } = member;
+  const { authRules } = member;
   return {
     leaseGrant: gate.method({
       permission: 'user',
@@ -76,10 +76,10 @@ export function leaseMethods({
   };
 
   function* requireAll<T>(permission: AccessPolicy<T>, requests: readonly T[], user: string): Sliced<void> {
-    if (!rules.isEnabled) return;
+    if (!authRules.isEnabled) return;
     const slice = new SliceBudget(CHECKS_PER_SLICE);
     for (const request of requests) {
-      requirePermission(rules, user, permission, request);
+      requirePermission(authRules, user, permission, request);
       if (slice.consume(1)) yield;
     }
   }

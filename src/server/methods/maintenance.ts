@@ -7,7 +7,7 @@ import {
   type MaintenanceService,
   type StatusResponse,
 } from '../../proto/generated/etcd_rpc.js';
-import type { Author } from '../../store/auth/index.js';
+import type { Principal } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
 import type { Snapshots } from '../../store/snapshot/index.js';
 import type { MemberGate, ServiceMethods } from './method.js';
@@ -37,7 +37,7 @@ export function maintenanceMethods({
   return {
     alarm: gate.method({
       permission: ({ action }) => (action === AlarmRequest_AlarmAction.Get ? 'user' : 'root'),
-      run: (request, author) => member.alarm(request, author),
+      run: (request, principal) => member.alarm(request, principal),
     }),
     status: gate.method({
       permission: 'user',
@@ -85,8 +85,8 @@ export function maintenanceMethods({
     }),
     downgrade: gate.method({
       permission: 'root',
-      run: async (request, author) => ({
-        version: await downgrade(request, author, member, versions),
+      run: async (request, principal) => ({
+        version: await downgrade(request, principal, member, versions),
         header: headers.now(),
       }),
     }),
@@ -123,7 +123,7 @@ function statusResponse(
 /** Validates, enables or cancels a downgrade. Returns the cluster's previous version as MAJOR.MINOR. */
 export async function downgrade(
   { action, version }: DowngradeRequest,
-  author: Author,
+  principal: Principal,
   member: MemberService,
   versions: ApiVersions,
 ): Promise<string> {
@@ -135,7 +135,7 @@ export async function downgrade(
     .map(Number);
   if (action === Action.Cancel) {
     // As in etcd, it is no error if there is nothing to cancel.
-    if (inProgress) await member.downgrade({ action, version: '' }, author);
+    if (inProgress) await member.downgrade({ action, version: '' }, principal);
   } else {
     const target = /^(\d+)\.(\d+)(?:\.\d+)?$/.exec(version);
     if (target === null) throw etcdError('badDowngradeVersion');
@@ -144,7 +144,7 @@ export async function downgrade(
       throw etcdError('invalidDowngradeTarget');
     if (inProgress) throw etcdError('downgradeInProgress');
     if (action === Action.Enable)
-      await member.downgrade({ action, version: `${major}.${minor - 1}.0` }, author);
+      await member.downgrade({ action, version: `${major}.${minor - 1}.0` }, principal);
   }
   return `${major}.${minor}`;
 }

@@ -15,7 +15,7 @@ import {
   type AccessPolicy,
   ANONYMOUS,
   ANONYMOUS_CALLER,
-  type Author,
+  type Principal,
   requirePermission,
 } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
@@ -38,7 +38,10 @@ interface GuestOption {
 }
 
 export interface UnarySpec<Request, Response>
-  extends MethodSpec<Request, (request: Request, author: Author, caller: Caller) => Thenable<Response>> {
+  extends MethodSpec<
+    Request,
+    (request: Request, principal: Principal, caller: Caller) => Thenable<Response>
+  > {
   /** Validates the request without reading any state, and throws etcd's errors. */
   readonly check?: (request: Request) => void;
   /**
@@ -114,7 +117,10 @@ export function method<Request, Response>(spec: UnarySpec<Request, Response>): M
   return Object.assign(invoke, { permission: spec.permission });
 }
 
-type GateMember = Pick<MemberService, 'isLearner' | 'leader' | 'rules' | 'authenticator' | 'linearizable'>;
+type GateMember = Pick<
+  MemberService,
+  'isLearner' | 'leader' | 'authRules' | 'authenticator' | 'linearizable'
+>;
 
 /**
  * Creates the methods of a member. Like a chain of gRPC interceptors, it runs these checks before each handler, in this
@@ -133,8 +139,8 @@ export class MemberGate {
     this.#authorizer = new Authorizer(member);
     this.#leaderLoss = new LeaderLossMonitor(member, clock, electionTimeoutMs);
     this.#streams = new OpenStreams(clock);
-    this.#unsubscribe = member.rules.onChange(() => {
-      if (member.rules.isEnabled) void this.#streams.reauthorize();
+    this.#unsubscribe = member.authRules.onChange(() => {
+      if (member.authRules.isEnabled) void this.#streams.reauthorize();
     });
   }
 
@@ -147,23 +153,23 @@ export class MemberGate {
   ): Method<Request, Response> {
     const { permission, check = noCheck, learner = never, guest = '', linearizableAuth, run } = spec;
     const member = this.#member;
-    const { rules } = member;
-    const runAs = (request: Request, author: Author, caller: Caller): Thenable<Response> => {
+    const { authRules } = member;
+    const runAs = (request: Request, principal: Principal, caller: Caller): Thenable<Response> => {
       // As late as possible: authentication may have been disabled while the request was waiting.
-      if (!rules.isEnabled) denyIfRestricted(caller);
-      return run(request, author, caller);
+      if (!authRules.isEnabled) denyIfRestricted(caller);
+      return run(request, principal, caller);
     };
     const authorizeAndRun = (request: Request, caller: Caller): Thenable<Response> => {
       if (permission === 'none') return runAs(request, ANONYMOUS, caller);
-      if (!rules.isEnabled)
+      if (!authRules.isEnabled)
         return runAs(request, this.#authorizer.unauthenticatedAuthor(caller.certificate), caller);
       const { credentials } = caller;
       // The requests that a learner serves are those that need no quorum.
       const isLocal = learner(request);
-      const author = this.#authorizer.authorize({ credentials, permission, request, guest, isLocal });
-      return author instanceof Promise
-        ? author.then(async (identified) => await runAs(request, identified, caller))
-        : run(request, author, caller);
+      const principal = this.#authorizer.authorize({ credentials, permission, request, guest, isLocal });
+      return principal instanceof Promise
+        ? principal.then(async (identified) => await runAs(request, identified, caller))
+        : run(request, principal, caller);
     };
     const invoke = (request: Request, caller = ANONYMOUS_CALLER): Thenable<Response> => {
       if (member.isLearner && !learner(request)) throw etcdError('learnerUnsupported');
@@ -210,39 +216,39 @@ export class MemberGate {
       const untrack = requiresLeader
         ? this.#leaderLoss.track(() => events.end(etcdError('noLeader')))
         : undefined;
-      const { rules } = this.#member;
+      const { authRules } = this.#member;
       const authorizer = this.#authorizer;
-      let author = ANONYMOUS;
+      let principal = ANONYMOUS;
       let passwordTag = '';
-      const setAuthor = (identified: Author): void => {
-        author = identified;
-        passwordTag = rules.passwordTag(identified.user);
+      const setAuthor = (identified: Principal): void => {
+        principal = identified;
+        passwordTag = authRules.passwordTag(identified.user);
       };
       /** A stream that was opened before authentication was enabled identifies its caller at the first check. */
       const currentUser = (): string => {
-        if (author.user === '') setAuthor(authorizer.identifySync(caller.credentials));
-        return author.user;
+        if (principal.user === '') setAuthor(authorizer.identifySync(caller.credentials));
+        return principal.user;
       };
       const remove = this.#streams.add({
         end: () => events.end(etcdError('stopped')),
         *reauthorize(slice) {
           const user = currentUser();
-          const isValid = rules.allows(user, []) && rules.passwordTag(user) === passwordTag;
+          const isValid = authRules.allows(user, []) && authRules.passwordTag(user) === passwordTag;
           if (user !== '' && !isValid) events.end(etcdError('invalidAuthToken'));
           else if (events.reauthorize !== undefined) yield* events.reauthorize(slice);
         },
       });
       const checkedHandler = (): Handler => {
-        if (!rules.isEnabled && permission !== 'none') denyIfRestricted(caller);
+        if (!authRules.isEnabled && permission !== 'none') denyIfRestricted(caller);
         return run;
       };
-      const onAuthorized = (identified: Author): Handler => {
+      const onAuthorized = (identified: Principal): Handler => {
         setAuthor(identified);
         return checkedHandler();
       };
       return {
         authorize: (request) => {
-          if (!rules.isEnabled || permission === 'none') return checkedHandler();
+          if (!authRules.isEnabled || permission === 'none') return checkedHandler();
           const { credentials } = caller;
           const identified = authorizer.authorize({
             credentials,
@@ -254,8 +260,8 @@ export class MemberGate {
           return identified instanceof Promise ? identified.then(onAuthorized) : onAuthorized(identified);
         },
         denial: (request) =>
-          rules.isEnabled && permission !== 'none'
-            ? catchDenial(() => requirePermission(rules, currentUser(), permission, request))
+          authRules.isEnabled && permission !== 'none'
+            ? catchDenial(() => requirePermission(authRules, currentUser(), permission, request))
             : undefined,
         close: () => {
           untrack?.();

@@ -1,7 +1,7 @@
 import { ConfetdError, codeOf, etcdError } from '../../lib/index.js';
 import { byteText } from '../../lib/text/index.js';
 import type { RenderPreviewRequest, RenderService, ResourceStatus } from '../../proto/generated/render.js';
-import type { Author, Caller } from '../../store/auth/index.js';
+import type { Caller, Principal } from '../../store/auth/index.js';
 import { isRootOrOwnAccount, type RenderAuthorizer } from '../authorization/render-authorizer.js';
 import type { ServiceMethods } from './method.js';
 import type { RenderControl } from './render-control.js';
@@ -23,44 +23,46 @@ export type RenderMethods = ServiceMethods<typeof RenderService>;
  * names of those that a change affects.
  */
 export function renderMethods(render: RenderControl, authorizer: RenderAuthorizer): RenderMethods {
-  const canRead = (author: Author, { subtrees }: Pick<ResourceStatus, 'subtrees'>): boolean =>
-    authorizer.allows(author, subtrees, 'read');
-  const canReadAll = (author: Author): boolean => authorizer.allows(author, [''], 'read');
+  const canRead = (principal: Principal, { subtrees }: Pick<ResourceStatus, 'subtrees'>): boolean =>
+    authorizer.allows(principal, subtrees, 'read');
+  const canReadAll = (principal: Principal): boolean => authorizer.allows(principal, [''], 'read');
   /**
    * The root account alone isn't enough: a program that runs as root may forward the requests of a user with few
    * permissions.
    */
-  const mayReveal = async (author: Author, caller: Caller): Promise<boolean> =>
-    canReadAll(author) && (await isRootOrOwnAccount(caller));
+  const mayReveal = async (principal: Principal, caller: Caller): Promise<boolean> =>
+    canReadAll(principal) && (await isRootOrOwnAccount(caller));
   const readable = <File extends Pick<ResourceStatus, 'subtrees'>>(
-    author: Author,
+    principal: Principal,
     files: readonly File[],
   ) => {
     // The thousands of files of a for_each have the same subtrees, and each decision reads the store.
     const cache = new Map<string, boolean>();
     return files.filter((file) => {
       const name = JSON.stringify(file.subtrees);
-      if (!cache.has(name)) cache.set(name, canRead(author, file));
+      if (!cache.has(name)) cache.set(name, canRead(principal, file));
       return cache.get(name);
     });
   };
 
   /** Rejects unless the author may control the updates of a file. `dest` is empty for all files. */
-  const authorizeChange = async (author: Author, dest: string): Promise<void> => {
-    if (authorizer.allows(author, [''], 'write')) return;
+  const authorizeChange = async (principal: Principal, dest: string): Promise<void> => {
+    if (authorizer.allows(principal, [''], 'write')) return;
     const subtrees = dest === '' ? [] : await fileSubtrees(render, dest);
-    if (!authorizer.allows(author, subtrees, 'write')) throw etcdError('permissionDenied');
+    if (!authorizer.allows(principal, subtrees, 'write')) throw etcdError('permissionDenied');
   };
 
   return {
     status: authorizer.method({
       permission: 'user',
-      run: async (_request, author) => {
+      run: async (_request, principal) => {
         const status = await render.status();
-        if (canReadAll(author)) return status;
-        const resources = readable(author, status.resources);
+        if (canReadAll(principal)) return status;
+        const resources = readable(principal, status.resources);
         const hidden = status.resources.length - resources.length;
-        const registrations = status.registrations.filter(({ key }) => canRead(author, { subtrees: [key] }));
+        const registrations = status.registrations.filter(({ key }) =>
+          canRead(principal, { subtrees: [key] }),
+        );
         // The error may name this daemon's user and its key range.
         const showsSourceError = status.sourceError === '' || authorizer.authenticatesCallers();
         const sourceError = showsSourceError ? status.sourceError : 'this user may not see the reason';
@@ -70,13 +72,13 @@ export function renderMethods(render: RenderControl, authorizer: RenderAuthorize
     wait: authorizer.method({
       permission: 'user',
       check: ({ revision, timeoutMs }) => checkNotNegative('revision and timeout_ms', revision, timeoutMs),
-      run: async ({ revision, timeoutMs, key, reveal }, author, caller) => {
+      run: async ({ revision, timeoutMs, key, reveal }, principal, caller) => {
         const limitMs = Math.min(timeoutMs || DEFAULT_WAIT_MS, MAX_WAIT_MS);
-        const isRevealed = reveal && (await mayReveal(author, caller));
+        const isRevealed = reveal && (await mayReveal(principal, caller));
         const result = await render.wait(revision, limitMs, byteText(key), isRevealed);
-        if (canReadAll(author)) return result;
+        if (canReadAll(principal)) return result;
         const { resources } = await render.status();
-        const dests = readable(author, resources).map(({ dest }) => dest);
+        const dests = readable(principal, resources).map(({ dest }) => dest);
         const isReadable = (line: string) => dests.some((dest) => line.startsWith(`${dest}: `));
         const errors = result.errors.map((line) => (isReadable(line) ? line : redactError(line, resources)));
         return { ...result, errors: [...new Set(errors)], warnings: result.warnings.filter(isReadable) };
@@ -85,16 +87,17 @@ export function renderMethods(render: RenderControl, authorizer: RenderAuthorize
     why: authorizer.method({
       permission: 'user',
       check: ({ limit }) => checkNotNegative('limit', limit),
-      run: async ({ dest, resource, limit, reveal }, author, caller) => {
+      run: async ({ dest, resource, limit, reveal }, principal, caller) => {
         if (reveal) {
-          if (!(await mayReveal(author, caller))) throw new ConfetdError('permission_denied', REVEAL_DENIED);
+          if (!(await mayReveal(principal, caller)))
+            throw new ConfetdError('permission_denied', REVEAL_DENIED);
           return await render.why(dest, resource, limit, true);
         }
         const explanation = await render.why(dest, resource, limit).catch((error: unknown) => {
           // A user who can't read all files must not learn which ones exist.
-          throw canReadAll(author) ? error : etcdError('permissionDenied');
+          throw canReadAll(principal) ? error : etcdError('permissionDenied');
         });
-        if (!canRead(author, explanation)) throw etcdError('permissionDenied');
+        if (!canRead(principal, explanation)) throw etcdError('permissionDenied');
         return explanation.diffIsPrivate && !authorizer.authenticatesCallers()
           ? { ...explanation, diff: '' }
           : explanation;
@@ -103,41 +106,42 @@ export function renderMethods(render: RenderControl, authorizer: RenderAuthorize
     pause: authorizer.method({
       permission: 'user',
       check: ({ forMs }) => checkNotNegative('for_ms', forMs),
-      run: async ({ dest, forMs }, author) => {
-        await authorizeChange(author, dest);
+      run: async ({ dest, forMs }, principal) => {
+        await authorizeChange(principal, dest);
         await render.pause(dest, forMs);
         return {};
       },
     }),
     resume: authorizer.method({
       permission: 'user',
-      run: async ({ dest }, author) => {
-        await authorizeChange(author, dest);
+      run: async ({ dest }, principal) => {
+        await authorizeChange(principal, dest);
         await render.resume(dest);
         return {};
       },
     }),
     accept: authorizer.method({
       permission: 'user',
-      run: async ({ dest }, author) => {
-        await authorizeChange(author, dest);
+      run: async ({ dest }, principal) => {
+        await authorizeChange(principal, dest);
         return { dests: [...(await render.accept(dest))] };
       },
     }),
     retry: authorizer.method({
       permission: 'user',
-      run: async ({ dest }, author) => {
-        await authorizeChange(author, dest);
+      run: async ({ dest }, principal) => {
+        await authorizeChange(principal, dest);
         return { dests: [...(await render.retry(dest))] };
       },
     }),
     preview: authorizer.method({
       permission: 'user',
       check: checkPreview,
-      run: async (request, author) => {
+      run: async (request, principal) => {
         const names = request.keys.map(({ key }) => byteText(key));
         const isPast = request.revision > 0;
-        if (!authorizer.allows(author, names, isPast ? 'read' : 'write')) throw etcdError('permissionDenied');
+        if (!authorizer.allows(principal, names, isPast ? 'read' : 'write'))
+          throw etcdError('permissionDenied');
         // Templates may also read files and variables of this host, and proposed keys may choose them.
         if (!isPast && !authorizer.authenticatesCallers())
           throw new ConfetdError(
@@ -148,8 +152,8 @@ export function renderMethods(render: RenderControl, authorizer: RenderAuthorize
         if (!authorizer.authenticatesCallers())
           for (const file of preview.files)
             if (file.diffIsPrivate) Object.assign(file, { diff: '', reason: '' });
-        if (canReadAll(author)) return preview;
-        return { ...preview, files: readable(author, preview.files), more: 0, errors: [] };
+        if (canReadAll(principal)) return preview;
+        return { ...preview, files: readable(principal, preview.files), more: 0, errors: [] };
       },
     }),
   };

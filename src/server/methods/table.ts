@@ -156,7 +156,7 @@ export function createMethodTable(deps: MethodTableDeps): MethodTable {
         run: async (request, author) => {
           const response = await member.memberList(request);
           // Authentication may have been enabled while the request was waiting.
-          recheckPermission(member.rules, author, 'user', request);
+          recheckPermission(member.authRules, author, 'user', request);
           return withoutRevision(response);
         },
       }),

@@ -33,7 +33,7 @@ export function v2Methods(member: MemberService, gate: MemberGate): V2Methods {
   const unrestricted = { permission: 'none', learner: () => true } as const;
   // These methods require an existing user, but no access to keys.
   const forUsers = { ...unrestricted, permission: () => [], guest: GUEST } as const;
-  const { rules } = member;
+  const { authRules } = member;
   return {
     get: gate.method({
       permission: (query) => nodeAccesses(query),
@@ -42,7 +42,12 @@ export function v2Methods(member: MemberService, gate: MemberGate): V2Methods {
       run: async (query, author) => {
         const event = await keys.get(query);
         // Only the result shows whether the response reveals the contents of a directory.
-        requirePermission(rules, author.user, event.node.isDirectory ? treeAccesses : nodeAccesses, query);
+        requirePermission(
+          authRules,
+          author.user,
+          event.node.isDirectory ? treeAccesses : nodeAccesses,
+          query,
+        );
         return event;
       },
     }),

@@ -221,7 +221,7 @@ function createMethods({
   const always = { '/metrics': metrics(registry ?? createRegistry(render, clock)), '/health': livez };
   if (render === undefined)
     return { ...always, '/ready': method({ permission: 'none', run: async () => undefined }) };
-  const redactsErrors = () => hasAdminGroup === true || (member?.rules.isEnabled ?? logsIn);
+  const redactsErrors = () => hasAdminGroup === true || (member?.authRules.isEnabled ?? logsIn);
   const health = method({
     permission: 'none',
     run: () => checkBackend(publicStatus(render, redactsErrors), clock),

@@ -2,7 +2,7 @@ import { assert, ConfetdError } from '../../lib/index.js';
 import type { Clock, Log, Random } from '../../lib/io/index.js';
 import { rateLimitedLog } from '../../lib/io/index.js';
 import type { PeerRequest, PeerResponse } from '../../proto/generated/peer.js';
-import type { PeerHost, PeerNetwork, Transport } from '../../store/transport/index.js';
+import type { PeerHandler, PeerNetwork, Transport } from '../../store/transport/index.js';
 import {
   DEFAULT_PEER_LIMITS,
   dial,
@@ -33,7 +33,7 @@ export class GrpcNetwork implements PeerNetwork {
   readonly #transport: PeerTransport;
   readonly #options: GrpcNetworkOptions;
   readonly #limits: PeerLimits;
-  #host: PeerHost | undefined;
+  #host: PeerHandler | undefined;
   #callsInFlight = 0;
 
   constructor(options: GrpcNetworkOptions) {
@@ -74,7 +74,7 @@ export class GrpcNetwork implements PeerNetwork {
     return this.#transport;
   }
 
-  connect(host: PeerHost): void {
+  connect(host: PeerHandler): void {
     assert(this.#host === undefined, 'a network can be connected only once');
     this.#host = host;
     this.#transport.connect(host);

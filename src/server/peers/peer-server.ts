@@ -10,7 +10,7 @@ import {
   type SnapshotResponse,
   type Welcome,
 } from '../../proto/generated/peer.js';
-import type { IncomingPeerListener, IncomingPeers, PeerHost } from '../../store/transport/index.js';
+import type { IncomingPeerListener, IncomingPeers, PeerHandler } from '../../store/transport/index.js';
 import { acceptUpgrade, rejectionName, requestedTicket } from '../../store/transport/index.js';
 import type { StreamCall } from '../grpc/call.js';
 import { grpcServer } from '../grpc/server.js';
@@ -43,7 +43,7 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
   readonly #streams = new Map<bigint, IncomingMessages>();
   /** The streams without a direct connection, by their tickets. */
   readonly #tickets = new Map<string, IncomingMessages>();
-  #host: PeerHost | undefined;
+  #host: PeerHandler | undefined;
   #peerListener: IncomingPeerListener | undefined;
   /** The newest snapshot transfer to this member. */
   #transfer: IncomingSnapshot | undefined;
@@ -78,7 +78,7 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
   }
 
   /** Sets the host that handles requests. Until then, peers get the response that the member is starting. */
-  connect(host: PeerHost, peerListener: IncomingPeerListener): void {
+  connect(host: PeerHandler, peerListener: IncomingPeerListener): void {
     this.#host = host;
     this.#peerListener = peerListener;
   }

@@ -2,56 +2,59 @@ import { etcdError } from '../../lib/index.js';
 import { type Log, silentLog } from '../../lib/io/index.js';
 import type { LoginClient } from './fair-queue.js';
 import type { AuthState } from './state.js';
-import type { Logins, TokenLog, TokenOwner } from './tokens.js';
-import { ANONYMOUS, type Authenticator, type Author, type Credentials } from './types.js';
+import type { AuthProviders, TokenOwner, TokenReplicator } from './tokens.js';
+import { ANONYMOUS, type Authenticator, type Credentials, type Principal } from './types.js';
 
 /** Optional prefix of a token in the `authorization` header (RFC 6750, section 2.1). */
 const BEARER = 'Bearer ';
 
 /** Maximum size of the cache of authors. */
-const MAX_CACHED_AUTHORS = 10_000;
+const MAX_CACHED_PRINCIPALS = 10_000;
 /** Maximum number of attempts of a login; it is repeated if the auth revision changes while it is in progress. */
 const MAX_LOGIN_ATTEMPTS = 10;
 
-export interface MemberAuthenticatorParts {
+export interface MemberAuthenticatorDeps {
   readonly state: AuthState;
-  readonly logins: Logins;
-  readonly log: TokenLog;
+  readonly authProviders: AuthProviders;
+  readonly replicator: TokenReplicator;
   /** Logs failed authentications. It should be rate-limited, because anyone can cause them at any rate. */
   readonly failureLog?: Log;
 }
 
 /** Authenticates callers by token, password or client certificate, in this order of precedence. */
 export class MemberAuthenticator implements Authenticator {
-  readonly #parts: MemberAuthenticatorParts;
+  readonly #deps: MemberAuthenticatorDeps;
   readonly #failureLog: Log;
   /** Cache of authors by user, valid for the current auth revision. */
-  readonly #authors = new Map<string, Author>();
+  readonly #principals = new Map<string, Principal>();
 
-  constructor(parts: MemberAuthenticatorParts) {
-    this.#parts = parts;
-    this.#failureLog = parts.failureLog ?? silentLog;
-    parts.state.onChange(() => this.#authors.clear());
+  constructor(deps: MemberAuthenticatorDeps) {
+    this.#deps = deps;
+    this.#failureLog = deps.failureLog ?? silentLog;
+    deps.state.onChange(() => this.#principals.clear());
   }
 
-  identify({ token, certificate, login }: Credentials): Author | Promise<Author> {
-    const { state, logins, log } = this.#parts;
-    if (!state.isEnabled) return certificate === '' ? ANONYMOUS : this.#author('', certificate);
+  identify({ token, certificate, login }: Credentials): Principal | Promise<Principal> {
+    const { state, authProviders, replicator } = this.#deps;
+    if (!state.isEnabled) return certificate === '' ? ANONYMOUS : this.#principal('', certificate);
     if (token !== '') {
-      const owner = logins.tokens.find(token.startsWith(BEARER) ? token.slice(BEARER.length) : token, log);
-      if (owner instanceof Promise) return owner.then((found) => this.#tokenAuthor(found, certificate));
-      return this.#tokenAuthor(owner, certificate);
+      const owner = authProviders.tokens.find(
+        token.startsWith(BEARER) ? token.slice(BEARER.length) : token,
+        replicator,
+      );
+      if (owner instanceof Promise) return owner.then((found) => this.#tokenPrincipal(found, certificate));
+      return this.#tokenPrincipal(owner, certificate);
     }
     if (login !== undefined) {
       const { user, password, address } = login;
       const verified = this.#verifyPassword({ user, address }, password);
-      if (verified === true) return this.#author(user, certificate);
+      if (verified === true) return this.#principal(user, certificate);
       return Promise.resolve(verified).then((matches) => {
         if (!matches) throw this.#loginFailed({ user, address });
-        return this.#author(user, certificate);
+        return this.#principal(user, certificate);
       });
     }
-    return this.#author(logins.acceptsCertificates ? certificate : '', certificate);
+    return this.#principal(authProviders.acceptsCertificates ? certificate : '', certificate);
   }
 
   /**
@@ -60,9 +63,9 @@ export class MemberAuthenticator implements Authenticator {
    * password is never rejected.
    */
   rejectIfOverloaded(client: LoginClient, password: string): Promise<never> | undefined {
-    const { state, logins } = this.#parts;
+    const { state, authProviders } = this.#deps;
     if (!state.isEnabled) return undefined;
-    return logins.passwords.rejectIfOverloaded(client, state.user(client.user)?.password, password);
+    return authProviders.passwords.rejectIfOverloaded(client, state.user(client.user)?.password, password);
   }
 
   /**
@@ -70,12 +73,12 @@ export class MemberAuthenticator implements Authenticator {
    * @throws etcd's `authNotEnabled`, `authFailed`, `authOldRevision` or `tooManyRequests`.
    */
   async logIn(client: LoginClient, password: string): Promise<string> {
-    const { state, logins, log } = this.#parts;
+    const { state, authProviders, replicator } = this.#deps;
     for (let attempt = 0; attempt < MAX_LOGIN_ATTEMPTS; attempt++) {
       if (!state.isEnabled) throw etcdError('authNotEnabled');
       const { revision } = state;
       if (!(await this.#verifyPassword(client, password))) throw this.#loginFailed(client);
-      const token = await logins.tokens.issue(client.user, revision, log);
+      const token = await authProviders.tokens.issue(client.user, revision, replicator);
       // If the revision has changed, so may the password since it was verified; the token is then invalid.
       if (state.revision === revision) return token;
     }
@@ -83,20 +86,20 @@ export class MemberAuthenticator implements Authenticator {
   }
 
   #verifyPassword(client: LoginClient, password: string): boolean | Promise<boolean> {
-    const user = this.#parts.state.user(client.user);
+    const user = this.#deps.state.user(client.user);
     if (user?.options?.noPassword === true) throw etcdError('noPassword');
-    return this.#parts.logins.passwords.check(client, user?.password, password);
+    return this.#deps.authProviders.passwords.check(client, user?.password, password);
   }
 
   #loginFailed({ user, address }: LoginClient): Error {
     // An unknown name may be a password that was typed in the wrong place.
-    if (this.#parts.state.user(user) === undefined)
+    if (this.#deps.state.user(user) === undefined)
       this.#failureLog.warn({ address }, 'login failed: there is no such user');
     else this.#failureLog.warn({ user, address }, 'login failed: wrong password');
     return etcdError('authFailed');
   }
 
-  #tokenAuthor(owner: TokenOwner | undefined, certificate: string): Author {
+  #tokenPrincipal(owner: TokenOwner | undefined, certificate: string): Principal {
     if (owner === undefined) {
       this.#failureLog.info(
         {},
@@ -105,17 +108,17 @@ export class MemberAuthenticator implements Authenticator {
       throw etcdError('invalidAuthToken');
     }
     const { user, revision } = owner;
-    if (revision !== undefined && revision < this.#parts.state.revision) throw etcdError('authOldRevision');
-    return this.#author(user, certificate);
+    if (revision !== undefined && revision < this.#deps.state.revision) throw etcdError('authOldRevision');
+    return this.#principal(user, certificate);
   }
 
-  #author(user: string, certificate: string): Author {
-    const cached = this.#authors.get(user);
+  #principal(user: string, certificate: string): Principal {
+    const cached = this.#principals.get(user);
     if (cached?.certificate === certificate) return cached;
-    if (this.#authors.size >= MAX_CACHED_AUTHORS) this.#authors.clear();
-    const authRevision = user === '' ? 0 : this.#parts.state.revision;
-    const author = { user, certificate, authRevision, byMember: false };
-    this.#authors.set(user, author);
-    return author;
+    if (this.#principals.size >= MAX_CACHED_PRINCIPALS) this.#principals.clear();
+    const authRevision = user === '' ? 0 : this.#deps.state.revision;
+    const principal = { user, certificate, authRevision, isInternal: false };
+    this.#principals.set(user, principal);
+    return principal;
   }
 }

@@ -1,5 +1,5 @@
 import { etcdError } from '../../lib/index.js';
-import type { Access, Author, AuthRules } from './types.js';
+import type { Access, AuthRules, Principal } from './types.js';
 
 /** Who is authorized: any authenticated user, only root, or users whose roles grant these accesses. */
 export type Requirement = 'user' | 'root' | readonly Access[];
@@ -12,26 +12,26 @@ export type AccessPolicy<Request> = 'none' | 'user' | 'root' | ((request: Reques
  * @throws etcd's `userEmpty` or `permissionDenied`.
  */
 export function requirePermission<Request>(
-  rules: AuthRules,
+  authRules: AuthRules,
   user: string,
   policy: AccessPolicy<Request>,
   request: Request,
 ): void {
-  if (!rules.isEnabled || policy === 'none') return;
+  if (!authRules.isEnabled || policy === 'none') return;
   if (user === '') throw etcdError('userEmpty');
-  if (policy === 'user' || rules.isRoot(user)) return;
+  if (policy === 'user' || authRules.isRoot(user)) return;
   const required = policy === 'root' ? policy : policy(request);
   if (required === 'user') return;
-  if (required === 'root' || !rules.allows(user, required)) throw etcdError('permissionDenied');
+  if (required === 'root' || !authRules.allows(user, required)) throw etcdError('permissionDenied');
 }
 
 /** Authorizes a request again if the auth revision has changed since {@link requirePermission} accepted it. */
 export function recheckPermission<Request>(
-  rules: AuthRules,
-  author: Author,
+  authRules: AuthRules,
+  principal: Principal,
   policy: AccessPolicy<Request>,
   request: Request,
 ): void {
-  if (!rules.isEnabled || author.byMember || author.authRevision === rules.revision) return;
-  requirePermission(rules, author.user, policy, request);
+  if (!authRules.isEnabled || principal.isInternal || principal.authRevision === authRules.revision) return;
+  requirePermission(authRules, principal.user, policy, request);
 }

@@ -19,16 +19,16 @@ export { Passwords } from './passwords.js';
 export { getRole } from './rows.js';
 export { SimpleTokens } from './simple-tokens.js';
 export { AuthState } from './state.js';
-export type { Logins, TokenLog, TokenProvider } from './tokens.js';
+export type { AuthProviders, TokenProvider, TokenReplicator } from './tokens.js';
 export {
   ANONYMOUS,
   ANONYMOUS_CALLER,
   type Authenticator,
-  type Author,
   type AuthRules,
-  BY_MEMBER,
   type Caller,
   type Credentials,
+  INTERNAL_PRINCIPAL,
   type KeyAccess,
   NO_CREDENTIALS,
+  type Principal,
 } from './types.js';

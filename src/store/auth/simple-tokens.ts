@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { Clock, Random } from '../../lib/io/index.js';
-import type { GrantedToken, TokenLog, TokenOwner, TokenProvider } from './tokens.js';
+import type { GrantedToken, TokenOwner, TokenProvider, TokenReplicator } from './tokens.js';
 
 const LETTERS = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ';
 const RANDOM_LETTERS = 16;
@@ -42,11 +42,11 @@ export class SimpleTokens implements TokenProvider {
     this.#options = options;
   }
 
-  async issue(user: string, authRevision: number, log: TokenLog): Promise<string> {
+  async issue(user: string, authRevision: number, replicator: TokenReplicator): Promise<string> {
     const { random } = this.#options;
     let letters = '';
     while (letters.length < RANDOM_LETTERS) letters += LETTERS[Math.floor(random.float() * LETTERS.length)];
-    const index = await log.grant({ user, tokenDigest: sha256(letters), authRevision });
+    const index = await replicator.grant({ user, tokenDigest: sha256(letters), authRevision });
     return `${letters}.${index}`;
   }
 
@@ -61,12 +61,12 @@ export class SimpleTokens implements TokenProvider {
     this.#byUser.set(user, tokens.add(token));
   }
 
-  find(token: string, log: TokenLog): TokenOwner | undefined | Promise<TokenOwner | undefined> {
+  find(token: string, replicator: TokenReplicator): TokenOwner | undefined | Promise<TokenOwner | undefined> {
     const used = this.#used.get(token);
     if (used !== undefined) return this.#use(used);
     const [, letters = '', digits] = TOKEN_PATTERN.exec(token) ?? [];
-    if (Number(digits) > log.appliedIndex)
-      return log.linearizable().then(() => this.#firstUse(token, letters));
+    if (Number(digits) > replicator.appliedIndex)
+      return replicator.linearizable().then(() => this.#firstUse(token, letters));
     return letters === '' ? undefined : this.#firstUse(token, letters);
   }
 

@@ -5,7 +5,7 @@ import type { WriteTxn } from '../mvcc/index.js';
 import { applyUserChange, ROOT } from './changes.js';
 import { KeyPermissions } from './permissions.js';
 import { type AuthTables, getRole, getUser, readEnabled, readRevision } from './rows.js';
-import type { Logins } from './tokens.js';
+import type { AuthProviders } from './tokens.js';
 import type { Access, AuthRules } from './types.js';
 
 /** What a user's roles permit. */
@@ -24,11 +24,11 @@ export class AuthState implements AuthRules {
   /** Cache by user, valid for the current auth revision. */
   readonly #permissions = new Map<string, UserPermissions>();
   readonly #listeners = new Set<() => void>();
-  readonly #logins: Logins;
+  readonly #authProviders: AuthProviders;
 
-  constructor(tables: AuthTables, logins: Logins) {
+  constructor(tables: AuthTables, authProviders: AuthProviders) {
     this.#tables = tables;
-    this.#logins = logins;
+    this.#authProviders = authProviders;
     this.load();
   }
 
@@ -102,12 +102,12 @@ export class AuthState implements AuthRules {
     const { user, tokenDigest, authRevision } = change.value;
     if (!this.#enabled) throw etcdError('authNotEnabled');
     // At a later revision, the password may have changed since it was verified.
-    if (authRevision === this.#revision) this.#logins.tokens.add({ digest: tokenDigest, user, index });
+    if (authRevision === this.#revision) this.#authProviders.tokens.add({ digest: tokenDigest, user, index });
   }
 
   #invalidateLogins(user: string | undefined): void {
-    this.#logins.tokens.invalidate(user);
-    this.#logins.passwords.invalidate(user);
+    this.#authProviders.tokens.invalidate(user);
+    this.#authProviders.passwords.invalidate(user);
   }
 
   #userPermissions(name: string): UserPermissions | undefined {

@@ -17,7 +17,7 @@ export interface GrantedToken {
 }
 
 /** The part of the replicated log that tokens use. */
-export interface TokenLog {
+export interface TokenReplicator {
   /** The index of the last entry that this member has applied. */
   readonly appliedIndex: number;
   /** Makes a token valid on all members. Resolves with the index of the log entry. */
@@ -29,9 +29,9 @@ export interface TokenLog {
 /** Issues and validates tokens. */
 export interface TokenProvider {
   /** Issues a token for a user whose password was verified at this auth revision. */
-  issue(user: string, authRevision: number, log: TokenLog): Promise<string>;
+  issue(user: string, authRevision: number, replicator: TokenReplicator): Promise<string>;
   /** Returns the owner of a token; undefined if the token isn't valid. */
-  find(token: string, log: TokenLog): TokenOwner | undefined | Promise<TokenOwner | undefined>;
+  find(token: string, replicator: TokenReplicator): TokenOwner | undefined | Promise<TokenOwner | undefined>;
   /** Called when a grant is applied, on every member. */
   add(token: GrantedToken): void;
   /** Invalidates the tokens of a user, or of all users. */
@@ -39,7 +39,7 @@ export interface TokenProvider {
 }
 
 /** A member's login state. It is kept in memory only and is lost at a restart. */
-export interface Logins {
+export interface AuthProviders {
   readonly tokens: TokenProvider;
   readonly passwords: Passwords;
   /** Whether the common name in a client's certificate is the name of its user. */

@@ -2,7 +2,7 @@ import type { ByteString } from '../../lib/index.js';
 import type { KeyRange } from '../mvcc/index.js';
 
 /** The authenticated originator of a request, as recorded in the log and in the history. */
-export interface Author {
+export interface Principal {
   /** Empty if authentication is off. */
   readonly user: string;
   /** The common name in the client's certificate; empty if it had none. */
@@ -10,11 +10,11 @@ export interface Author {
   /** The auth revision at which the request was authorized; 0 if authentication is off. */
   readonly authRevision: number;
   /** Whether the member itself made the request, for example to expire a lease. */
-  readonly byMember: boolean;
+  readonly isInternal: boolean;
 }
 
-export const ANONYMOUS: Author = { user: '', certificate: '', authRevision: 0, byMember: false };
-export const BY_MEMBER: Author = { ...ANONYMOUS, byMember: true };
+export const ANONYMOUS: Principal = { user: '', certificate: '', authRevision: 0, isInternal: false };
+export const INTERNAL_PRINCIPAL: Principal = { ...ANONYMOUS, isInternal: true };
 
 /** The credentials in a request and its connection. */
 export interface Credentials {
@@ -97,5 +97,5 @@ export interface Authenticator {
    * verified, or if this member hasn't yet applied the log entry that made the token valid.
    * @throws (or rejects with) etcd's `authFailed`, `invalidAuthToken`, `authOldRevision` or `tooManyRequests`.
    */
-  identify(credentials: Credentials): Author | Promise<Author>;
+  identify(credentials: Credentials): Principal | Promise<Principal>;
 }

@@ -36,6 +36,6 @@ export function formatId(value: bigint): string {
 }
 
 /** The SHA-256 of the cluster token, which members compare instead of the token itself. */
-export function tokenDigest(token: string): Buffer {
+export function hashClusterToken(token: string): Buffer {
   return createHash('sha256').update(token).digest();
 }

@@ -10,14 +10,14 @@
  */
 
 export {
-  type DiscoveryPorts,
+  type DiscoveryDeps,
   type DiscoveryResult,
   discover,
   waitForRegisteredMembers,
 } from './discovery/discover.js';
 export { discoverSrv, findSrvUrls } from './discovery/srv.js';
 export { formatRegistration } from './discovery/token.js';
-export { clusterId, formatId, memberId, tokenDigest } from './identity.js';
+export { clusterId, formatId, hashClusterToken, memberId } from './identity.js';
 export {
   bootstrapEntries,
   type InitialCluster,

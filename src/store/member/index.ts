@@ -22,14 +22,14 @@ export { applyMemberChange } from './apply/membership.js';
 export type { FollowerStatistics, MemberStatistics } from './consensus/statistics.js';
 export {
   createMember,
-  type NewMemberPorts,
+  type NewMemberDeps,
   prepareDirectory,
   randomId,
   stagingDirectory,
 } from './directory/data-directory.js';
 export type { DirectoryIdentity } from './directory/identity.js';
-export type { StateDirectoryPorts } from './directory/state-directory.js';
-export { archiveUnusedMember, findUnusedMember, type UnusedMemberPorts } from './directory/unused-member.js';
+export type { StateDirectoryDeps } from './directory/state-directory.js';
+export { archiveUnusedMember, findUnusedMember, type UnusedMemberDeps } from './directory/unused-member.js';
 export { Member } from './member.js';
 export type { MemberService, StoredCluster } from './member-service.js';
 export type { MemberOptions } from './options.js';

@@ -2,7 +2,7 @@ import type { ByteString, Thenable } from '../../lib/index.js';
 import type * as rpc from '../../proto/generated/etcd_rpc.js';
 import type { ChangesRequest, ChangesResponse } from '../../proto/generated/history.js';
 import type { StoredMember } from '../../proto/generated/store.js';
-import type { Authenticator, Author, AuthRules } from '../auth/index.js';
+import type { Authenticator, AuthRules, Principal } from '../auth/index.js';
 import type { KeyRange, Watcher, WatchSink, WatchSpec } from '../mvcc/index.js';
 import type { V2Keys } from '../v2/index.js';
 import type { MemberStatistics } from './consensus/statistics.js';
@@ -43,7 +43,7 @@ export interface MemberService {
   /** A learner has no vote and serves only requests that need no consensus: serializable ranges and its status. */
   readonly isLearner: boolean;
   /** Users, roles and permissions, as far as this member has applied the log. */
-  readonly rules: AuthRules;
+  readonly authRules: AuthRules;
   readonly authenticator: Authenticator;
   status(): MemberStatus;
   statistics(): MemberStatistics;
@@ -52,16 +52,16 @@ export interface MemberService {
 
   // If users or roles have changed since the author was permitted to make a request, it is authorized again before it
   // reads or is applied.
-  range(request: rpc.RangeRequest, author?: Author): Promise<rpc.RangeResponse>;
+  range(request: rpc.RangeRequest, principal?: Principal): Promise<rpc.RangeResponse>;
   /** Like {@link range}, in chunks, of which only the last one has a header, `more` and the count. */
   rangeStream(request: rpc.RangeRequest): AsyncIterable<rpc.RangeResponse>;
-  put(request: rpc.PutRequest, author?: Author): Thenable<rpc.PutResponse>;
-  deleteRange(request: rpc.DeleteRangeRequest, author?: Author): Thenable<rpc.DeleteRangeResponse>;
-  txn(request: rpc.TxnRequest, author?: Author): Thenable<rpc.TxnResponse>;
-  compact(request: rpc.CompactionRequest, author?: Author): Promise<rpc.CompactionResponse>;
+  put(request: rpc.PutRequest, principal?: Principal): Thenable<rpc.PutResponse>;
+  deleteRange(request: rpc.DeleteRangeRequest, principal?: Principal): Thenable<rpc.DeleteRangeResponse>;
+  txn(request: rpc.TxnRequest, principal?: Principal): Thenable<rpc.TxnResponse>;
+  compact(request: rpc.CompactionRequest, principal?: Principal): Promise<rpc.CompactionResponse>;
 
   /** One page of the changes of a key or a range, with their authors. */
-  changes(request: ChangesRequest, author?: Author): Promise<ChangesResponse>;
+  changes(request: ChangesRequest, principal?: Principal): Promise<ChangesResponse>;
   /** Whether the range has keys, or has had some since the last compaction. */
   hasVersions(range: KeyRange): boolean;
 
@@ -76,8 +76,8 @@ export interface MemberService {
   /** The same keys, as etcd's v2 API shows them. */
   readonly v2: V2Keys;
 
-  leaseGrant(request: rpc.LeaseGrantRequest, author?: Author): Promise<rpc.LeaseGrantResponse>;
-  leaseRevoke(request: rpc.LeaseRevokeRequest, author?: Author): Promise<rpc.LeaseRevokeResponse>;
+  leaseGrant(request: rpc.LeaseGrantRequest, principal?: Principal): Promise<rpc.LeaseGrantResponse>;
+  leaseRevoke(request: rpc.LeaseRevokeRequest, principal?: Principal): Promise<rpc.LeaseRevokeResponse>;
   /** Returns the renewed TTL in seconds, or 0 if there is no such lease. */
   leaseKeepAlive(id: bigint): Promise<number>;
   leaseTimeToLive(request: rpc.LeaseTimeToLiveRequest): Promise<rpc.LeaseTimeToLiveResponse>;
@@ -86,10 +86,10 @@ export interface MemberService {
   nextLeaseKey(lease: bigint, from: ByteString): ByteString | undefined;
 
   // Any member accepts these requests, and forwards them to the leader.
-  memberAdd(request: rpc.MemberAddRequest, author?: Author): Promise<rpc.MemberAddResponse>;
-  memberRemove(request: rpc.MemberRemoveRequest, author?: Author): Promise<rpc.MemberRemoveResponse>;
-  memberUpdate(request: rpc.MemberUpdateRequest, author?: Author): Promise<rpc.MemberUpdateResponse>;
-  memberPromote(request: rpc.MemberPromoteRequest, author?: Author): Promise<rpc.MemberPromoteResponse>;
+  memberAdd(request: rpc.MemberAddRequest, principal?: Principal): Promise<rpc.MemberAddResponse>;
+  memberRemove(request: rpc.MemberRemoveRequest, principal?: Principal): Promise<rpc.MemberRemoveResponse>;
+  memberUpdate(request: rpc.MemberUpdateRequest, principal?: Principal): Promise<rpc.MemberUpdateResponse>;
+  memberPromote(request: rpc.MemberPromoteRequest, principal?: Principal): Promise<rpc.MemberPromoteResponse>;
   /**
    * Resolves once `target` is the leader.
    *
@@ -103,11 +103,11 @@ export interface MemberService {
   /** This member's client URLs if it is the only member of its cluster; otherwise undefined. */
   readonly singleMemberClientUrls: readonly string[] | undefined;
   memberList(request: rpc.MemberListRequest): Promise<rpc.MemberListResponse>;
-  alarm(request: rpc.AlarmRequest, author?: Author): Promise<rpc.AlarmResponse>;
+  alarm(request: rpc.AlarmRequest, principal?: Principal): Promise<rpc.AlarmResponse>;
   /** The version to which the cluster is being downgraded, such as 3.5.0; empty if there is no downgrade. */
   readonly downgradeTarget: string;
   /** Enables or cancels a downgrade. */
-  downgrade(request: rpc.DowngradeRequest, author?: Author): Promise<void>;
+  downgrade(request: rpc.DowngradeRequest, principal?: Principal): Promise<void>;
   /**
    * Resolves once this member has applied everything that the cluster had committed at the time of the call (a read
    * index).
@@ -117,7 +117,7 @@ export interface MemberService {
 
 /** The cluster according to a member's data directory. */
 export interface StoredCluster {
-  readonly identity: Pick<DirectoryIdentity, 'memberId' | 'tokenDigest' | 'joined'>;
+  readonly identity: Pick<DirectoryIdentity, 'memberId' | 'clusterTokenDigest' | 'joinedExistingCluster'>;
   readonly members: readonly StoredMember[];
   /** Number of members that have ever been removed. */
   readonly removed: number;

@@ -14,8 +14,8 @@ import {
   Accesses,
   ANONYMOUS,
   type Authenticator,
-  type Author,
   type AuthRules,
+  type Principal,
   recheckPermission,
 } from '../auth/index.js';
 import { countRemoved, memberName, type RaftCluster } from '../cluster/index.js';
@@ -90,7 +90,7 @@ export interface MemberDeps {
 /** A running member: the facade through which the APIs reach its components, like etcd's EtcdServer. */
 export class Member implements MemberService {
   readonly identity: MemberIdentity;
-  readonly rules: AuthRules;
+  readonly authRules: AuthRules;
   readonly authenticator: Authenticator;
   readonly users: UserService;
   readonly v2: V2Keys;
@@ -100,7 +100,7 @@ export class Member implements MemberService {
 
   constructor(deps: MemberDeps) {
     this.identity = deps.identity;
-    this.rules = deps.auth;
+    this.authRules = deps.auth;
     this.authenticator = deps.authenticator;
     this.users = deps.users;
     this.v2 = deps.v2;
@@ -172,9 +172,9 @@ export class Member implements MemberService {
     return statistics.read(new Set(cluster.members().map(({ id }) => id)));
   }
 
-  range(request: rpc.RangeRequest, author = ANONYMOUS): Promise<rpc.RangeResponse> {
+  range(request: rpc.RangeRequest, principal = ANONYMOUS): Promise<rpc.RangeResponse> {
     const read = async () => {
-      recheckPermission(this.rules, author, this.#accesses.range, request);
+      recheckPermission(this.authRules, principal, this.#accesses.range, request);
       this.#deps.alarms.rejectIfCorrupt();
       const { store, clock, headers } = this.#deps;
       const result = await store.range(toRangeQuery(request));
@@ -203,41 +203,41 @@ export class Member implements MemberService {
     return this.#deps.store.range(query);
   }
 
-  put(request: rpc.PutRequest, author = ANONYMOUS): Thenable<rpc.PutResponse> {
-    return this.#deps.proposer.propose({ $case: 'put', value: request }, author);
+  put(request: rpc.PutRequest, principal = ANONYMOUS): Thenable<rpc.PutResponse> {
+    return this.#deps.proposer.propose({ $case: 'put', value: request }, principal);
   }
 
-  deleteRange(request: rpc.DeleteRangeRequest, author = ANONYMOUS): Thenable<rpc.DeleteRangeResponse> {
-    return this.#deps.proposer.propose({ $case: 'deleteRange', value: request }, author);
+  deleteRange(request: rpc.DeleteRangeRequest, principal = ANONYMOUS): Thenable<rpc.DeleteRangeResponse> {
+    return this.#deps.proposer.propose({ $case: 'deleteRange', value: request }, principal);
   }
 
-  txn(request: rpc.TxnRequest, author = ANONYMOUS): Thenable<rpc.TxnResponse> {
+  txn(request: rpc.TxnRequest, principal = ANONYMOUS): Thenable<rpc.TxnResponse> {
     return isReadOnly(request)
-      ? this.#readTxn(request, author)
-      : this.#deps.proposer.propose({ $case: 'txn', value: request }, author);
+      ? this.#readTxn(request, principal)
+      : this.#deps.proposer.propose({ $case: 'txn', value: request }, principal);
   }
 
-  async #readTxn(request: rpc.TxnRequest, author: Author): Promise<rpc.TxnResponse> {
+  async #readTxn(request: rpc.TxnRequest, principal: Principal): Promise<rpc.TxnResponse> {
     if (!isSerializable(request)) await this.linearizable();
-    recheckPermission(this.rules, author, this.#accesses.txn, request);
+    recheckPermission(this.authRules, principal, this.#accesses.txn, request);
     this.#deps.alarms.rejectIfCorrupt();
     return this.#deps.headers.complete(
       await this.#deps.store.withReadView((txn) => readTxn({ txn }, request)),
     );
   }
 
-  async compact(request: rpc.CompactionRequest, author = ANONYMOUS): Promise<rpc.CompactionResponse> {
+  async compact(request: rpc.CompactionRequest, principal = ANONYMOUS): Promise<rpc.CompactionResponse> {
     const { response, physical } = await this.#deps.proposer.propose<AppliedCompaction>(
       { $case: 'compaction', value: request },
-      author,
+      principal,
     );
     if (request.physical) await physical;
     return this.#deps.headers.complete(response);
   }
 
-  async changes(request: ChangesRequest, author = ANONYMOUS): Promise<ChangesResponse> {
+  async changes(request: ChangesRequest, principal = ANONYMOUS): Promise<ChangesResponse> {
     if (!request.serializable) await this.linearizable();
-    recheckPermission(this.rules, author, this.#accesses.range, request);
+    recheckPermission(this.authRules, principal, this.#accesses.range, request);
     this.#deps.alarms.rejectIfCorrupt();
     return this.#deps.headers.complete(await readKeyHistory(this.#deps.store, request));
   }
@@ -250,12 +250,12 @@ export class Member implements MemberService {
     return this.#deps.store.watch(spec, sink);
   }
 
-  leaseGrant(request: rpc.LeaseGrantRequest, author = ANONYMOUS): Promise<rpc.LeaseGrantResponse> {
-    return this.#deps.leases.grant(request, author);
+  leaseGrant(request: rpc.LeaseGrantRequest, principal = ANONYMOUS): Promise<rpc.LeaseGrantResponse> {
+    return this.#deps.leases.grant(request, principal);
   }
 
-  leaseRevoke(request: rpc.LeaseRevokeRequest, author = ANONYMOUS): Promise<rpc.LeaseRevokeResponse> {
-    return this.#deps.leases.revoke(request, author);
+  leaseRevoke(request: rpc.LeaseRevokeRequest, principal = ANONYMOUS): Promise<rpc.LeaseRevokeResponse> {
+    return this.#deps.leases.revoke(request, principal);
   }
 
   leaseKeepAlive(id: bigint): Promise<number> {
@@ -274,20 +274,23 @@ export class Member implements MemberService {
     return this.#deps.store.nextLeaseKey(lease, from);
   }
 
-  memberAdd(request: rpc.MemberAddRequest, author?: Author): Promise<rpc.MemberAddResponse> {
-    return this.#deps.membership.add(request, author);
+  memberAdd(request: rpc.MemberAddRequest, principal?: Principal): Promise<rpc.MemberAddResponse> {
+    return this.#deps.membership.add(request, principal);
   }
 
-  memberRemove(request: rpc.MemberRemoveRequest, author?: Author): Promise<rpc.MemberRemoveResponse> {
-    return this.#deps.membership.remove(request, author);
+  memberRemove(request: rpc.MemberRemoveRequest, principal?: Principal): Promise<rpc.MemberRemoveResponse> {
+    return this.#deps.membership.remove(request, principal);
   }
 
-  memberUpdate(request: rpc.MemberUpdateRequest, author?: Author): Promise<rpc.MemberUpdateResponse> {
-    return this.#deps.membership.update(request, author);
+  memberUpdate(request: rpc.MemberUpdateRequest, principal?: Principal): Promise<rpc.MemberUpdateResponse> {
+    return this.#deps.membership.update(request, principal);
   }
 
-  memberPromote(request: rpc.MemberPromoteRequest, author?: Author): Promise<rpc.MemberPromoteResponse> {
-    return this.#deps.membership.promote(request, author);
+  memberPromote(
+    request: rpc.MemberPromoteRequest,
+    principal?: Principal,
+  ): Promise<rpc.MemberPromoteResponse> {
+    return this.#deps.membership.promote(request, principal);
   }
 
   moveLeader(target: bigint): Promise<void> {
@@ -328,9 +331,9 @@ export class Member implements MemberService {
     return this.#deps.headers.complete({ header: revisionHeader(0), members });
   }
 
-  async alarm(request: rpc.AlarmRequest, author = ANONYMOUS): Promise<rpc.AlarmResponse> {
+  async alarm(request: rpc.AlarmRequest, principal = ANONYMOUS): Promise<rpc.AlarmResponse> {
     if (request.action !== AlarmRequest_AlarmAction.Get)
-      return await this.#deps.proposer.propose({ $case: 'alarm', value: request }, author);
+      return await this.#deps.proposer.propose({ $case: 'alarm', value: request }, principal);
     const { alarms, store } = this.#deps;
     const matching = alarms.matching(request.alarm);
     return this.#deps.headers.complete({ header: revisionHeader(store.revision), alarms: matching });
@@ -340,9 +343,9 @@ export class Member implements MemberService {
     return downgradeTarget(this.#deps.store);
   }
 
-  async downgrade(request: rpc.DowngradeRequest, author = ANONYMOUS): Promise<void> {
+  async downgrade(request: rpc.DowngradeRequest, principal = ANONYMOUS): Promise<void> {
     const { proposer } = this.#deps;
-    await proposer.propose({ $case: 'downgrade', value: request }, author);
+    await proposer.propose({ $case: 'downgrade', value: request }, principal);
   }
 
   /** Copies the state that this member has applied. The caller must close the copy. */

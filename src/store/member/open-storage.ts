@@ -12,7 +12,7 @@ import { DiskMonitor } from './directory/disk-monitor.js';
 import { removedError } from './directory/errors.js';
 import { forceNewCluster } from './directory/force-new-cluster.js';
 import { Halt } from './halt.js';
-import type { MemberOptions, MemberPorts } from './options.js';
+import type { MemberOptions, StartMemberDeps } from './options.js';
 import { bootstrap } from './peers/bootstrap.js';
 import { requireSingleMember } from './peers/peer-listener.js';
 
@@ -29,19 +29,19 @@ export interface MemberStorage {
 /**
  * Opens the data directory, the log and the state, and checks that this member may start. Rejects like `startMember`.
  */
-export async function openStorage(options: MemberOptions, ports: MemberPorts): Promise<MemberStorage> {
-  const { clock, log, disk } = ports;
+export async function openStorage(options: MemberOptions, deps: StartMemberDeps): Promise<MemberStorage> {
+  const { clock, log, disk } = deps;
   const diskMonitor = new DiskMonitor(options.directory, log);
   const walOptions: WalOptions = {
     clock,
     ...(options.walSegmentBytes === undefined ? {} : { segmentBytes: options.walSegmentBytes }),
-    ...(ports.walSynced === undefined ? {} : { onSync: ports.walSynced }),
+    ...(deps.walSynced === undefined ? {} : { onSync: deps.walSynced }),
     onDiskFull: (full, walDirectory) => diskMonitor.onWalFull(full, walDirectory),
   };
   const directory = await openDataDirectory(options, {
-    ...ports,
+    ...deps,
     walOptions,
-    bootstrap: (instance) => bootstrap(options, ports, instance),
+    bootstrap: (directoryId) => bootstrap(options, deps, directoryId),
   });
   const opened = await openLog(directory, disk, walOptions);
   if (opened.contents.tornBytes > 0) {
@@ -58,7 +58,7 @@ export async function openStorage(options: MemberOptions, ports: MemberPorts): P
     onFailure: (error) => halt.trigger(error),
     onDiskFull: (full) => diskMonitor.onStateFull(full),
     onStalled: (seconds) => diskMonitor.onStalled(seconds),
-    ...(ports.stateWritten === undefined ? {} : { onWritten: ports.stateWritten }),
+    ...(deps.stateWritten === undefined ? {} : { onWritten: deps.stateWritten }),
   });
   const contents = await checkMembership(log, options, directory, opened, store).catch(async (error) => {
     await opened.wal.close();

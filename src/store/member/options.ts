@@ -1,9 +1,9 @@
 import type { ConfetdError } from '../../lib/index.js';
 import type { Clock, Random } from '../../lib/io/index.js';
-import type { Logins } from '../auth/index.js';
+import type { AuthProviders } from '../auth/index.js';
 import type { InitialCluster } from '../cluster/index.js';
 import type { PeerNetwork } from '../transport/index.js';
-import type { StateDirectoryPorts } from './directory/state-directory.js';
+import type { StateDirectoryDeps } from './directory/state-directory.js';
 import type { PeerListener } from './peers/peer-listener.js';
 import type { CompactionPolicy } from './tasks/auto-compactor.js';
 
@@ -52,10 +52,10 @@ export interface MemberOptions {
   readonly applySliceRows?: number;
 }
 
-export interface MemberPorts extends StateDirectoryPorts {
+export interface StartMemberDeps extends StateDirectoryDeps {
   readonly clock: Clock;
   readonly random: Random;
-  readonly logins: Logins;
+  readonly authProviders: AuthProviders;
   /** Connects to the other members. */
   readonly network: PeerNetwork;
   /**

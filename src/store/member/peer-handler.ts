@@ -10,7 +10,7 @@ import {
 import type { Message } from '../../proto/generated/raft.js';
 import { formatId, isStarted, type RaftCluster, samePeerUrls } from '../cluster/index.js';
 import type { Store } from '../mvcc/index.js';
-import type { OutgoingSnapshot, PeerHost } from '../transport/index.js';
+import type { OutgoingSnapshot, PeerHandler } from '../transport/index.js';
 import type { Leadership } from './consensus/leadership.js';
 import type { RaftLoop } from './consensus/raft-loop.js';
 import { removedError, replacementAdvice, staleDirectoryError } from './directory/errors.js';
@@ -24,10 +24,10 @@ import type { Leases } from './services/leases.js';
 import type { Membership } from './services/membership.js';
 import { hashKv } from './tasks/corruption-checker.js';
 
-export interface PeerHandlerDeps {
+export interface MemberPeerHandlerDeps {
   readonly hello: Hello;
   /** Digest of the cluster's token, which a joining member stores. */
-  readonly tokenDigest: Buffer;
+  readonly clusterTokenDigest: Buffer;
   readonly options: Pick<MemberOptions, 'reportedVersion'>;
   readonly log: Log;
   readonly cluster: Pick<RaftCluster, 'isRemoved' | 'isSingleMember' | 'members' | 'nameOf'>;
@@ -44,10 +44,10 @@ export interface PeerHandlerDeps {
 }
 
 /** Handles the connections, raft messages, snapshots and requests that arrive from peers. */
-export class PeerHandler implements PeerHost {
-  readonly #deps: PeerHandlerDeps;
+export class MemberPeerHandler implements PeerHandler {
+  readonly #deps: MemberPeerHandlerDeps;
 
-  constructor(deps: PeerHandlerDeps) {
+  constructor(deps: MemberPeerHandlerDeps) {
     this.#deps = deps;
   }
 
@@ -164,7 +164,7 @@ export class PeerHandler implements PeerHost {
    * unstarted members.
    */
   #describe(about: bigint, caller: Hello | undefined): Description {
-    const { hello, tokenDigest, options, store, localState, cluster } = this.#deps;
+    const { hello, clusterTokenDigest, options, store, localState, cluster } = this.#deps;
     const members = cluster.members();
     const isJoining = members.some(
       (member) => !isStarted(member) && samePeerUrls(member.peerUrls, caller?.peerUrls ?? []),
@@ -174,10 +174,10 @@ export class PeerHandler implements PeerHost {
       clusterId: hello.clusterId,
       memberId: hello.memberId,
       members: members.map((member) => (isJoining || isStarted(member) ? member : { ...member, id: 0n })),
-      otherInstance: known !== undefined && known.instance !== caller?.instance,
+      otherInstance: known !== undefined && known.directoryId !== caller?.instance,
       removed: cluster.isRemoved(about),
       version: options.reportedVersion,
-      tokenDigest: isJoining ? tokenDigest : Buffer.alloc(0),
+      tokenDigest: isJoining ? clusterTokenDigest : Buffer.alloc(0),
       applied: store.applied.index,
     };
   }

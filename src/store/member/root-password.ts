@@ -1,6 +1,6 @@
 import { messageOf } from '../../lib/index.js';
 import { type Clock, type Log, sleep } from '../../lib/io/index.js';
-import { BY_MEMBER, NO_CREDENTIALS, ROOT } from '../auth/index.js';
+import { INTERNAL_PRINCIPAL, NO_CREDENTIALS, ROOT } from '../auth/index.js';
 import type { MemberService } from './member-service.js';
 
 const RETRY_MS = 5_000;
@@ -21,7 +21,7 @@ export async function setRootPassword(
   for (let attempt = 1; ; attempt++) {
     try {
       if (!(await hasPassword(member, password)))
-        await member.users.change({ $case: 'rootPassword', value: password }, BY_MEMBER);
+        await member.users.change({ $case: 'rootPassword', value: password }, INTERNAL_PRINCIPAL);
       log.warn(
         {},
         'the user root has the password in --root-password-file now; remove the flag and the file',

@@ -28,13 +28,13 @@ import { LogRetention } from './log/log-retention.js';
 import { RaftLogStorage } from './log/log-storage.js';
 import { Member } from './member.js';
 import { type MemberStorage, openStorage } from './open-storage.js';
-import type { MemberOptions, MemberPorts } from './options.js';
-import { PeerHandler } from './peer-handler.js';
+import type { MemberOptions, StartMemberDeps } from './options.js';
+import { MemberPeerHandler } from './peer-handler.js';
 import { LOG_VERSION, PEER_PROTOCOL, PeerAdmission } from './peers/admission.js';
 import { PeerClient } from './peers/peer-client.js';
 import { Leases } from './services/leases.js';
 import { Membership } from './services/membership.js';
-import { tokenLog, Users } from './services/users.js';
+import { createTokenReplicator, Users } from './services/users.js';
 import { MemberV2Keys } from './services/v2-keys.js';
 import { AttributePublisher } from './tasks/attribute-publisher.js';
 import { AutoCompactor } from './tasks/auto-compactor.js';
@@ -63,9 +63,9 @@ const STALL_HEARTBEATS = 3;
  * @throws `data_dir`, `wal_corrupt` or `disk`, whose message names the file and what to do; and the errors of
  * {@link bootstrap} at the first start.
  */
-export async function startMember(options: MemberOptions, ports: MemberPorts): Promise<Member> {
+export async function startMember(options: MemberOptions, deps: StartMemberDeps): Promise<Member> {
   try {
-    return await run(options, ports, await openStorage(options, ports));
+    return await run(options, deps, await openStorage(options, deps));
   } catch (error) {
     throw toFatalError(error);
   }
@@ -76,61 +76,61 @@ export async function startMember(options: MemberOptions, ports: MemberPorts): P
  * `Deps` interface, and picks that from the object that it gets here. No callback runs before the end, when the network
  * and the raft loop start. Rejects if the member halts before it participates.
  */
-async function run(options: MemberOptions, ports: MemberPorts, storage: MemberStorage): Promise<Member> {
+async function run(options: MemberOptions, deps: StartMemberDeps, storage: MemberStorage): Promise<Member> {
   const { directory, halt } = storage;
-  const deps = createConsensus(createBase(options, ports, storage));
-  const { clock, log, logins, transport, raft, auth, loop } = deps;
+  const components = createConsensus(createBase(options, deps, storage));
+  const { clock, log, authProviders, transport, raft, auth, loop } = components;
 
-  const leases = new Leases(deps);
-  const membership = new Membership(deps);
+  const leases = new Leases(components);
+  const membership = new Membership(components);
   const authenticator = new MemberAuthenticator({
     state: auth,
-    logins,
-    log: tokenLog(deps),
+    authProviders,
+    replicator: createTokenReplicator(components),
     failureLog: rateLimitedLog(log, clock),
   });
-  const corruptionChecker = new CorruptionChecker(deps);
-  const tasks = createTasks(deps);
+  const corruptionChecker = new CorruptionChecker(components);
+  const tasks = createTasks(components);
   const member = new Member({
-    ...deps,
+    ...components,
     leases,
     membership,
     authenticator,
-    users: new Users({ ...deps, authenticator }),
-    v2: new MemberV2Keys(deps),
-    defragmenter: new Defragmenter(deps),
-    close: (cleanly) => close(deps, corruptionChecker, cleanly),
+    users: new Users({ ...components, authenticator }),
+    v2: new MemberV2Keys(components),
+    defragmenter: new Defragmenter(components),
+    close: (cleanly) => close(components, corruptionChecker, cleanly),
   });
   const peerLog = rateLimitedLog(log, clock);
-  const peerHandler = new PeerHandler({
-    ...deps,
+  const peerHandler = new MemberPeerHandler({
+    ...components,
     log: peerLog,
     halt,
     leases,
     membership,
-    admission: createAdmission(deps, directory, peerLog),
-    tokenDigest: directory.identity.tokenDigest,
+    admission: createAdmission(components, directory, peerLog),
+    clusterTokenDigest: directory.identity.clusterTokenDigest,
   });
 
   await new Promise<void>((resolve, reject) => {
     halt.onHalt((reason) => {
       log.error({ code: reason.code }, `the member halts: ${reason.message}`);
       reject(reason);
-      ports.halted(reason);
+      deps.halted(reason);
       void member.halt();
     });
     const emit = (event: MemberEvent): void => {
       for (const task of tasks) task.onEvent(event);
       if (event.type === 'members' && raft.status.confState.voters.length > 1) resolve();
     };
-    ports.network.connect(peerHandler);
+    deps.network.connect(peerHandler);
     transport.setPeers(directory.peers);
     loop.start(emit);
     corruptionChecker.start();
     emit({ type: 'members' });
     // A joining member can't reach anyone until the leader contacts it.
-    if (directory.identity.joined) resolve();
-    void catchUp(deps).then(resolve);
+    if (directory.identity.joinedExistingCluster) resolve();
+    void catchUp(components).then(resolve);
   });
   return member;
 }
@@ -139,16 +139,21 @@ type BaseComponents = ReturnType<typeof createBase>;
 type Components = ReturnType<typeof createConsensus>;
 
 /** Loads the member's identity, its raft node and its state machine from the storage. */
-function createBase(options: MemberOptions, ports: MemberPorts, storage: MemberStorage) {
-  const { clock, log, logins, network, random } = ports;
+function createBase(options: MemberOptions, deps: StartMemberDeps, storage: MemberStorage) {
+  const { clock, log, authProviders, network, random } = deps;
   const { directory, wal, contents, store, diskMonitor } = storage;
   const { identity: directoryIdentity, localState, stateDirectory, boot } = directory;
-  const { memberId: self, clusterId, instance } = directoryIdentity;
-  const identity: MemberIdentity = { memberId: self, clusterId, instance, name: options.cluster.self.name };
+  const { memberId: self, clusterId, directoryId } = directoryIdentity;
+  const identity: MemberIdentity = {
+    memberId: self,
+    clusterId,
+    directoryId,
+    name: options.cluster.self.name,
+  };
   const hello: Hello = {
     clusterId,
     memberId: self,
-    instance,
+    instance: directoryId,
     peerUrls: [...options.peerUrls],
     protocol: PEER_PROTOCOL,
     logVersion: LOG_VERSION,
@@ -185,7 +190,7 @@ function createBase(options: MemberOptions, ports: MemberPorts, storage: MemberS
     requestTimeoutMs: 5_000 + 2 * options.electionMs,
     clock,
     log,
-    logins,
+    authProviders,
     transport: network.transport,
     onFatalError,
     diskMonitor,
@@ -199,7 +204,7 @@ function createBase(options: MemberOptions, ports: MemberPorts, storage: MemberS
     leaseClock,
     lessor,
     alarms: new Alarms(store.table('alarms')),
-    auth: new AuthState(store, logins),
+    auth: new AuthState(store, authProviders),
     v2Stats: new V2Stats(),
   };
 }
@@ -263,17 +268,17 @@ function createConsensus(base: BaseComponents) {
 }
 
 /** The tasks receive each event in this order. */
-function createTasks(deps: Components): readonly BackgroundTask[] {
+function createTasks(components: Components): readonly BackgroundTask[] {
   return [
-    new ElectionMonitor(deps),
-    new PeerUpdater(deps),
-    new AttributePublisher(deps),
-    new DowngradeMonitor(deps),
-    new StorageMonitor({ ...deps, autoCompactor: new AutoCompactor(deps) }),
-    new LeaseExpiry(deps),
-    new RemovalMonitor(deps),
-    new MembershipLogger(deps),
-    deps.statistics,
+    new ElectionMonitor(components),
+    new PeerUpdater(components),
+    new AttributePublisher(components),
+    new DowngradeMonitor(components),
+    new StorageMonitor({ ...components, autoCompactor: new AutoCompactor(components) }),
+    new LeaseExpiry(components),
+    new RemovalMonitor(components),
+    new MembershipLogger(components),
+    components.statistics,
   ];
 }
 
@@ -293,7 +298,8 @@ function createAdmission(
       isSingleMember: () => cluster.isSingleMember(),
       nameOf: (id) => cluster.nameOf(id),
     },
-    knowsNoMembers: () => identity.joined && peers.length === 0 && cluster.members().length === 0,
+    knowsNoMembers: () =>
+      identity.joinedExistingCluster && peers.length === 0 && cluster.members().length === 0,
     isConnected: (id) => transport.isResponsive(id),
     onDuplicate: ({ memberId, peerUrls }) => {
       const kind = { $case: 'duplicate' as const, value: { peerUrls } };
@@ -306,11 +312,11 @@ function createAdmission(
 
 /** Stops the components, and then closes the storage that they use. */
 async function close(
-  deps: Components,
+  components: Components,
   corruptionChecker: CorruptionChecker,
   cleanly: boolean,
 ): Promise<void> {
-  const { loop, proposals, transport, store, stateDirectory, wal } = deps;
+  const { loop, proposals, transport, store, stateDirectory, wal } = components;
   const reason = etcdError('stopped');
   await loop.stop(reason);
   proposals.failAll(reason);
@@ -319,7 +325,7 @@ async function close(
   if (cleanly) {
     await store.close();
   } else {
-    await store.halt();
+    await store.stopWithoutFlush();
     await stateDirectory.backend.close();
   }
   await wal.close();

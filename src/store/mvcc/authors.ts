@@ -32,8 +32,8 @@ export class Authors {
     return { timeMs: origin.timeMs, author: this.#lastNumber };
   }
 
-  #intern(rows: TableAccess, { user, certificate, member, byMember }: Origin): number {
-    const author = StoredAuthor.encode({ user, certificate, member, byMember }).finish();
+  #intern(rows: TableAccess, { user, certificate, member, isInternal }: Origin): number {
+    const author = StoredAuthor.encode({ user, certificate, member, byMember: isInternal }).finish();
     const cacheKey = author.toString('latin1');
     let number = this.#cache.get(cacheKey);
     if (number === undefined) {
@@ -48,7 +48,10 @@ export class Authors {
 /** Every put compares its author with the one before, which is usually the same. */
 function isSameAuthor(a: Origin, b: Origin): boolean {
   return (
-    a.member === b.member && a.byMember === b.byMember && a.user === b.user && a.certificate === b.certificate
+    a.member === b.member &&
+    a.isInternal === b.isInternal &&
+    a.user === b.user &&
+    a.certificate === b.certificate
   );
 }
 
@@ -70,5 +73,7 @@ function numberKey(number: number): ByteString {
 /** Resolves the stamp of a revision's first event; undefined if the revision has no recorded origin. */
 export function readOrigin(rows: Pick<TableAccess, 'get'>, { timeMs, author }: Stamp): Origin | undefined {
   const row = timeMs === 0 ? undefined : rows.get('authors', numberKey(author));
-  return row === undefined ? undefined : { ...StoredAuthor.decode(row), timeMs };
+  if (row === undefined) return undefined;
+  const { user, certificate, member, byMember } = StoredAuthor.decode(row);
+  return { user, certificate, member, isInternal: byMember, timeMs };
 }

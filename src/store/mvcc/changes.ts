@@ -62,7 +62,7 @@ export interface ChangesQuery extends KeyRange {
 }
 
 /** The state to read, in which every revision after `compacted` is complete. */
-export interface ChangesHost {
+export interface ChangesSource {
   readonly rows: Pick<TableAccess, 'get' | 'range' | 'chunk'>;
   readonly compacted: number;
 }
@@ -78,7 +78,7 @@ interface Step {
  * delete anything meanwhile.
  */
 export function* readChanges(
-  host: ChangesHost,
+  store: ChangesSource,
   query: ChangesQuery,
   budget: SliceBudget,
 ): Sliced<ChangesPage> {
@@ -87,7 +87,7 @@ export function* readChanges(
   let next: ChangePosition | undefined;
   let bytes = 0;
   let skipped = 0;
-  for (const { position, change } of query.end === '' ? scanKey(host, query) : scanRange(host, query)) {
+  for (const { position, change } of query.end === '' ? scanKey(store, query) : scanRange(store, query)) {
     const isFull = changes.length >= limit || bytes >= MAX_PAGE_BYTES;
     if (skipped >= MAX_SKIPPED_EVENTS || (isFull && change !== undefined)) return { changes, next };
     next = position;
@@ -98,14 +98,14 @@ export function* readChanges(
     }
     const size = (change.value?.length ?? 0) + (change.previous?.length ?? 0);
     bytes += size;
-    changes.push({ ...change, ...readCause(host, change) });
+    changes.push({ ...change, ...readCause(store, change) });
     if (budget.consume(CHANGE_ROWS, size)) yield;
   }
   return { changes, next: undefined };
 }
 
 /** Whether a range has a key now, or had one that compaction hasn't deleted yet. Reads two rows at most. */
-export function hasVersions(rows: ChangesHost['rows'], { key, end }: KeyRange): boolean {
+export function hasVersions(rows: ChangesSource['rows'], { key, end }: KeyRange): boolean {
   const latest = latestBounds(key, end === '' ? `${key}\0` : end);
   const has = (table: 'latest' | 'past', bounds: Bounds): boolean =>
     rows.chunk(table, { ...bounds, limit: 1, keysOnly: true }).resumeAfter !== undefined;
@@ -113,14 +113,14 @@ export function hasVersions(rows: ChangesHost['rows'], { key, end }: KeyRange): 
 }
 
 /** A single key is found through its versions, so the cost doesn't depend on how often other keys changed. */
-function* scanKey(host: ChangesHost, { key, before }: ChangesQuery): Generator<Step, void, void> {
+function* scanKey(store: ChangesSource, { key, before }: ChangesQuery): Generator<Step, void, void> {
   /** A put whose previous version, if there is one, comes next. */
   let put: { readonly revision: number; readonly value: Buffer } | undefined;
   const step = (revision: number, value?: Buffer, previous?: Buffer): Step => ({
     position: { revision, sub: 0 },
     change: { key, revision, value, previous },
   });
-  for (const record of readVersions(host, key, before.revision)) {
+  for (const record of readVersions(store, key, before.revision)) {
     const { value, modRevision } = decodeRecord(key, record);
     const endRevision = endRevisionOf(record);
     if (put !== undefined)
@@ -129,14 +129,14 @@ function* scanKey(host: ChangesHost, { key, before }: ChangesQuery): Generator<S
       yield step(endRevision, undefined, value);
     }
     put = { revision: modRevision, value };
-    if (modRevision <= host.compacted) return;
+    if (modRevision <= store.compacted) return;
   }
   if (put !== undefined) yield step(put.revision, put.value);
 }
 
 /** The versions of a key that were created before a revision and can still be read, the newest first. */
 function* readVersions(
-  { rows, compacted }: ChangesHost,
+  { rows, compacted }: ChangesSource,
   key: ByteString,
   before: number,
 ): Generator<Buffer, void, void> {
@@ -161,7 +161,7 @@ function* readVersions(
 }
 
 /** Changes in a range of keys are found among all events, which are sorted by revision. */
-function* scanRange({ rows, compacted }: ChangesHost, query: ChangesQuery): Generator<Step, void, void> {
+function* scanRange({ rows, compacted }: ChangesSource, query: ChangesQuery): Generator<Step, void, void> {
   const { start, end } = latestBounds(query.key, query.end);
   const from = eventKey(compacted + 1, 0);
   for (let to = eventKey(query.before.revision, query.before.sub); from < to; ) {
@@ -184,14 +184,14 @@ function* scanRange({ rows, compacted }: ChangesHost, query: ChangesQuery): Gene
 }
 
 /** The value that a key got at a revision; undefined for revision 0. */
-function valueAt(rows: ChangesHost['rows'], key: ByteString, revision: number): Buffer | undefined {
+function valueAt(rows: ChangesSource['rows'], key: ByteString, revision: number): Buffer | undefined {
   const record = revision === 0 ? undefined : recordAt(rows, key, revision);
   return record === undefined ? undefined : decodeRecord(key, record).value;
 }
 
 /** The cause and origin of a change, which the first event of its revision records. */
 function readCause(
-  { rows }: ChangesHost,
+  { rows }: ChangesSource,
   { revision, value }: Pick<Change, 'revision' | 'value'>,
 ): Pick<Change, 'expired' | 'origin'> {
   const row = rows.get('events', eventKey(revision, 0));

@@ -11,7 +11,7 @@ const MEMTABLE_SHARE = 0.25;
 /** Interval for checking whether the reads that block compaction have ended. */
 const BLOCKED_POLL_MS = 5;
 
-export interface CompactorPorts {
+export interface CompactorDeps {
   readonly tables: Tables;
   readonly clock: Clock;
   /** The oldest revision that an active read still needs; undefined if there is none. */
@@ -27,15 +27,15 @@ export interface CompactorPorts {
  * remaining event. The events of the compacted revision itself are kept, because a watch may start there.
  */
 export class Compactor {
-  readonly #ports: CompactorPorts;
+  readonly #deps: CompactorDeps;
   #target = 0;
   #from = '';
   #running = false;
   #stopped = false;
   #waiters: { revision: number; resolve: () => void }[] = [];
 
-  constructor(ports: CompactorPorts) {
-    this.#ports = ports;
+  constructor(deps: CompactorDeps) {
+    this.#deps = deps;
   }
 
   /** Whether there are rows left to delete, or deletions that aren't in the backend yet. */
@@ -52,7 +52,7 @@ export class Compactor {
     }
     if (!this.#running) {
       this.#running = true;
-      this.#run().catch(this.#ports.onFailure);
+      this.#run().catch(this.#deps.onFailure);
     }
     return new Promise((resolve) => this.#waiters.push({ revision, resolve }));
   }
@@ -63,7 +63,7 @@ export class Compactor {
   }
 
   async #run(): Promise<void> {
-    const { clock, tables } = this.#ports;
+    const { clock, tables } = this.#deps;
     for (;;) {
       // Yields first, so that a step never runs in the middle of an entry.
       await clock.yield();
@@ -71,7 +71,7 @@ export class Compactor {
       if (this.#stopped || tables.isStopped) break;
       // Reads that began before the compaction may finish at their revision; new ones are rejected, so the wait is
       // finite.
-      if ((this.#ports.oldestRead() ?? this.#target) < this.#target) {
+      if ((this.#deps.oldestRead() ?? this.#target) < this.#target) {
         await sleep(clock, BLOCKED_POLL_MS);
         continue;
       }
@@ -88,7 +88,7 @@ export class Compactor {
 
   /** Returns true if nothing is left up to the target. */
   #step(): boolean {
-    const { clock, tables } = this.#ports;
+    const { clock, tables } = this.#deps;
     const deadlineMs = clock.monotonicMs() + STEP_MS;
     const end = eventKey(this.#target + 1, 0);
     do {

@@ -59,4 +59,4 @@ export type {
   WatchSink,
   WatchSpec,
 } from './types.js';
-export { LEASE_KEY_ROW, type ModuleTable, WriteTxn } from './write-txn.js';
+export { type AuxiliaryTable, LEASE_KEY_ROW, WriteTxn } from './write-txn.js';

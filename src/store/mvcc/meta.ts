@@ -8,23 +8,25 @@ const FORMAT = 1;
 export const CONF_STATE_ROW = 'confState';
 
 /** The last entry whose effects the tables contain. Written in the same batch as those effects. */
-export interface Applied {
+export interface AppliedPosition {
   readonly index: number;
   readonly term: number;
   /** The store's newest revision; an empty store has revision 1. */
   readonly revision: number;
 }
 
-const NOTHING_APPLIED: Applied = { index: 0, term: 0, revision: 1 };
+const NOTHING_APPLIED: AppliedPosition = { index: 0, term: 0, revision: 1 };
 
 /**
  * Reads row `applied` of table `meta`.
  * @throws `data_dir` if the tables are in a newer format.
  */
-export function readApplied(state: Pick<Backend, 'get'>): Applied {
+export function readApplied(state: Pick<Backend, 'get'>): AppliedPosition {
   const row = state.get('meta', 'applied');
   if (row === undefined) return NOTHING_APPLIED;
-  const { format, index, term, revision } = JSON.parse(row.toString()) as Applied & { format: number };
+  const { format, index, term, revision } = JSON.parse(row.toString()) as AppliedPosition & {
+    format: number;
+  };
   if (format > FORMAT) {
     throw new ConfetdError(
       'data_dir',
@@ -34,7 +36,7 @@ export function readApplied(state: Pick<Backend, 'get'>): Applied {
   return { index, term, revision };
 }
 
-export function encodeApplied(applied: Applied): Buffer {
+export function encodeApplied(applied: AppliedPosition): Buffer {
   return Buffer.from(JSON.stringify({ format: FORMAT, ...applied }));
 }
 

@@ -25,7 +25,7 @@ import { Tables } from './tables.js';
 import { TxnBuffer } from './txn-buffer.js';
 import type { KeyRange, Origin, RangeQuery, RangeResult, Watcher, WatchSink, WatchSpec } from './types.js';
 import { WatchHubs } from './watch/watch-hub.js';
-import { type Committed, type ModuleTable, type TxnHost, WriteTxn } from './write-txn.js';
+import { type AuxiliaryTable, type CommittedEntry, type TxnStore, WriteTxn } from './write-txn.js';
 
 /** Rows of an entry, and of the events it creates, per slice: about a millisecond. */
 const ENTRY_SLICE_ROWS = 200;
@@ -42,7 +42,7 @@ export interface StoreOptions extends WriterOptions {
  * The keyspace with its history: every revision since the last compaction can be read and watched. It is changed by one
  * log entry at a time, through {@link begin}; reads see the newest entry, whether or not it is durable in the backend.
  */
-export class Store implements TxnHost {
+export class Store implements TxnStore {
   readonly #clock: Clock;
   readonly #options: StoreOptions;
   readonly #hubs: WatchHubs;
@@ -245,7 +245,7 @@ export class Store implements TxnHost {
   }
 
   /** Another module's table, for reading outside an entry. */
-  table(name: ModuleTable): RowReads {
+  table(name: AuxiliaryTable): RowReads {
     return {
       get: (key) => this.#tables.get(name, key),
       range: (range) => this.#tables.range(name, range),
@@ -298,7 +298,7 @@ export class Store implements TxnHost {
     this.#hubs.restored(previous.revision);
     // The previous state's pending batch is discarded.
     if (previous.tables.isDiskFull) this.#options.onDiskFull?.(false, '');
-    await previous.tables.halt();
+    await previous.tables.stopWithoutFlush();
     await previous.backend.close();
   }
 
@@ -324,16 +324,16 @@ export class Store implements TxnHost {
       // On a full disk the log keeps what couldn't be written.
       if (!this.isDiskFull) throw error;
     }
-    await this.halt();
+    await this.stopWithoutFlush();
     await this.#backend.close();
   }
 
   /** Stops immediately, as in a crash: the log keeps what isn't flushed. The backend stays open. */
-  async halt(): Promise<void> {
+  async stopWithoutFlush(): Promise<void> {
     this.#reads.abortAll();
     this.#compactor.stop();
     this.#hubs.stop();
-    await this.#tables.halt();
+    await this.#tables.stopWithoutFlush();
   }
 
   // Methods used by an open transaction.
@@ -346,7 +346,7 @@ export class Store implements TxnHost {
     return this.#compactor.compact(revision);
   }
 
-  commit({ index, term, revision, events, v2Event, buffer }: Committed): void {
+  commit({ index, term, revision, events, v2Event, buffer }: CommittedEntry): void {
     const hasNewRevision = revision > this.#revision;
     this.#revision = revision;
     if (buffer === undefined) this.#tables.endEntry({ index, term, revision });
@@ -388,7 +388,7 @@ export class Store implements TxnHost {
   #fail(error: unknown): void {
     if (this.#failed) return;
     this.#failed = true;
-    void this.halt();
+    void this.stopWithoutFlush();
     this.#options.onFailure(
       error instanceof ConfetdError
         ? error

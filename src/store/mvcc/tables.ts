@@ -10,7 +10,7 @@ import {
 } from './backend/backend.js';
 import { BatchWriter, type WriterOptions } from './batch-writer.js';
 import { type Chunk, Memtable, mergedChunk, mergedRange } from './memtable.js';
-import { type Applied, encodeApplied, readApplied } from './meta.js';
+import { type AppliedPosition, encodeApplied, readApplied } from './meta.js';
 import type { TableAccess } from './table-access.js';
 
 /** A memtable with this many rows or bytes is written immediately. */
@@ -41,7 +41,7 @@ export interface TablesOptions extends WriterOptions {
 interface FrozenMemtable {
   readonly memtable: Memtable;
   /** The applied position after these entries. */
-  readonly applied: Applied;
+  readonly applied: AppliedPosition;
   /** Whether this is the buffer of one large entry. */
   readonly isTxnBuffer: boolean;
 }
@@ -64,8 +64,8 @@ export class Tables implements TableAccess {
   /** {@link #active} followed by {@link #frozen}: the memtables that a read consults. */
   #memtables: readonly Memtable[] = [this.#active];
   #writing = false;
-  #applied: Applied;
-  #flushed: Applied;
+  #applied: AppliedPosition;
+  #flushed: AppliedPosition;
   /** How the open entry writes: `direct` to the active memtable, or `buffered` in a `TxnBuffer` of its own. */
   #entry: 'none' | 'direct' | 'buffered' = 'none';
   #timer: Timer | undefined;
@@ -97,7 +97,7 @@ export class Tables implements TableAccess {
   }
 
   /** The last applied entry. */
-  get applied(): Applied {
+  get applied(): AppliedPosition {
     return this.#applied;
   }
 
@@ -167,7 +167,7 @@ export class Tables implements TableAccess {
     this.#begin('direct');
   }
 
-  endEntry(applied: Applied): void {
+  endEntry(applied: AppliedPosition): void {
     this.#end(applied, 'direct');
     this.#flushSoon();
   }
@@ -178,7 +178,7 @@ export class Tables implements TableAccess {
   }
 
   /** Makes the entry's writes visible. A large buffer isn't copied. */
-  endBufferedEntry(memtable: Memtable, applied: Applied): void {
+  endBufferedEntry(memtable: Memtable, applied: AppliedPosition): void {
     const before = this.#applied;
     this.#end(applied, 'buffered');
     if (memtable.rows <= SMALL_BUFFER_ROWS) {
@@ -199,7 +199,7 @@ export class Tables implements TableAccess {
     this.#entry = kind;
   }
 
-  #end(applied: Applied, kind: 'direct' | 'buffered'): void {
+  #end(applied: AppliedPosition, kind: 'direct' | 'buffered'): void {
     assert(this.#entry === kind, 'no entry has begun');
     assert(applied.index > this.#applied.index, `entry ${applied.index} after ${this.#applied.index}`);
     this.#entry = 'none';
@@ -277,7 +277,7 @@ export class Tables implements TableAccess {
   }
 
   /** Stops writing. The log keeps what isn't in the backend; resolves when no write is in progress. */
-  async halt(): Promise<void> {
+  async stopWithoutFlush(): Promise<void> {
     this.#stop();
     await this.#replacing;
     await this.#writer.stop();
@@ -298,11 +298,11 @@ export class Tables implements TableAccess {
   }
 
   /** Whether the active memtable contains rows, or entries were applied that no frozen memtable covers. */
-  #isPending(applied: Applied): boolean {
+  #isPending(applied: AppliedPosition): boolean {
     return this.#active.rows > 0 || applied.index > (this.#frozen[0]?.applied ?? this.#flushed).index;
   }
 
-  #freeze(applied: Applied): void {
+  #freeze(applied: AppliedPosition): void {
     const memtable = this.#active;
     this.#active = new Memtable();
     this.#push({ memtable, applied, isTxnBuffer: false });

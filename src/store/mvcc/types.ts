@@ -49,7 +49,9 @@ export interface RangeResult {
 }
 
 /** The author of a revision, and its time. */
-export interface Origin extends Readonly<StoredAuthor> {
+export interface Origin extends Readonly<Omit<StoredAuthor, 'byMember'>> {
+  /** Whether a member made the change itself rather than for a client, for example to expire a lease. */
+  readonly isInternal: boolean;
   /** When it was proposed: Unix milliseconds, by the clock of that member. */
   readonly timeMs: number;
 }

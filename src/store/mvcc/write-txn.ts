@@ -26,20 +26,20 @@ const CHUNK_BYTES = 256 * 1024;
 
 /** Tables that the store maintains itself; other modules read and write the remaining ones. */
 type StoreTable = 'latest' | 'past' | 'events' | 'authors' | 'leaseKeys';
-export type ModuleTable = Exclude<TableName, StoreTable>;
+export type AuxiliaryTable = Exclude<TableName, StoreTable>;
 
 /** The part of the store that the open transaction uses. */
-export interface TxnHost {
+export interface TxnStore {
   readonly revision: number;
   readonly authors: Authors;
 
   checkRevision(revision: number): void;
   compact(revision: number): Promise<void>;
-  commit(entry: Committed): void;
+  commit(entry: CommittedEntry): void;
 }
 
 /** The effects of an entry when they become visible. */
-export interface Committed {
+export interface CommittedEntry {
   readonly index: number;
   readonly term: number;
   readonly revision: number;
@@ -69,7 +69,7 @@ export interface TxnRows {
 export class WriteTxn {
   /** Signals when a slice of this entry is full. */
   readonly budget: SliceBudget;
-  readonly #host: TxnHost;
+  readonly #store: TxnStore;
   readonly #rows: TableAccess;
   readonly #buffer: TxnBuffer | undefined;
   readonly #origin: Origin | undefined;
@@ -93,9 +93,9 @@ export class WriteTxn {
   #commitListeners: (() => void)[] | undefined;
   #ended = false;
 
-  constructor(host: TxnHost, { rows, buffer, budget, origin }: TxnRows) {
-    this.#host = host;
-    this.#newRevision = host.revision + 1;
+  constructor(store: TxnStore, { rows, buffer, budget, origin }: TxnRows) {
+    this.#store = store;
+    this.#newRevision = store.revision + 1;
     this.#rows = rows;
     this.#buffer = buffer;
     this.#origin = origin;
@@ -127,7 +127,7 @@ export class WriteTxn {
 
   /** Like {@link range} for a single key, but without slices. */
   rangeSingleKey(query: RangeQuery): RangeResult {
-    this.#host.checkRevision(query.revision);
+    this.#store.checkRevision(query.revision);
     const { revision } = this;
     const at = query.revision > 0 ? query.revision : revision;
     return singleKeyResult(query, keyValueAt(this.#rows, query.key, at, revision), revision);
@@ -136,7 +136,7 @@ export class WriteTxn {
   /** Includes earlier writes of this transaction. Throws `out_of_range` for a compacted or future revision. */
   *range(query: RangeQuery): Sliced<RangeResult> {
     if (query.end === '') return this.rangeSingleKey(query);
-    this.#host.checkRevision(query.revision);
+    this.#store.checkRevision(query.revision);
     const at = query.revision > 0 ? query.revision : this.revision;
     return yield* scanInSlices(new RangeScan(this.#rows, query, at, this.revision), this.budget, this);
   }
@@ -210,7 +210,7 @@ export class WriteTxn {
   }
 
   /** The rows of another module. */
-  table(name: ModuleTable): RowAccess {
+  table(name: AuxiliaryTable): RowAccess {
     return tableRows(this.#rows, name);
   }
 
@@ -229,7 +229,7 @@ export class WriteTxn {
    * revision.
    */
   compact(revision: number): Promise<void> {
-    return this.#host.compact(revision);
+    return this.#store.compact(revision);
   }
 
   /** Runs `listener` synchronously with the commit that makes the entry visible; never if the entry is abandoned. */
@@ -260,7 +260,7 @@ export class WriteTxn {
     if (first !== undefined) first.origin = this.#origin;
     const v2Event = this.#v2 === undefined ? undefined : this.#createV2Event(first, this.#v2);
     if (this.#commitListeners !== undefined) for (const listener of this.#commitListeners) listener();
-    this.#host.commit({ index, term, revision: this.revision, events, v2Event, buffer: this.#buffer });
+    this.#store.commit({ index, term, revision: this.revision, events, v2Event, buffer: this.#buffer });
   }
 
   #createV2Event(first: LiveEvent | undefined, v2: V2Record): LiveEvent {
@@ -288,7 +288,7 @@ export class WriteTxn {
   }
 
   #stamp(): Stamp {
-    return this.#origin === undefined ? NO_STAMP : this.#host.authors.stamp(this.#rows, this.#origin);
+    return this.#origin === undefined ? NO_STAMP : this.#store.authors.stamp(this.#rows, this.#origin);
   }
 
   #delete(key: ByteString, record: Buffer, expired: boolean): KeyValue {

@@ -12,7 +12,7 @@
 
 export { exportState } from './export.js';
 export { restoreMember } from './restore.js';
-export { ScheduledSnapshots, type ScheduledSnapshotsPorts } from './scheduled-snapshots.js';
+export { ScheduledSnapshots, type ScheduledSnapshotsDeps } from './scheduled-snapshots.js';
 export { fileError, openSnapshot, saveSnapshot } from './snapshot-file.js';
 export { type ExportTask, Snapshots } from './snapshots.js';
 export { snapshotStatus } from './status.js';

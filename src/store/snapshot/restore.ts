@@ -1,11 +1,11 @@
 import { ConfetdError, firstTermAfter } from '../../lib/index.js';
 import type { Clock, Random } from '../../lib/io/index.js';
 import { ConfChange, ConfState } from '../../proto/generated/raft.js';
-import { bootstrapEntries, type InitialCluster, tokenDigest } from '../cluster/index.js';
+import { bootstrapEntries, hashClusterToken, type InitialCluster } from '../cluster/index.js';
 import {
   applyMemberChange,
   createMember,
-  type NewMemberPorts,
+  type NewMemberDeps,
   prepareDirectory,
   randomId,
   stagingDirectory,
@@ -28,7 +28,7 @@ export interface RestoreOptions {
   readonly dropAuth: boolean;
 }
 
-export interface RestorePorts extends Omit<NewMemberPorts, 'walOptions'> {
+export interface RestoreDeps extends Omit<NewMemberDeps, 'walOptions'> {
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -42,10 +42,10 @@ export interface RestorePorts extends Omit<NewMemberPorts, 'walOptions'> {
 export async function restoreMember(
   database: BoltReader,
   options: RestoreOptions,
-  ports: RestorePorts,
+  deps: RestoreDeps,
 ): Promise<number> {
   const { directory, cluster, clusterToken } = options;
-  const { disk, clock, random } = ports;
+  const { disk, clock, random } = deps;
   if (await disk.exists(`${directory}/member`)) {
     throw new ConfetdError(
       'data_dir',
@@ -61,9 +61,9 @@ export async function restoreMember(
   const identity = {
     memberId: cluster.self.id,
     clusterId: cluster.clusterId,
-    instance: randomId(random),
-    joined: false,
-    tokenDigest: tokenDigest(clusterToken),
+    directoryId: randomId(random),
+    joinedExistingCluster: false,
+    clusterTokenDigest: hashClusterToken(clusterToken),
   };
   // The term of the entries that add the initial members. Their effects are already part of the restored state.
   const term = firstTermAfter(await readLastEntry(database));
@@ -97,7 +97,7 @@ export async function restoreMember(
       tables.endEntry({ index, term, revision: restoredRevision });
       await Promise.race([tables.flush(), failure]);
     } finally {
-      await tables.halt();
+      await tables.stopWithoutFlush();
     }
   };
   try {
@@ -110,7 +110,7 @@ export async function restoreMember(
         initLog: (wal) => wal.saveSnapshot({ index, term, confState }, { term, vote: 0n, commit: index }),
         initState,
       },
-      { ...ports, walOptions: { clock } },
+      { ...deps, walOptions: { clock } },
     );
   } catch (error) {
     await disk.remove(stagingDirectory(directory));

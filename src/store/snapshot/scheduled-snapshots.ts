@@ -21,7 +21,7 @@ export interface SnapshotSchedule {
   readonly keep: number;
 }
 
-export interface ScheduledSnapshotsPorts {
+export interface ScheduledSnapshotsDeps {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly log: Log;
@@ -36,15 +36,15 @@ export interface ScheduledSnapshotsPorts {
  */
 export class ScheduledSnapshots {
   readonly #schedule: SnapshotSchedule;
-  readonly #ports: ScheduledSnapshotsPorts;
+  readonly #deps: ScheduledSnapshotsDeps;
   readonly #closing = new AbortController();
   #timer: Timer | undefined;
   #running: Promise<void> = Promise.resolve();
   #lastSuccessMs = 0;
 
-  constructor(schedule: SnapshotSchedule, ports: ScheduledSnapshotsPorts) {
+  constructor(schedule: SnapshotSchedule, deps: ScheduledSnapshotsDeps) {
     this.#schedule = schedule;
-    this.#ports = ports;
+    this.#deps = deps;
     this.#running = this.#start();
   }
 
@@ -55,7 +55,7 @@ export class ScheduledSnapshots {
 
   /** Cancels a snapshot in progress. */
   async close(): Promise<void> {
-    const { clock, log } = this.#ports;
+    const { clock, log } = this.#deps;
     const { directory } = this.#schedule;
     this.#closing.abort();
     this.#timer?.cancel();
@@ -68,7 +68,7 @@ export class ScheduledSnapshots {
   }
 
   async #start(): Promise<void> {
-    const { clock, member } = this.#ports;
+    const { clock, member } = this.#deps;
     const { everyMs } = this.#schedule;
     const nowMs = clock.wallMs();
     // A missing directory is reported by the first attempt.
@@ -86,13 +86,13 @@ export class ScheduledSnapshots {
 
   #scheduleNext(delayMs: number): void {
     if (this.#closing.signal.aborted) return;
-    this.#timer = this.#ports.clock.schedule(delayMs, () => {
+    this.#timer = this.#deps.clock.schedule(delayMs, () => {
       this.#running = this.#run();
     });
   }
 
   async #run(): Promise<void> {
-    const { clock, log } = this.#ports;
+    const { clock, log } = this.#deps;
     const { directory, everyMs } = this.#schedule;
     const startMs = clock.monotonicMs();
     let delayMs = everyMs;
@@ -107,7 +107,7 @@ export class ScheduledSnapshots {
   }
 
   async #save(): Promise<void> {
-    const { disk, clock, log, snapshots } = this.#ports;
+    const { disk, clock, log, snapshots } = this.#deps;
     const { directory } = this.#schedule;
     const { signal } = this.#closing;
     // Fails if the directory is missing, before the state is copied.
@@ -134,7 +134,7 @@ export class ScheduledSnapshots {
 
   /** Files with a time in the future were saved while the clock was wrong, so they count as the oldest. */
   async #removeOldest(newest: string, nowMs: number): Promise<void> {
-    const { log, member } = this.#ports;
+    const { log, member } = this.#deps;
     const { directory, keep } = this.#schedule;
     const { alarms } = await member.alarm({
       action: AlarmRequest_AlarmAction.Get,
@@ -153,7 +153,7 @@ export class ScheduledSnapshots {
 
   /** Deletes the files, and continues after one that can't be deleted. */
   async #remove(names: readonly string[]): Promise<void> {
-    const { disk, log } = this.#ports;
+    const { disk, log } = this.#deps;
     const { directory } = this.#schedule;
     const failures: string[] = [];
     for (const name of names) {
@@ -168,7 +168,7 @@ export class ScheduledSnapshots {
 
   /** The snapshots of this member. */
   async #files(): Promise<{ readonly name: string; readonly timeMs: number }[]> {
-    const names = await this.#ports.disk.list(this.#schedule.directory);
+    const names = await this.#deps.disk.list(this.#schedule.directory);
     return names.flatMap((name) => {
       const timeMs = this.#parseTime(name);
       return timeMs === undefined ? [] : [{ name, timeMs }];
@@ -186,9 +186,9 @@ export class ScheduledSnapshots {
   }
 
   get #prefix(): string {
-    const { name, instance } = this.#ports.member.identity;
+    const { name, directoryId } = this.#deps.member.identity;
     // A name may contain a slash. The instance is truncated, because only other members may learn all of it.
-    return `${encodeURIComponent(name)}-${formatId(BigInt.asUintN(24, instance))}-`;
+    return `${encodeURIComponent(name)}-${formatId(BigInt.asUintN(24, directoryId))}-`;
   }
 }
 

@@ -17,7 +17,7 @@ export interface ExportTask {
   readonly file: string;
 }
 
-export interface SnapshotsPorts {
+export interface SnapshotsDeps {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly log: Log;
@@ -40,14 +40,14 @@ export interface StateSnapshot {
  * Creates snapshots of the running member: a copy of its state, converted to etcd's format and followed by its SHA-256.
  */
 export class Snapshots {
-  readonly #ports: SnapshotsPorts;
+  readonly #deps: SnapshotsDeps;
   readonly #closing = new AbortController();
   readonly #removing = new Set<Promise<void>>();
   readonly #exporting = new Set<Promise<unknown>>();
   #openCount = 0;
 
-  constructor(ports: SnapshotsPorts) {
-    this.#ports = ports;
+  constructor(deps: SnapshotsDeps) {
+    this.#deps = deps;
   }
 
   /**
@@ -82,8 +82,8 @@ export class Snapshots {
   }
 
   async #create(signal: AbortSignal): Promise<StateSnapshot> {
-    const { disk } = this.#ports;
-    const copy = await this.#ports.copyState();
+    const { disk } = this.#deps;
+    const copy = await this.#deps.copyState();
     const { directory } = copy;
     if (directory === undefined)
       throw new ConfetdError('unimplemented', 'confetd: this state is not stored on disk');
@@ -93,7 +93,7 @@ export class Snapshots {
       signal.throwIfAborted();
       await disk.remove(target);
       await disk.makeDirectory(target);
-      const revision = await this.#ports.export({ state: directory, directory: target, file }, signal);
+      const revision = await this.#deps.export({ state: directory, directory: target, file }, signal);
       signal.throwIfAborted();
       const bytes = (await fileSize(disk, file)) + DIGEST_BYTES;
       let isOpen = true;
@@ -122,17 +122,17 @@ export class Snapshots {
     }
   }
 
-  readonly #pause = (ms: number): Promise<void> => sleep(this.#ports.clock, ms, this.#closing.signal);
+  readonly #pause = (ms: number): Promise<void> => sleep(this.#deps.clock, ms, this.#closing.signal);
 
   #remove(directory: string): void {
-    const { disk } = this.#ports;
+    const { disk } = this.#deps;
     this.#inBackground(removeDatabase(disk, directory, FILE, () => this.#pause(REMOVAL_PAUSE_MS)));
   }
 
   #inBackground(removal: Promise<void>): void {
     const removed = removal
       .catch((error: unknown) => {
-        this.#ports.log.warn(
+        this.#deps.log.warn(
           {},
           `could not remove a snapshot's temporary files; they are removed at the next start: ${messageOf(error)}`,
         );

@@ -25,7 +25,7 @@ export type {
   IncomingPeers,
   OutgoingSnapshot,
   Peer,
-  PeerHost,
+  PeerHandler,
   PeerNetwork,
   Transport,
 } from './types.js';

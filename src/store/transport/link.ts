@@ -8,22 +8,22 @@ import {
   type Welcome,
 } from '../../proto/generated/peer.js';
 import type { Message } from '../../proto/generated/raft.js';
-import { type DialPorts, dial, type PeerSession } from './calls/dial.js';
+import { type DialDeps, dial, type PeerSession } from './calls/dial.js';
 import { connectDirectly, type DirectConnection } from './calls/direct.js';
 import { HandshakeRejectedError, handshake } from './calls/handshake.js';
 import type { OutgoingCall } from './calls/outgoing-call.js';
 import type { MessageEncoder } from './message-encoder.js';
 import { Outbox } from './outbox.js';
 import type { PeerStats, PeerTraffic } from './peer-traffic.js';
-import type { Peer, PeerHost } from './types.js';
+import type { Peer, PeerHandler } from './types.js';
 
 /** Dependencies shared by all links of a member. */
-export interface LinkPorts extends DialPorts {
+export interface LinkDeps extends DialDeps {
   readonly log: Log;
   /** Source of the backoff's jitter; without it there is none. */
   readonly random: Random | undefined;
   readonly encoder: MessageEncoder;
-  readonly host: PeerHost;
+  readonly handler: PeerHandler;
   readonly traffic: PeerTraffic;
 }
 
@@ -33,7 +33,7 @@ type Stream = OutgoingCall<MessageBatch, Welcome> | DirectConnection;
 /** The stream of messages to one peer; reconnects until it is closed. */
 export class Link {
   readonly id: bigint;
-  readonly #ports: LinkPorts;
+  readonly #deps: LinkDeps;
   readonly #stats: PeerStats;
   readonly #outbox = new Outbox();
   readonly #loop: Promise<void>;
@@ -56,11 +56,11 @@ export class Link {
   /** Aborted to cut the current backoff short. */
   #retry = new AbortController();
 
-  constructor({ id, peerUrls }: Peer, ports: LinkPorts) {
+  constructor({ id, peerUrls }: Peer, deps: LinkDeps) {
     this.id = id;
     this.#urls = peerUrls;
-    this.#stats = ports.traffic.forPeer(id);
-    this.#ports = { ...ports, onRoundTrip: (ms) => this.#stats.roundTrips.observe(ms / 1000) };
+    this.#stats = deps.traffic.forPeer(id);
+    this.#deps = { ...deps, onRoundTrip: (ms) => this.#stats.roundTrips.observe(ms / 1000) };
     this.#loop = this.#run();
   }
 
@@ -108,12 +108,12 @@ export class Link {
   }
 
   push(message: Message): void {
-    const { limits, encoder, host, log } = this.#ports;
+    const { limits, encoder, handler, log } = this.#deps;
     const prepared = encoder.prepare(message);
     const { bytes } = prepared;
     if (bytes > limits.receiveBytes) {
       log.error(
-        { peer: host.memberName(this.id), bytes },
+        { peer: handler.memberName(this.id), bytes },
         `a message of ${bytes} bytes exceeds the limit of ${limits.receiveBytes} and is not sent`,
       );
     } else if (
@@ -124,7 +124,7 @@ export class Link {
     }
     this.#stats.sendFailures++;
     // Reported once, until a message can be sent again.
-    if (!this.#isDropping) host.unreachable(this.id);
+    if (!this.#isDropping) handler.unreachable(this.id);
     this.#isDropping = true;
   }
 
@@ -139,7 +139,7 @@ export class Link {
   }
 
   async #run(): Promise<void> {
-    const { clock, limits } = this.#ports;
+    const { clock, limits } = this.#deps;
     // Never connects synchronously, because the caller may still be setting up the host.
     await clock.yield();
     while (!this.#closed) {
@@ -156,23 +156,23 @@ export class Link {
       // Must be replaced before the host is notified, because the host may close this link synchronously.
       this.#retry = new AbortController();
       this.#onDisconnected(url, failure, wasActive);
-      const delayMs = backoffMs(this.#failures++, limits.reconnectBackoff, this.#ports.random);
+      const delayMs = backoffMs(this.#failures++, limits.reconnectBackoff, this.#deps.random);
       await sleep(clock, delayMs, this.#retry.signal);
     }
   }
 
   /** Connects and keeps the connection open; resolves with the reason why it ended. */
   async #runConnection(url: string): Promise<Error | undefined> {
-    const { clock, limits, host } = this.#ports;
+    const { clock, limits, handler } = this.#deps;
     let timer: Timer | undefined;
     let direct: DirectConnection | undefined;
     try {
-      const session = await dial(url, this.#ports, limits.handshakeMs, this.#closing.signal);
+      const session = await dial(url, this.#deps, limits.handshakeMs, this.#closing.signal);
       this.#session = session;
       if (this.#closed) return undefined;
       timer = clock.schedule(limits.handshakeMs, () => session.destroy(new Error('the handshake timed out')));
       const call = session.call(PeerService.messages);
-      const { hello, ticket } = await handshake(call, this.id, host).catch((error: unknown) => {
+      const { hello, ticket } = await handshake(call, this.id, handler).catch((error: unknown) => {
         throw session.failure ?? error;
       });
       timer.cancel();
@@ -195,35 +195,35 @@ export class Link {
    * the messages, at a higher CPU cost.
    */
   #connectDirectly(url: string, ticket: string): Promise<DirectConnection | undefined> {
-    const { limits, log, host } = this.#ports;
-    return connectDirectly(url, ticket, this.#ports, limits, this.#closing.signal).catch((error: unknown) => {
-      log.debug({ peer: host.memberName(this.id), url }, `no direct connection: ${messageOf(error)}`);
+    const { limits, log, handler } = this.#deps;
+    return connectDirectly(url, ticket, this.#deps, limits, this.#closing.signal).catch((error: unknown) => {
+      log.debug({ peer: handler.memberName(this.id), url }, `no direct connection: ${messageOf(error)}`);
       return undefined;
     });
   }
 
   #onConnected(url: string, stream: Stream): void {
-    const { clock, log, host } = this.#ports;
+    const { clock, log, handler } = this.#deps;
     this.#stream = stream;
     this.#activeSince = clock.monotonicMs();
     this.#failures = 0;
     this.#lastLogged = undefined;
     this.#lastRejection = undefined;
     this.#needsDrain = false;
-    log.info({ peer: host.memberName(this.id), url }, 'connected to a member');
+    log.info({ peer: handler.memberName(this.id), url }, 'connected to a member');
     this.flush();
   }
 
   #onDisconnected(url: string | undefined, failure: Error | undefined, wasActive: boolean): void {
-    const { log, host } = this.#ports;
-    const peer = host.memberName(this.id);
-    if (!this.#outbox.isEmpty || wasActive) host.unreachable(this.id);
+    const { log, handler } = this.#deps;
+    const peer = handler.memberName(this.id);
+    if (!this.#outbox.isEmpty || wasActive) handler.unreachable(this.id);
     this.#outbox.clear();
     this.#isDropping = false;
     this.#urlIndex++;
     if (failure instanceof HandshakeRejectedError) {
       // Consecutive identical rejections are reported once: the host logs the reason, or stops.
-      if (failure.reason !== this.#lastRejection) host.onRejected(this.id, failure.reason);
+      if (failure.reason !== this.#lastRejection) handler.onRejected(this.id, failure.reason);
       this.#lastRejection = failure.reason;
     }
     const reason = failure === undefined ? 'the member closed the connection' : messageOf(failure);
@@ -248,7 +248,7 @@ export class Link {
   /** Writes queued messages until the queue is empty or the connection signals backpressure. */
   flush(): void {
     const stream = this.#stream;
-    const { encoder, limits } = this.#ports;
+    const { encoder, limits } = this.#deps;
     while (stream !== undefined && !stream.isClosed && !this.#needsDrain && !this.#outbox.isEmpty) {
       this.#isDropping = false;
       const frame = encoder.encode(this.#outbox.take(limits.batchBytes));

@@ -3,41 +3,45 @@ import type { Hello, PeerRequest, PeerResponse } from '../../proto/generated/pee
 import { type Message, MessageType } from '../../proto/generated/raft.js';
 import { formatId } from '../cluster/index.js';
 import { unaryCall } from './calls/unary-call.js';
-import { Link, type LinkPorts } from './link.js';
+import { Link, type LinkDeps } from './link.js';
 import { OutgoingSnapshots } from './snapshots/outgoing-snapshots.js';
-import type { IncomingPeerListener, IncomingPeers, Peer, PeerHost, Transport } from './types.js';
+import type { IncomingPeerListener, IncomingPeers, Peer, PeerHandler, Transport } from './types.js';
 
 const MAX_ADVERTISED_URLS = 16;
 
 /** Calls a member over a one-off connection. */
-export type CallUrl = (url: string, request: PeerRequest, timeoutMs: number) => Promise<PeerResponse>;
+export type OneOffCallFunction = (
+  url: string,
+  request: PeerRequest,
+  timeoutMs: number,
+) => Promise<PeerResponse>;
 
 /** A member's connections to the others; each is independent of the rest. */
 export class PeerTransport implements Transport, IncomingPeerListener {
-  readonly #options: Omit<LinkPorts, 'host'>;
-  #connected: { readonly ports: LinkPorts; readonly snapshots: OutgoingSnapshots } | undefined;
-  readonly #callUrl: CallUrl;
+  readonly #options: Omit<LinkDeps, 'handler'>;
+  #connected: { readonly deps: LinkDeps; readonly snapshots: OutgoingSnapshots } | undefined;
+  readonly #callUrl: OneOffCallFunction;
   readonly #incoming: IncomingPeers;
   readonly #links = new Map<bigint, Link>();
   /** The members in #links that aren't in the local configuration, but have sent a hello. */
   readonly #unlisted = new Set<bigint>();
   #closed = false;
 
-  constructor(options: Omit<LinkPorts, 'host'>, callUrl: CallUrl, incoming: IncomingPeers) {
+  constructor(options: Omit<LinkDeps, 'handler'>, callUrl: OneOffCallFunction, incoming: IncomingPeers) {
     this.#options = options;
     this.#callUrl = callUrl;
     this.#incoming = incoming;
   }
 
   /** Attaches the local member; must be called before any other method. */
-  connect(host: PeerHost): void {
-    const ports = { ...this.#options, host };
-    this.#connected = { ports, snapshots: new OutgoingSnapshots(ports) };
+  connect(handler: PeerHandler): void {
+    const deps = { ...this.#options, handler };
+    this.#connected = { deps, snapshots: new OutgoingSnapshots(deps) };
   }
 
-  get #ports(): LinkPorts {
+  get #deps(): LinkDeps {
     assert(this.#connected !== undefined, 'the network is not connected');
-    return this.#connected.ports;
+    return this.#connected.deps;
   }
 
   setPeers(peers: readonly Peer[]): void {
@@ -49,7 +53,7 @@ export class PeerTransport implements Transport, IncomingPeerListener {
     for (const peer of peers) {
       this.#unlisted.delete(peer.id);
       const link = this.#links.get(peer.id);
-      if (link === undefined) this.#links.set(peer.id, new Link(peer, this.#ports));
+      if (link === undefined) this.#links.set(peer.id, new Link(peer, this.#deps));
       else link.setUrls(peer.peerUrls);
     }
   }
@@ -72,10 +76,10 @@ export class PeerTransport implements Transport, IncomingPeerListener {
     if (link === undefined || url === undefined) {
       throw new ConfetdError('unavailable', `member ${formatId(to)} is unknown`);
     }
-    const addressed = { ...request, to, hello: request.hello ?? this.#ports.host.hello };
+    const addressed = { ...request, to, hello: request.hello ?? this.#deps.handler.hello };
     const { session } = link;
     if (session === undefined) return await this.#callUrl(url, addressed, timeoutMs);
-    return await unaryCall(session, addressed, this.#ports.clock, timeoutMs);
+    return await unaryCall(session, addressed, this.#deps.clock, timeoutMs);
   }
 
   activeSince(id: bigint): number | undefined {
@@ -103,9 +107,9 @@ export class PeerTransport implements Transport, IncomingPeerListener {
     const { memberId: id, peerUrls } = hello;
     const link = this.#links.get(id);
     if (link !== undefined) link.onHello({ ...hello, peerUrls: peerUrls.slice(0, MAX_ADVERTISED_URLS) });
-    else if (this.#unlisted.size < this.#ports.limits.maxUnlistedPeers && peerUrls.length > 0) {
+    else if (this.#unlisted.size < this.#deps.limits.maxUnlistedPeers && peerUrls.length > 0) {
       this.#unlisted.add(id);
-      this.#links.set(id, new Link({ id, peerUrls: peerUrls.slice(0, MAX_ADVERTISED_URLS) }, this.#ports));
+      this.#links.set(id, new Link({ id, peerUrls: peerUrls.slice(0, MAX_ADVERTISED_URLS) }, this.#deps));
     }
   }
 

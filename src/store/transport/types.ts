@@ -22,7 +22,7 @@ export interface PeerNetwork {
   /** This member's connections to the others; must not be used before {@link connect}. */
   readonly transport: Transport;
   /** Connects a member: from now on `host` handles its peers' requests. May be called once. */
-  connect(host: PeerHost): void;
+  connect(handler: PeerHandler): void;
 }
 
 /**
@@ -36,8 +36,8 @@ export interface Transport {
    * Queues messages. Messages to the same receiver stay in order, except that small ones (heartbeats, votes, responses)
    * may overtake those with entries, which could otherwise delay them past an election on a slow connection. A
    * receiver's queue is limited by size: messages that don't fit are dropped and the receiver is reported as
-   * unreachable; raft repeats what matters. A SNAP message starts a transfer of {@link PeerHost.openSnapshot}'s state
-   * on a separate connection, one at a time per receiver; {@link PeerHost.snapshotSent} reports the result exactly once
+   * unreachable; raft repeats what matters. A SNAP message starts a transfer of {@link PeerHandler.openSnapshot}'s state
+   * on a separate connection, one at a time per receiver; {@link PeerHandler.snapshotSent} reports the result exactly once
    * for each SNAP message.
    */
   send(messages: readonly Message[]): void;
@@ -84,7 +84,7 @@ export interface OutgoingSnapshot {
 }
 
 /** The local member, which handles everything that a transport receives. Methods don't throw unless documented. */
-export interface PeerHost {
+export interface PeerHandler {
   /** A member's name for the log, or its ID. */
   memberName(id: bigint): string;
   /** Sent at the start of each connection; only its peer URLs and references may change. */

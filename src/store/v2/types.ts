@@ -1,6 +1,6 @@
 import type { ByteString } from '../../lib/index.js';
 import type { V2Request } from '../../proto/generated/member.js';
-import type { Author } from '../auth/index.js';
+import type { Principal } from '../auth/index.js';
 import type { Lessor } from '../lease/index.js';
 import type { Watcher, WriteTxn } from '../mvcc/index.js';
 
@@ -77,7 +77,7 @@ export interface V2WatchSink {
  */
 export interface V2Keys {
   get(query: V2Query): Promise<V2Event>;
-  change(request: V2Request, author?: Author): Promise<V2Event>;
+  change(request: V2Request, principal?: Principal): Promise<V2Event>;
   watch(spec: V2WatchSpec, sink: V2WatchSink): Watcher;
   /** Counts since the member started. A change counts on every member, a read only on the member that served it. */
   readonly counts: V2ActionCounts;

@@ -13,7 +13,7 @@ import { fillZeros } from './segment-file.js';
 import { WAL_FORMAT, type WalContents } from './types.js';
 
 /** The result of {@link recover}: the log's contents, and what is needed to continue writing. */
-export interface Recovered {
+export interface RecoveredLog {
   readonly contents: WalContents;
   readonly segments: Segment[];
   /** The encoded metadata, which is repeated in every segment. */
@@ -59,7 +59,7 @@ async function listSegments(disk: Disk, directory: string): Promise<Segment[]> {
  * Fails with `wal_corrupt` (naming file and byte) for damage that an interrupted write can't explain, and with
  * `data_dir` for a log in a newer format.
  */
-export async function recover(disk: Disk, directory: string, afterIndex: number): Promise<Recovered> {
+export async function recover(disk: Disk, directory: string, afterIndex: number): Promise<RecoveredLog> {
   const segments = await listSegments(disk, directory);
   const replay = new Replay(afterIndex, (segments[0] as Segment).firstIndex);
   const chain: Chain = { crc: undefined, metadata: undefined, replay };

@@ -15,7 +15,7 @@ export interface Segment {
 /** etcd's segment size in bytes. */
 export const SEGMENT_BYTES = 64_000_000;
 
-const STAGE = /^[0-9a-f]{16}\.tmp$/;
+const TEMPORARY_NAME = /^[0-9a-f]{16}\.tmp$/;
 const NAME = /^([0-9a-f]{16})-([0-9a-f]{16})\.wal$/;
 
 /** `%016x-%016x.wal`, as etcd names its segments. */
@@ -30,7 +30,7 @@ export function temporaryName(sequence: number): string {
 
 /** Whether this is the name of a segment in preparation. */
 export function isTemporaryName(name: string): boolean {
-  return STAGE.test(name);
+  return TEMPORARY_NAME.test(name);
 }
 
 export function newSegment(sequence: number, firstIndex: number): Segment {

@@ -35,7 +35,7 @@ interface InitialState {
  */
 export class Wal {
   readonly #disk: Disk;
-  readonly #directory: string;
+  readonly #blockingWritePolicyory: string;
   readonly #clock: Clock;
   readonly #segmentBytes: number;
   readonly #onSync: ((durationMs: number) => void) | undefined;
@@ -46,7 +46,7 @@ export class Wal {
   #tail: Tail;
   readonly #index: EntryIndex;
   #hardState: HardState | undefined;
-  readonly #direct = new BlockingWritePolicy();
+  readonly #blockingWritePolicy = new BlockingWritePolicy();
   #writing: Promise<void> | undefined;
   #releasing: Promise<void> | undefined;
   #releaseIndex = 0;
@@ -55,7 +55,7 @@ export class Wal {
 
   private constructor(disk: Disk, directory: string, options: WalOptions, initial: InitialState) {
     this.#disk = disk;
-    this.#directory = directory;
+    this.#blockingWritePolicyory = directory;
     this.#clock = options.clock;
     this.#segmentBytes = options.segmentBytes ?? SEGMENT_BYTES;
     this.#onSync = options.onSync;
@@ -221,7 +221,7 @@ export class Wal {
   #exclusive<Work extends Promise<void> | undefined>(work: () => Work): Work | Promise<void> {
     assert(this.#writing === undefined, 'only one write to the log at a time');
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
-    if (this.#closed) return Promise.reject(closedError(this.#directory));
+    if (this.#closed) return Promise.reject(closedError(this.#blockingWritePolicyory));
     const writing = work();
     if (writing === undefined) return writing;
     this.#writing = writing.finally(() => {
@@ -313,7 +313,7 @@ export class Wal {
     const { batch } = this.#encoder;
     assert(used + batch.length <= bytes, 'a batch does not fit into its segment');
     const startMs = this.#clock.monotonicMs();
-    if (file.writeBlocking === undefined || !this.#direct.allows(batch.length)) {
+    if (file.writeBlocking === undefined || !this.#blockingWritePolicy.allows(batch.length)) {
       return file.write(used, batch).then(
         () => this.#written(startMs, 'recordPooled'),
         (error) => {
@@ -333,7 +333,7 @@ export class Wal {
   /** The batch is durable. */
   #written(startMs: number, how: 'recordPooled' | 'recordBlocking'): void {
     const nowMs = this.#clock.monotonicMs();
-    this.#direct[how](nowMs - startMs, nowMs);
+    this.#blockingWritePolicy[how](nowMs - startMs, nowMs);
     this.#onSync?.(nowMs - startMs);
     this.#tail.used += this.#encoder.length;
     this.#encoder.reset();
@@ -356,12 +356,18 @@ export class Wal {
       this.#encoder.addMetadata(this.#metadata);
       if (this.#hardState !== undefined) this.#encoder.addHardState(this.#hardState);
       const full = this.#tail;
-      this.#tail = await activateSegment(this.#disk, this.#directory, prepared, segment, this.#encoder);
+      this.#tail = await activateSegment(
+        this.#disk,
+        this.#blockingWritePolicyory,
+        prepared,
+        segment,
+        this.#encoder,
+      );
       this.#segments.add(segment);
       await full.file.close();
     } catch (error) {
       if (this.#closed && error instanceof ConfetdError) throw error;
-      throw this.#fail(writeError(`${this.#directory}/${segment.name}`, error));
+      throw this.#fail(writeError(`${this.#blockingWritePolicyory}/${segment.name}`, error));
     }
   }
 
@@ -370,7 +376,8 @@ export class Wal {
     if (this.#closed || this.#preallocator.started || this.#tail.used * 2 < this.#tail.bytes) return;
     const sequence = this.#segments.last.sequence + 1;
     this.#preallocator.start(sequence, this.#segmentBytes).catch((error: unknown) => {
-      if (!this.#closed) this.#fail(writeError(`${this.#directory}/${newSegment(sequence, 0).name}`, error));
+      if (!this.#closed)
+        this.#fail(writeError(`${this.#blockingWritePolicyory}/${newSegment(sequence, 0).name}`, error));
     });
   }
 

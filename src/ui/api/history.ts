@@ -74,6 +74,6 @@ function toChange({
 
 function formatAuthor(origin: GatewayJson<ChangeOrigin> | undefined): string {
   if (origin === undefined) return '';
-  const { user = '', certificate = '', member_name, by_member: byMember = false } = origin;
-  return authorText({ user, certificate, byMember, member: member_name ?? 'a former member' });
+  const { user = '', certificate = '', member_name, by_member: isInternal = false } = origin;
+  return authorText({ user, certificate, isInternal, member: member_name ?? 'a former member' });
 }

@@ -2,7 +2,7 @@ import { ConfetdError } from '../../../src/lib/errors.js';
 import { HandshakeResult, Hello, PeerRequest, PeerResponse } from '../../../src/proto/generated/peer.js';
 import type { Message } from '../../../src/proto/generated/raft.js';
 import { MessageType } from '../../../src/proto/generated/raft.js';
-import type { Peer, PeerHost, PeerNetwork, Transport } from '../../../src/store/transport/types.js';
+import type { Peer, PeerHandler, PeerNetwork, Transport } from '../../../src/store/transport/types.js';
 import type { ProcessClock } from '../process-clock.js';
 import { Connection } from './connection.js';
 import type { SimNetwork } from './network.js';
@@ -17,7 +17,7 @@ export class Endpoint implements PeerNetwork, Transport {
   readonly machine: string;
   readonly #connections = new Map<bigint, Connection>();
   readonly #transfers = new Set<bigint>();
-  #host: PeerHost | undefined;
+  #host: PeerHandler | undefined;
   #closed = false;
 
   constructor(network: SimNetwork, process: ProcessClock, machine: string, urls: readonly string[]) {
@@ -32,7 +32,7 @@ export class Endpoint implements PeerNetwork, Transport {
   }
 
   /** Undefined before {@link connect}. */
-  get host(): PeerHost | undefined {
+  get host(): PeerHandler | undefined {
     return this.#host;
   }
 
@@ -40,7 +40,7 @@ export class Endpoint implements PeerNetwork, Transport {
     return this;
   }
 
-  connect(host: PeerHost): void {
+  connect(host: PeerHandler): void {
     this.#host = host;
   }
 

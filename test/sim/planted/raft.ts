@@ -6,7 +6,7 @@ import { RawNode } from '../../../src/store/raft/rawnode.js';
 import { ReadRounds } from '../../../src/store/raft/readonly.js';
 import type { ReadState } from '../../../src/store/raft/types.js';
 import { Unstable } from '../../../src/store/raft/unstable.js';
-import type { PeerHost } from '../../../src/store/transport/types.js';
+import type { PeerHandler } from '../../../src/store/transport/types.js';
 import { wrap } from '../wrap.js';
 import type { PlantedBug } from './planted-bug.js';
 
@@ -150,7 +150,7 @@ export const letWipedMemberVote: PlantedBug = {
   }),
 };
 
-function admitEveryone(host: PeerHost): PeerHost {
+function admitEveryone(host: PeerHandler): PeerHandler {
   return {
     get hello() {
       return host.hello;

@@ -8,7 +8,7 @@ import {
   type ResponseHeader,
 } from '../../../src/proto/generated/etcd_rpc.js';
 import { type ChangesRequest, ChangesResponse } from '../../../src/proto/generated/history.js';
-import { ANONYMOUS, type Authenticator, type Author } from '../../../src/store/auth/types.js';
+import { ANONYMOUS, type Authenticator, type Principal } from '../../../src/store/auth/types.js';
 import type { MemberStatistics } from '../../../src/store/member/consensus/statistics.js';
 import type { MemberIdentity } from '../../../src/store/member/directory/identity.js';
 import type { MemberService, MemberStatus } from '../../../src/store/member/member-service.js';
@@ -32,17 +32,17 @@ export class FakeMember implements MemberService {
   readonly identity: MemberIdentity = {
     memberId: 0x8e9e05c52164694dn,
     clusterId: 0xcdf818194e3a8c32n,
-    instance: 5n,
+    directoryId: 5n,
     name: 'default',
   };
   leader = this.identity.memberId;
-  readonly rules = new FakeRules();
-  readonly authenticator: Authenticator = this.rules;
+  readonly authRules = new FakeRules();
+  readonly authenticator: Authenticator = this.authRules;
   readonly users = new FakeUsers();
   readonly term = 2;
   isLearner = false;
   /** The author of the last put. */
-  author: Author | undefined;
+  principal: Principal | undefined;
   errors: string[] = [];
   revision = 1;
   compacted = 0;
@@ -143,8 +143,8 @@ export class FakeMember implements MemberService {
     };
   }
 
-  async put(request: rpc.PutRequest, author = ANONYMOUS): Promise<rpc.PutResponse> {
-    this.author = author;
+  async put(request: rpc.PutRequest, principal = ANONYMOUS): Promise<rpc.PutResponse> {
+    this.principal = principal;
     this.#maybeFail('put');
     const events: StoreEvent[] = [];
     const prevKv = this.#keys.put(request, this.revision + 1, events);

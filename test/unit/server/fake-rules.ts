@@ -4,9 +4,9 @@ import {
   type Access,
   ANONYMOUS,
   type Authenticator,
-  type Author,
   type AuthRules,
   type Credentials,
+  type Principal,
 } from '../../../src/store/auth/types.js';
 
 /**
@@ -37,11 +37,11 @@ export class FakeRules implements AuthRules, Authenticator {
     for (const listener of this.#listeners) listener();
   }
 
-  identify({ token, certificate, login }: Credentials): Author | Promise<Author> {
+  identify({ token, certificate, login }: Credentials): Principal | Promise<Principal> {
     const user = login?.user ?? (token || certificate);
-    const author = { ...ANONYMOUS, user, certificate, authRevision: this.revision };
+    const principal = { ...ANONYMOUS, user, certificate, authRevision: this.revision };
     if (user !== '' && !this.#prefixes.has(user)) throw etcdError('invalidAuthToken');
-    return this.delay === undefined ? author : this.delay.then(() => author);
+    return this.delay === undefined ? principal : this.delay.then(() => principal);
   }
 
   allows(user: string, accesses: readonly Access[]): boolean {

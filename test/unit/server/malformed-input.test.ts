@@ -16,7 +16,7 @@ import { certificateRejection } from '../../../src/server/listener/certificate-p
 import { MemberAuthenticator } from '../../../src/store/auth/authenticator.js';
 import { JwtTokens } from '../../../src/store/auth/jwt-tokens.js';
 import { type Credentials, NO_CREDENTIALS } from '../../../src/store/auth/types.js';
-import { quickLogins } from '../../support/logins.js';
+import { quickAuthProviders } from '../../support/auth-providers.js';
 import { NIGHTLY, SEED } from '../../support/nightly.js';
 import { Cluster } from '../store/auth/harness.js';
 import { Certificates } from './certificates.js';
@@ -150,8 +150,8 @@ test(
 );
 
 /** Recognizes the user `u`, whose password is `secret`. */
-function authenticator(logins = quickLogins(new NodeClock(), new NodeRandom())) {
-  const cluster = new Cluster(logins);
+function authenticator(authProviders = quickAuthProviders(new NodeClock(), new NodeRandom())) {
+  const cluster = new Cluster(authProviders);
   cluster.addUser('u', 'secret');
   cluster.enable();
   const log = {
@@ -160,7 +160,7 @@ function authenticator(logins = quickLogins(new NodeClock(), new NodeRandom())) 
       cluster.apply({ $case: 'tokenGrant', value }),
     linearizable: async () => {},
   };
-  const member = new MemberAuthenticator({ state: cluster.state, logins, log });
+  const member = new MemberAuthenticator({ state: cluster.state, authProviders, replicator: log });
   const identify = (credentials: Partial<Credentials>) =>
     member.identify({ ...NO_CREDENTIALS, ...credentials });
   return { identify, logIn: () => member.logIn({ user: 'u', address: '' }, 'secret') };
@@ -193,7 +193,7 @@ test(
       signWith: privateKey,
       ttlMs: 3_600_000,
     });
-    const { identify, logIn } = authenticator({ ...quickLogins(clock, new NodeRandom()), tokens });
+    const { identify, logIn } = authenticator({ ...quickAuthProviders(clock, new NodeRandom()), tokens });
     const token = await logIn();
     // The last digit of a signature has bits without a meaning.
     const signature = (text: string) => Buffer.from(text.slice(token.lastIndexOf('.') + 1), 'base64url');

@@ -177,7 +177,11 @@ function quotedIfNeeded(key: Buffer): string {
 }
 
 function namedAuthor(origin: ChangeOrigin): NamedAuthor {
-  return { ...origin, member: origin.memberName || `member ${hexId(origin.member)}` };
+  return {
+    ...origin,
+    isInternal: origin.byMember,
+    member: origin.memberName || `member ${hexId(origin.member)}`,
+  };
 }
 
 /** Formats a time in the local time zone, such as `2026-12-23 03:12:07`. */

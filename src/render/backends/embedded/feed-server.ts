@@ -199,7 +199,7 @@ class Subscription implements FeedSink {
     if (origin !== undefined && pending.changes.length > before) {
       const author = authorText({ ...origin, member: this.#feed.nameOf(origin.member) });
       // A member deletes keys only when their lease expires.
-      const isLeaseExpiry = origin.byMember && events[0]?.type === 'delete';
+      const isLeaseExpiry = origin.isInternal && events[0]?.type === 'delete';
       pending.origins.set(revision, {
         author: isLeaseExpiry ? `${author} (lease ended)` : author,
         changedAt: origin.timeMs,

@@ -28,7 +28,7 @@ export interface DiscoveryOptions {
   readonly peerUrls: readonly string[];
 }
 
-export interface DiscoveryPorts {
+export interface DiscoveryDeps {
   readonly send: SendHttp;
   readonly clock: Clock;
   readonly log: Log;
@@ -46,12 +46,12 @@ export interface DiscoveryPorts {
  */
 export async function discover(
   options: DiscoveryOptions,
-  ports: DiscoveryPorts,
+  deps: DiscoveryDeps,
   signal: AbortSignal,
 ): Promise<DiscoveryResult> {
-  const token = new DiscoveryToken(options.url, ports.send, signal);
-  const registration = new Registration(options, token, ports);
-  return await pollRegistrations((registrations) => registration.next(registrations), token, ports, signal);
+  const token = new DiscoveryToken(options.url, deps.send, signal);
+  const registration = new Registration(options, token, deps);
+  return await pollRegistrations((registrations) => registration.next(registrations), token, deps, signal);
 }
 
 /**
@@ -60,16 +60,16 @@ export async function discover(
  */
 export async function waitForRegisteredMembers(
   url: string,
-  ports: DiscoveryPorts,
+  deps: DiscoveryDeps,
   signal: AbortSignal,
 ): Promise<readonly RegisteredMember[]> {
-  const token = new DiscoveryToken(url, ports.send, signal);
+  const token = new DiscoveryToken(url, deps.send, signal);
   const next = async ({ size, members }: Registrations) => {
     if (members.length >= size) return members;
-    ports.waiting?.(members.length, size);
+    deps.waiting?.(members.length, size);
     return 'wait';
   };
-  return await pollRegistrations(next, token, ports, signal);
+  return await pollRegistrations(next, token, deps, signal);
 }
 
 /**
@@ -79,7 +79,7 @@ export async function waitForRegisteredMembers(
 async function pollRegistrations<Result>(
   next: (registrations: Registrations) => Promise<'registered' | 'wait' | Result>,
   token: DiscoveryToken,
-  ports: DiscoveryPorts,
+  deps: DiscoveryDeps,
   signal: AbortSignal,
 ): Promise<Result> {
   let failures = 0;
@@ -91,7 +91,7 @@ async function pollRegistrations<Result>(
       if (step === 'registered') continue;
       if (step !== 'wait') return step;
       if (!(await token.waitForChange(registrations.index)))
-        await sleep(ports.clock, RETRY_BACKOFF.initialMs, signal);
+        await sleep(deps.clock, RETRY_BACKOFF.initialMs, signal);
       failures = 0;
     } catch (error) {
       if (!(error instanceof TransientError)) throw error;
@@ -104,11 +104,11 @@ async function pollRegistrations<Result>(
       }
       const delayMs = backoffMs(failures, RETRY_BACKOFF);
       failures++;
-      ports.log.warn(
+      deps.log.warn(
         {},
         `discovery: error connecting to ${token.displayUrl}, retrying in ${delayMs / 1_000} s: ${error.message}`,
       );
-      await sleep(ports.clock, delayMs, signal);
+      await sleep(deps.clock, delayMs, signal);
     }
   }
 }
@@ -117,14 +117,14 @@ async function pollRegistrations<Result>(
 class Registration {
   readonly #self: RegisteredMember;
   readonly #token: DiscoveryToken;
-  readonly #ports: DiscoveryPorts;
+  readonly #deps: DiscoveryDeps;
   #hasRegistered = false;
   #loggedCount = 0;
 
-  constructor({ url, name, peerUrls }: DiscoveryOptions, token: DiscoveryToken, ports: DiscoveryPorts) {
+  constructor({ url, name, peerUrls }: DiscoveryOptions, token: DiscoveryToken, deps: DiscoveryDeps) {
     this.#self = { id: formatId(memberId(peerUrls, url)), name, peerUrls };
     this.#token = token;
-    this.#ports = ports;
+    this.#deps = deps;
   }
 
   /** `registered`: this member has registered; `wait`: it is among the members, but others are missing. */
@@ -138,7 +138,7 @@ class Registration {
     }
     this.#check(own, registrations);
     if (members.length === size) {
-      this.#ports.log.info(
+      this.#deps.log.info(
         {},
         `discovery: found all ${size} members: ${members.map(formatRegistration).join(', ')}`,
       );
@@ -169,7 +169,7 @@ class Registration {
     }
     rejectConflicts(members, this.#token.displayUrl);
     if (!this.#hasRegistered) {
-      this.#ports.log.warn(
+      this.#deps.log.warn(
         {},
         `discovery: ${entry} was already registered; if another host has done that, give this one its own --name and --initial-advertise-peer-urls`,
       );
@@ -180,10 +180,10 @@ class Registration {
   #logProgress({ size, members }: Registrations): void {
     if (members.length === this.#loggedCount) return;
     this.#loggedCount = members.length;
-    this.#ports.log.info(
+    this.#deps.log.info(
       { members: members.map(formatRegistration).join(' ') },
       `discovery: found ${members.length} of ${size} members, waiting for the others`,
     );
-    this.#ports.waiting?.(members.length, size);
+    this.#deps.waiting?.(members.length, size);
   }
 }

@@ -45,7 +45,7 @@ function asRequestError(error: unknown): ConfetdError {
 function toOrigin({ id, origin }: Request): Origin | undefined {
   if (id === undefined || origin === undefined) return undefined;
   const { timeMs, user, certificate, byMember } = origin;
-  return { timeMs, user, certificate, member: id.member, byMember };
+  return { timeMs, user, certificate, member: id.member, isInternal: byMember };
 }
 
 export interface EntryApplierDeps {

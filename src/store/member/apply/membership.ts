@@ -11,7 +11,7 @@ import {
   putRemovedMember,
   removeMember,
 } from '../../cluster/index.js';
-import type { ModuleTable, RowAccess } from '../../mvcc/index.js';
+import type { AuxiliaryTable, RowAccess } from '../../mvcc/index.js';
 import type { ApplyContext } from './context.js';
 
 export interface AppliedMemberChange {
@@ -27,7 +27,7 @@ export interface AppliedMemberChange {
  * another change may have been applied since.
  */
 export function applyMemberChange(
-  txn: { table(name: ModuleTable): RowAccess },
+  txn: { table(name: AuxiliaryTable): RowAccess },
   change: ConfChange,
 ): AppliedMemberChange {
   const members = txn.table('members');

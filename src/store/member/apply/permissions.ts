@@ -1,10 +1,11 @@
+import type { Request } from '../../../proto/generated/member.js';
 import {
   Accesses,
   type AccessPolicy,
   ANONYMOUS,
-  type Author,
   type AuthRules,
   type NextLeaseKey,
+  type Principal,
   recheckPermission,
   requirePermission,
 } from '../../auth/index.js';
@@ -21,12 +22,12 @@ type Permissions = {
  * agree.
  */
 export class ApplyAuthorizer {
-  readonly #rules: AuthRules;
+  readonly #authRules: AuthRules;
   readonly #permissions: Permissions;
 
-  constructor(rules: AuthRules, nextLeaseKey: NextLeaseKey) {
+  constructor(authRules: AuthRules, nextLeaseKey: NextLeaseKey) {
     const accesses = new Accesses(nextLeaseKey);
-    this.#rules = rules;
+    this.#authRules = authRules;
     this.#permissions = {
       range: accesses.range,
       put: accesses.put,
@@ -45,12 +46,20 @@ export class ApplyAuthorizer {
   }
 
   /** Throws etcd's error if the request isn't permitted any more. */
-  authorize(kind: RequestKind, author: Author = ANONYMOUS): void {
-    if (!this.#rules.isEnabled || author.byMember) return;
+  authorize(kind: RequestKind, origin: Request['origin']): void {
+    if (!this.#authRules.isEnabled || origin?.byMember === true) return;
+    const principal = toClientPrincipal(origin);
     const permission = this.#permissions[kind.$case] as AccessPolicy<RequestKind['value']>;
-    if (dependsOnLeases(kind)) requirePermission(this.#rules, author.user, permission, kind.value);
-    else recheckPermission(this.#rules, author, permission, kind.value);
+    if (dependsOnLeases(kind)) requirePermission(this.#authRules, principal.user, permission, kind.value);
+    else recheckPermission(this.#authRules, principal, permission, kind.value);
   }
+}
+
+/** The client that a log entry records as its origin. */
+function toClientPrincipal(origin: Request['origin']): Principal {
+  if (origin === undefined) return ANONYMOUS;
+  const { user, certificate, authRevision } = origin;
+  return { user, certificate, authRevision, isInternal: false };
 }
 
 /** Whether the keys that a request touches depend on the state. */

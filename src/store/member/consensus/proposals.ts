@@ -1,7 +1,7 @@
 import { assert, type ConfetdError, etcdError, type Thenable, unreachable } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
 import type { RequestId } from '../../../proto/generated/member.js';
-import type { Author } from '../../auth/index.js';
+import type { Principal } from '../../auth/index.js';
 import type { ProposalRejection } from '../../raft/index.js';
 import { encodeRequest, type RequestKind } from '../log/entry-codec.js';
 
@@ -107,12 +107,12 @@ export class PendingProposals {
    */
   register(
     kind: RequestKind,
-    author: Author,
+    principal: Principal,
     requiredTerm: number,
     clock: Pick<Clock, 'monotonicMs' | 'wallMs'>,
   ): Proposal {
     const sequence = this.#nextSequence();
-    const data = encodeRequest(this.#idOf(sequence), kind, author, Math.floor(clock.wallMs()));
+    const data = encodeRequest(this.#idOf(sequence), kind, principal, Math.floor(clock.wallMs()));
     return this.#add(new Proposal(sequence, data, requiredTerm, clock.monotonicMs() + this.#timeoutMs));
   }
 

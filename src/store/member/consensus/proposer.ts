@@ -3,7 +3,7 @@ import type { Clock, Log } from '../../../lib/io/index.js';
 import { AlarmRequest_AlarmAction, AlarmType } from '../../../proto/generated/etcd_rpc.js';
 import type { MemberChange } from '../../../proto/generated/member.js';
 import type { MembersChanged } from '../../../proto/generated/peer.js';
-import { type Author, BY_MEMBER } from '../../auth/index.js';
+import { INTERNAL_PRINCIPAL, type Principal } from '../../auth/index.js';
 import type { ConfChangeRejection, RawNode } from '../../raft/index.js';
 import type { Alarms } from '../apply/alarms.js';
 import { type RequestKind, toConfChange } from '../log/entry-codec.js';
@@ -56,8 +56,8 @@ export class Proposer {
   }
 
   /** Proposes a request. The result is the response from applying it on this member, with a complete header. */
-  propose<T>(kind: RequestKind, author = BY_MEMBER): Thenable<T> {
-    return this.#submit(kind, author, 0);
+  propose<T>(kind: RequestKind, principal = INTERNAL_PRINCIPAL): Thenable<T> {
+    return this.#submit(kind, principal, 0);
   }
 
   /**
@@ -65,7 +65,7 @@ export class Proposer {
    * being passed to another leader.
    */
   proposeAsLeader<T>(kind: RequestKind): Thenable<T> {
-    return this.#submit(kind, BY_MEMBER, this.#deps.raft.term);
+    return this.#submit(kind, INTERNAL_PRINCIPAL, this.#deps.raft.term);
   }
 
   /** Proposes a request without awaiting it. A failure is only logged: the task retries when it runs next. */
@@ -86,7 +86,7 @@ export class Proposer {
     return proposal;
   }
 
-  #submit<T>(kind: RequestKind, author: Author, requiredTerm: number): Thenable<T> {
+  #submit<T>(kind: RequestKind, principal: Principal, requiredTerm: number): Thenable<T> {
     const { proposals, loop, quota, clock, options } = this.#deps;
     if (this.#stopped) return Promise.reject(etcdError('stopped'));
     if (
@@ -96,7 +96,7 @@ export class Proposer {
     ) {
       return Promise.reject(etcdError('tooManyRequests'));
     }
-    const proposal = proposals.register(kind, author, requiredTerm, clock);
+    const proposal = proposals.register(kind, principal, requiredTerm, clock);
     const { length } = proposal.data;
     if (length > options.maxRequestBytes) {
       proposals.fail(proposal, etcdError('requestTooLarge'));

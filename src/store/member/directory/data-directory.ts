@@ -8,13 +8,13 @@ import type { Peer } from '../../transport/index.js';
 import { Wal, type WalContents, type WalOptions } from '../../wal/index.js';
 import { type DirectoryIdentity, identityRow, readIdentity } from './identity.js';
 import { LocalState } from './local-state.js';
-import { StateDirectory, type StateDirectoryPorts } from './state-directory.js';
+import { StateDirectory, type StateDirectoryDeps } from './state-directory.js';
 import { resolveWalDirectory } from './wal-directory.js';
 
 const BOOT_ROW = 'boot';
 
 /** The identity, the first log entries and the peers with which a new member starts. */
-export interface BootstrapResult extends Omit<DirectoryIdentity, 'instance'> {
+export interface BootstrapResult extends Omit<DirectoryIdentity, 'directoryId'> {
   /**
    * The first entries of its log, which are committed. Empty for a joining member, which receives the log from the
    * leader.
@@ -24,9 +24,9 @@ export interface BootstrapResult extends Omit<DirectoryIdentity, 'instance'> {
   readonly peers: readonly Peer[];
 }
 
-export interface DataDirectoryPorts extends StateDirectoryPorts {
-  /** Determines who the member of a new data directory is. `instance` is the random ID of that directory. */
-  bootstrap(instance: bigint): Promise<BootstrapResult>;
+export interface DataDirectoryDeps extends StateDirectoryDeps {
+  /** Determines who the member of a new data directory is. `directoryId` is the random ID of that directory. */
+  bootstrap(directoryId: bigint): Promise<BootstrapResult>;
   readonly random: Random;
   readonly walOptions: WalOptions;
 }
@@ -54,10 +54,10 @@ export interface DataDirectory {
  */
 export async function openDataDirectory(
   options: { readonly directory: string; readonly walDirectory?: string | undefined },
-  ports: DataDirectoryPorts,
+  deps: DataDirectoryDeps,
 ): Promise<DataDirectory> {
   const { directory } = options;
-  const { disk } = ports;
+  const { disk } = deps;
   await prepareDirectory(disk, directory);
   // An interrupted first start may have left this behind. Nothing in it was ever acknowledged.
   await disk.remove(stagingDirectory(directory));
@@ -65,8 +65,8 @@ export async function openDataDirectory(
   // A start that was killed may have renamed the member's directory into place without syncing the name. Sync it before
   // any peer records this member's instance.
   await disk.syncDirectory(directory);
-  const peers = isNew ? await bootstrapMember(directory, ports) : [];
-  const stateDirectory = await StateDirectory.open(`${directory}/member/snap`, ports);
+  const peers = isNew ? await bootstrapMember(directory, deps) : [];
+  const stateDirectory = await StateDirectory.open(`${directory}/member/snap`, deps);
   const { backend } = stateDirectory;
   try {
     const identity = readIdentity(directory, backend);
@@ -74,7 +74,7 @@ export async function openDataDirectory(
     const bootRow: Write = { table: 'meta', key: BOOT_ROW, value: Buffer.from(String(boot)) };
     await backend.write([bootRow]);
     const localState = await LocalState.open(disk, `${directory}/member`);
-    const walDirectory = await resolveWalDirectory(directory, options.walDirectory, ports);
+    const walDirectory = await resolveWalDirectory(directory, options.walDirectory, deps);
     return { walDirectory, stateDirectory, identity, localState, boot, peers };
   } catch (error) {
     await backend.close();
@@ -82,14 +82,14 @@ export async function openDataDirectory(
   }
 }
 
-async function bootstrapMember(directory: string, ports: DataDirectoryPorts): Promise<readonly Peer[]> {
-  const instance = randomId(ports.random);
-  const { entries, peers, ...ids } = await ports.bootstrap(instance);
-  const identity = { ...ids, instance };
+async function bootstrapMember(directory: string, deps: DataDirectoryDeps): Promise<readonly Peer[]> {
+  const directoryId = randomId(deps.random);
+  const { entries, peers, ...ids } = await deps.bootstrap(directoryId);
+  const identity = { ...ids, directoryId };
   const initLog = async (wal: Wal): Promise<void> => {
     if (entries.length > 0) await wal.append(entries, { term: 1, vote: 0n, commit: entries.length });
   };
-  await createMember(directory, { identity, initLog }, ports);
+  await createMember(directory, { identity, initLog }, deps);
   return peers;
 }
 
@@ -148,7 +148,7 @@ function checkOwner({ identity, walDirectory }: DataDirectory, { metadata }: Wal
   );
 }
 
-export interface NewMemberPorts extends Pick<StateDirectoryPorts, 'disk' | 'openBackend'> {
+export interface NewMemberDeps extends Pick<StateDirectoryDeps, 'disk' | 'openBackend'> {
   readonly walOptions: WalOptions;
 }
 
@@ -172,12 +172,8 @@ export function stagingDirectory(directory: string): string {
  * Creates a member in a data directory that has none. It is renamed into place, so a crash leaves a complete one or
  * none.
  */
-export async function createMember(
-  directory: string,
-  member: NewMember,
-  ports: NewMemberPorts,
-): Promise<void> {
-  const { disk, walOptions } = ports;
+export async function createMember(directory: string, member: NewMember, deps: NewMemberDeps): Promise<void> {
+  const { disk, walOptions } = deps;
   const { memberId: nodeId, clusterId } = member.identity;
   const staging = stagingDirectory(directory);
   await disk.makeDirectory(`${staging}/snap`);
@@ -187,7 +183,7 @@ export async function createMember(
   } finally {
     await wal.close();
   }
-  const backend = await ports.openBackend(`${staging}/snap/db`);
+  const backend = await deps.openBackend(`${staging}/snap/db`);
   try {
     await backend.write([identityRow(member.identity)]);
     await member.initState?.(backend);

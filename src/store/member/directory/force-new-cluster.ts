@@ -2,7 +2,7 @@ import { ConfetdError } from '../../../lib/index.js';
 import { MemberChange_Kind } from '../../../proto/generated/member.js';
 import { ConfChange, type Entry, EntryType, type HardState } from '../../../proto/generated/raft.js';
 import { formatId, isRemoved, listMembers, type Member, samePeerUrls } from '../../cluster/index.js';
-import { type ModuleTable, type Store, TxnBuffer, tableRows } from '../../mvcc/index.js';
+import { type AuxiliaryTable, type Store, TxnBuffer, tableRows } from '../../mvcc/index.js';
 import type { Wal, WalContents } from '../../wal/index.js';
 import { applyMemberChange } from '../apply/membership.js';
 import { toConfChange } from '../log/entry-codec.js';
@@ -32,7 +32,7 @@ export async function forceNewCluster(options: ForceNewClusterOptions): Promise<
   const { memberId } = identity;
   // This is a dry run of the changes in the log: the buffer is discarded, so the tables stay as they are.
   const buffer = new TxnBuffer(store.tables);
-  const txn = { table: (name: ModuleTable) => tableRows(buffer, name) };
+  const txn = { table: (name: AuxiliaryTable) => tableRows(buffer, name) };
   for (const { type, data } of contents.entries) {
     if (type === EntryType.CONF_CHANGE) applyMemberChange(txn, ConfChange.decode(data));
   }

@@ -11,7 +11,7 @@ export interface MemberIdentity {
   readonly memberId: bigint;
   readonly clusterId: bigint;
   /** Distinguishes its data directory from all others: members with the same peer URLs have the same ID. */
-  readonly instance: bigint;
+  readonly directoryId: bigint;
   readonly name: string;
 }
 
@@ -23,31 +23,33 @@ export interface DirectoryIdentity {
   readonly memberId: bigint;
   readonly clusterId: bigint;
   /** Chosen at random when the directory was created. Distinguishes it from other directories of the same member. */
-  readonly instance: bigint;
+  readonly directoryId: bigint;
   /** Whether the member was added to a running cluster, rather than being one of its initial members. */
-  readonly joined: boolean;
+  readonly joinedExistingCluster: boolean;
   /** Digest of the cluster's token. */
-  readonly tokenDigest: Buffer;
+  readonly clusterTokenDigest: Buffer;
 }
 
+/** A {@link DirectoryIdentity} as it is stored in JSON, with IDs and the digest in hex. */
 interface StoredIdentity {
   readonly format: number;
   readonly memberId: string;
   readonly clusterId: string;
+  /** The directory ID. */
   readonly instance: string;
   readonly joined: boolean;
   readonly tokenDigest: string;
 }
 
 export function identityRow(identity: DirectoryIdentity): Write {
-  const { memberId, clusterId, instance, joined, tokenDigest } = identity;
+  const { memberId, clusterId, directoryId, joinedExistingCluster, clusterTokenDigest } = identity;
   const stored: StoredIdentity = {
     format: FORMAT,
     memberId: formatId(memberId),
     clusterId: formatId(clusterId),
-    instance: formatId(instance),
-    joined,
-    tokenDigest: tokenDigest.toString('hex'),
+    instance: formatId(directoryId),
+    joined: joinedExistingCluster,
+    tokenDigest: clusterTokenDigest.toString('hex'),
   };
   return { table: 'meta', key: IDENTITY_ROW, value: Buffer.from(JSON.stringify(stored)) };
 }
@@ -76,8 +78,8 @@ export function readIdentity(directory: string, backend: Backend): DirectoryIden
   return {
     memberId: BigInt(`0x${stored.memberId}`),
     clusterId: BigInt(`0x${stored.clusterId}`),
-    instance: BigInt(`0x${stored.instance}`),
-    joined: stored.joined,
-    tokenDigest: Buffer.from(stored.tokenDigest, 'hex'),
+    directoryId: BigInt(`0x${stored.instance}`),
+    joinedExistingCluster: stored.joined,
+    clusterTokenDigest: Buffer.from(stored.tokenDigest, 'hex'),
   };
 }

@@ -15,7 +15,7 @@ export interface RevisionMark {
 /** Identifies one run of a peer: its data directory, and which start of that directory it is. */
 export interface Incarnation {
   /** A random ID, chosen when the data directory was created. */
-  readonly instance: bigint;
+  readonly directoryId: bigint;
   /** Number of starts of that directory. */
   readonly boot: number;
   /** A random ID, chosen at that start. */
@@ -24,7 +24,7 @@ export interface Incarnation {
 
 interface StoredLocalState {
   readonly caughtUp: boolean;
-  /** Member ID → its newest {@link Incarnation}. All IDs are in hex. */
+  /** Member ID → its newest {@link Incarnation}. `instance` is the directory ID. All IDs are in hex. */
   readonly peers: Readonly<
     Record<string, { readonly instance: string; readonly boot: number; readonly bootId: string }>
   >;
@@ -59,7 +59,7 @@ export class LocalState {
     this.#peers = new Map(
       Object.entries(peers).map(([id, { instance, boot, bootId }]) => [
         parseId(id),
-        { instance: parseId(instance), boot, bootId: parseId(bootId) },
+        { directoryId: parseId(instance), boot, bootId: parseId(bootId) },
       ]),
     );
   }
@@ -117,8 +117,8 @@ export class LocalState {
   }
 
   /** The instances of all known peers, in the order in which they were first seen. */
-  knownInstances(): bigint[] {
-    return [...this.#peers.values()].map(({ instance }) => instance);
+  knownDirectoryIds(): bigint[] {
+    return [...this.#peers.values()].map(({ directoryId }) => directoryId);
   }
 
   /**
@@ -161,9 +161,9 @@ export class LocalState {
       const stored: StoredLocalState = {
         caughtUp: this.#caughtUp,
         peers: Object.fromEntries(
-          [...this.#peers].map(([id, { instance, boot, bootId }]) => [
+          [...this.#peers].map(([id, { directoryId, boot, bootId }]) => [
             formatId(id),
-            { instance: formatId(instance), boot, bootId: formatId(bootId) },
+            { instance: formatId(directoryId), boot, bootId: formatId(bootId) },
           ]),
         ),
         revisionMarks: this.#revisionMarks,
@@ -178,7 +178,7 @@ export class LocalState {
 }
 
 function isSameIncarnation(a: Incarnation, b: Incarnation): boolean {
-  return a.instance === b.instance && a.boot === b.boot && a.bootId === b.bootId;
+  return a.directoryId === b.directoryId && a.boot === b.boot && a.bootId === b.bootId;
 }
 
 function parseId(hex: string): bigint {

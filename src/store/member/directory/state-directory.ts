@@ -15,7 +15,7 @@ const STATE_NAME = /^db(-[0-9a-f]{16})?$/;
 /** Temporary files that this class, or a copy of the backend, may have left behind. */
 const LEFTOVER = /^((db(-[0-9a-f]{16})?|db\.tmp)(\.copy-\d+(\.snapshot)?)?|CURRENT\.tmp)$/;
 
-export interface StateDirectoryPorts {
+export interface StateDirectoryDeps {
   readonly disk: Disk;
   readonly log: Log;
   /** Opens the state at a path; creates it if it doesn't exist. */
@@ -48,7 +48,7 @@ export interface StagedSnapshot {
  */
 export class StateDirectory {
   readonly #directory: string;
-  readonly #ports: StateDirectoryPorts;
+  readonly #deps: StateDirectoryDeps;
   #live: string;
   #backend: Backend;
   #staged: StagedSnapshot | undefined;
@@ -61,9 +61,9 @@ export class StateDirectory {
   #defragmenting = false;
   #isUncertain = false;
 
-  private constructor(directory: string, ports: StateDirectoryPorts, live: string, backend: Backend) {
+  private constructor(directory: string, deps: StateDirectoryDeps, live: string, backend: Backend) {
     this.#directory = directory;
-    this.#ports = ports;
+    this.#deps = deps;
     this.#live = live;
     this.#backend = backend;
   }
@@ -73,17 +73,17 @@ export class StateDirectory {
    *
    * @throws `data_dir` if there is no live state.
    */
-  static async open(directory: string, ports: StateDirectoryPorts): Promise<StateDirectory> {
+  static async open(directory: string, deps: StateDirectoryDeps): Promise<StateDirectory> {
     // A process that was killed may have renamed `CURRENT` without syncing the name. From here on it is relied on.
-    await ports.disk.syncDirectory(directory);
-    const live = await readCurrent(directory, ports.disk);
-    if (!(await ports.disk.exists(`${directory}/${live}`))) {
+    await deps.disk.syncDirectory(directory);
+    const live = await readCurrent(directory, deps.disk);
+    if (!(await deps.disk.exists(`${directory}/${live}`))) {
       throw new ConfetdError(
         'data_dir',
         `the state ${directory}/${live} is missing: restore the whole data directory from one backup, or give --data-dir another directory`,
       );
     }
-    return new StateDirectory(directory, ports, live, await ports.openBackend(`${directory}/${live}`));
+    return new StateDirectory(directory, deps, live, await deps.openBackend(`${directory}/${live}`));
   }
 
   /** Whether `CURRENT` may name a state other than the live one. The member must then halt; its next start recovers. */
@@ -107,16 +107,16 @@ export class StateDirectory {
     if (this.#staging || this.#defragmenting)
       throw new ConfetdError('unavailable', 'another snapshot is being received, or the state defragmented');
     this.#staging = true;
-    const { disk } = this.#ports;
-    const stage = this.#path(STAGING_NAME);
+    const { disk } = this.#deps;
+    const stagingPath = this.#path(STAGING_NAME);
     try {
-      await this.#ports.removeBackend(stage);
-      const staged = await this.#receive(stage, chunks);
+      await this.#deps.removeBackend(stagingPath);
+      const staged = await this.#receive(stagingPath, chunks);
       this.#rejectIfInstalling();
       const older = this.#staged;
       this.#staged = undefined;
-      if (older !== undefined) await this.#ports.removeBackend(this.#path(older.name));
-      await disk.rename(stage, this.#path(staged.name));
+      if (older !== undefined) await this.#deps.removeBackend(this.#path(older.name));
+      await disk.rename(stagingPath, this.#path(staged.name));
       await disk.syncDirectory(this.#directory);
       this.#staged = staged;
       return staged;
@@ -171,16 +171,16 @@ export class StateDirectory {
       );
     }
     this.#defragmenting = true;
-    const { disk } = this.#ports;
-    const stage = this.#path(STAGING_NAME);
+    const { disk } = this.#deps;
+    const stagingPath = this.#path(STAGING_NAME);
     try {
       const { index } = readApplied(this.#backend);
       // The index may be the same as last time, so two names are used alternately.
       const name = this.#live === INITIAL_NAME ? stateName(index) : INITIAL_NAME;
-      await this.#ports.removeBackend(stage);
-      await this.#ports.removeBackend(this.#path(name));
-      await this.#copyTo(stage, index);
-      await disk.rename(stage, this.#path(name));
+      await this.#deps.removeBackend(stagingPath);
+      await this.#deps.removeBackend(this.#path(name));
+      await this.#copyTo(stagingPath, index);
+      await disk.rename(stagingPath, this.#path(name));
       await disk.syncDirectory(this.#directory);
       return await this.#replaceLive(name);
     } catch (error) {
@@ -194,7 +194,7 @@ export class StateDirectory {
   async #copyTo(path: string, index: number): Promise<void> {
     const copy = await this.#backend.copy();
     try {
-      const backend = await this.#ports.importBackend(path, copy.chunks());
+      const backend = await this.#deps.importBackend(path, copy.chunks());
       const copied = readApplied(backend).index;
       await backend.close();
       if (copied !== index)
@@ -220,7 +220,7 @@ export class StateDirectory {
    * @throws `data_dir` if the log continues from a snapshot that is missing.
    */
   async recover(snapshotIndex: number | undefined): Promise<Backend> {
-    const { disk } = this.#ports;
+    const { disk } = this.#deps;
     const { index } = readApplied(this.#backend);
     if (snapshotIndex !== undefined && snapshotIndex > index) {
       const name = stateName(snapshotIndex);
@@ -234,7 +234,7 @@ export class StateDirectory {
       this.#backend = await this.#switchTo(name);
       this.#live = name;
       await previous.close();
-      this.#ports.log.info({ index: snapshotIndex }, 'finished installing a snapshot');
+      this.#deps.log.info({ index: snapshotIndex }, 'finished installing a snapshot');
     }
     for (const name of await disk.list(this.#directory)) {
       if (LEFTOVER.test(name) && name !== this.#live) await this.#discard(name);
@@ -242,8 +242,8 @@ export class StateDirectory {
     return this.#backend;
   }
 
-  async #receive(stage: string, chunks: AsyncIterable<Buffer>): Promise<StagedSnapshot> {
-    const backend = await this.#ports.importBackend(stage, chunks);
+  async #receive(stagingPath: string, chunks: AsyncIterable<Buffer>): Promise<StagedSnapshot> {
+    const backend = await this.#deps.importBackend(stagingPath, chunks);
     let staged: StagedSnapshot;
     try {
       staged = readMetadata(backend);
@@ -271,17 +271,17 @@ export class StateDirectory {
 
   /** Can be repeated after a crash at any point: the previous state stays live until the last step. */
   async #switchTo(name: string): Promise<Backend> {
-    const { disk } = this.#ports;
-    const backend = await this.#ports.openBackend(this.#path(name));
+    const { disk } = this.#deps;
+    const backend = await this.#deps.openBackend(this.#path(name));
     try {
       await backend.write(
         LOCAL_META_ROWS.map((key): Write => ({ table: 'meta', key, value: this.#backend.get('meta', key) })),
       );
-      const stage = this.#path(CURRENT_TMP);
-      await disk.remove(stage);
-      await writeFile(disk, stage, [Buffer.from(`${name}\n`)]);
+      const stagingPath = this.#path(CURRENT_TMP);
+      await disk.remove(stagingPath);
+      await writeFile(disk, stagingPath, [Buffer.from(`${name}\n`)]);
       this.#isUncertain = true;
-      await disk.rename(stage, this.#path(CURRENT));
+      await disk.rename(stagingPath, this.#path(CURRENT));
       await disk.syncDirectory(this.#directory);
       this.#isUncertain = false;
       return backend;
@@ -298,9 +298,9 @@ export class StateDirectory {
   /** If removing fails, the next start removes the state. */
   async #discard(name: string): Promise<void> {
     try {
-      await this.#ports.removeBackend(this.#path(name));
+      await this.#deps.removeBackend(this.#path(name));
     } catch (error) {
-      this.#ports.log.warn(
+      this.#deps.log.warn(
         { path: this.#path(name) },
         `could not remove an unused state: ${messageOf(error)}`,
       );

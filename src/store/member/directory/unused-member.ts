@@ -7,10 +7,10 @@ import { type Backend, readApplied, readCompacted, type TableName } from '../../
 import { Wal } from '../../wal/index.js';
 import { decodeRequest } from '../log/entry-codec.js';
 import { type DirectoryIdentity, readIdentity } from './identity.js';
-import { StateDirectory, type StateDirectoryPorts } from './state-directory.js';
+import { StateDirectory, type StateDirectoryDeps } from './state-directory.js';
 import { resolveWalDirectory } from './wal-directory.js';
 
-export interface UnusedMemberPorts extends StateDirectoryPorts {
+export interface UnusedMemberDeps extends StateDirectoryDeps {
   readonly clock: Clock;
 }
 
@@ -22,18 +22,19 @@ export interface UnusedMemberPorts extends StateDirectoryPorts {
  */
 export async function findUnusedMember(
   directory: string,
-  ports: UnusedMemberPorts,
+  deps: UnusedMemberDeps,
 ): Promise<DirectoryIdentity | undefined> {
   try {
-    const { backend } = await StateDirectory.open(`${directory}/member/snap`, ports);
+    const { backend } = await StateDirectory.open(`${directory}/member/snap`, deps);
     try {
       const identity = readIdentity(directory, backend);
-      const startedAsSingleMember = !identity.joined && identity.clusterId === clusterId([identity.memberId]);
+      const startedAsSingleMember =
+        !identity.joinedExistingCluster && identity.clusterId === clusterId([identity.memberId]);
       if (!startedAsSingleMember || isStateUsed(backend)) return undefined;
       // After a crash, the newest changes are only in the log.
       const { index } = readApplied(backend);
-      const walDirectory = await resolveWalDirectory(directory, undefined, ports);
-      const { wal, contents } = await Wal.open(ports.disk, walDirectory, index, { clock: ports.clock });
+      const walDirectory = await resolveWalDirectory(directory, undefined, deps);
+      const { wal, contents } = await Wal.open(deps.disk, walDirectory, index, { clock: deps.clock });
       await wal.close();
       const isComplete = wal.lastIndex >= index && (contents.snapshot?.index ?? 0) <= index;
       return isComplete && !contents.entries.some(indicatesUse) ? identity : undefined;
@@ -52,11 +53,11 @@ export async function findUnusedMember(
  */
 export async function archiveUnusedMember(
   directory: string,
-  ports: Pick<UnusedMemberPorts, 'disk' | 'log'>,
+  deps: Pick<UnusedMemberDeps, 'disk' | 'log'>,
 ): Promise<string> {
-  const { disk } = ports;
+  const { disk } = deps;
   // The next member needs an empty --wal-dir.
-  await resolveWalDirectory(directory, `${directory}/member/wal`, ports);
+  await resolveWalDirectory(directory, `${directory}/member/wal`, deps);
   const target = `${directory}/member.unused`;
   await disk.remove(target);
   await disk.rename(`${directory}/member`, target);

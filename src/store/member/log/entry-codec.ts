@@ -2,15 +2,24 @@ import { unreachable } from '../../../lib/index.js';
 import { MemberChange, MemberChange_Kind, Request, type RequestId } from '../../../proto/generated/member.js';
 import { type ConfChange, ConfChangeType } from '../../../proto/generated/raft.js';
 import { BinaryReader } from '../../../proto/index.js';
-import type { Author } from '../../auth/index.js';
+import type { Principal } from '../../auth/index.js';
 
 export type RequestKind = NonNullable<Request['kind']>;
 
 /** Encodes a request as the data of an entry. */
-export function encodeRequest(id: RequestId, kind: RequestKind, author: Author, timeMs: number): Buffer {
-  const { user, certificate, authRevision, byMember } = author;
-  // No spread here: an author may also have a `timeMs`, and V8 would copy it and then change the object's shape.
-  return Request.encode({ id, kind, origin: { timeMs, user, certificate, authRevision, byMember } }).finish();
+export function encodeRequest(
+  id: RequestId,
+  kind: RequestKind,
+  principal: Principal,
+  timeMs: number,
+): Buffer {
+  const { user, certificate, authRevision, isInternal } = principal;
+  // No spread here: a principal may also have a `timeMs`, and V8 would copy it and then change the object's shape.
+  return Request.encode({
+    id,
+    kind,
+    origin: { timeMs, user, certificate, authRevision, byMember: isInternal },
+  }).finish();
 }
 
 /**

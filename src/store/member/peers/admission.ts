@@ -13,7 +13,7 @@ export const PEER_PROTOCOL = 1;
 export const LOG_VERSION = 3;
 
 /** Maximum number of references in a hello. */
-const MAX_REFERENCES = 64;
+const MAX_HELLO_DIRECTORY_IDS = 64;
 /** The URLs in a hello are untrusted input. */
 const MAX_LOGGED_URL_CHARS = 200;
 
@@ -31,7 +31,7 @@ const REJECTION_MESSAGES: Readonly<Partial<Record<HandshakeResult, string>>> = {
 export interface PeerAdmissionDeps {
   readonly hello: Hello;
   readonly log: Log;
-  readonly localState: Pick<LocalState, 'knownInstances' | 'knownPeer' | 'recordPeer'>;
+  readonly localState: Pick<LocalState, 'knownDirectoryIds' | 'knownPeer' | 'recordPeer'>;
   readonly cluster: MembershipLookup & Pick<RaftCluster, 'isSingleMember' | 'nameOf'>;
   /** Whether this member has joined, but was restarted before it received the member list. */
   knowsNoMembers(): boolean;
@@ -56,7 +56,7 @@ export class PeerAdmission {
 
   constructor(deps: PeerAdmissionDeps) {
     this.#deps = deps;
-    this.#hello = this.#helloWithReferences();
+    this.#hello = this.#buildHello();
   }
 
   /**
@@ -66,9 +66,9 @@ export class PeerAdmission {
     return this.#hello;
   }
 
-  #helloWithReferences(): Hello {
+  #buildHello(): Hello {
     const { hello, localState } = this.#deps;
-    return { ...hello, references: localState.knownInstances().slice(-MAX_REFERENCES) };
+    return { ...hello, references: localState.knownDirectoryIds().slice(-MAX_HELLO_DIRECTORY_IDS) };
   }
 
   /** Decides on a peer's hello. Resolves with `ADMITTED` only once the peer's incarnation is recorded durably. */
@@ -81,7 +81,7 @@ export class PeerAdmission {
     const verdict = this.#check(remote);
     if (verdict !== HandshakeResult.ADMITTED) return this.#reject(remote, verdict);
     await localState.recordPeer(remote.memberId, toIncarnation(remote), cluster);
-    this.#hello = this.#helloWithReferences();
+    this.#hello = this.#buildHello();
     // While the disk was busy, the peer may have been removed, or another directory may have been admitted first.
     return this.#check(remote);
   }
@@ -123,7 +123,7 @@ export class PeerAdmission {
     if (remote.logVersion < LOG_VERSION) return HandshakeResult.OLDER_VERSION;
     const known = localState.knownPeer(remote.memberId);
     if (known === undefined) return HandshakeResult.ADMITTED;
-    if (known.instance !== remote.instance) return HandshakeResult.OTHER_INSTANCE;
+    if (known.directoryId !== remote.instance) return HandshakeResult.OTHER_INSTANCE;
     return isOlder(toIncarnation(remote), known) ? HandshakeResult.OLDER_COPY : HandshakeResult.ADMITTED;
   }
 
@@ -136,15 +136,15 @@ export class PeerAdmission {
     const { hello, localState, cluster } = this.#deps;
     if (memberId === 0n) return false;
     if (cluster.isMember(memberId) || localState.knownPeer(memberId) !== undefined) return true;
-    const instances = localState.knownInstances();
-    if (instances.length === 0 && this.#deps.knowsNoMembers()) return true;
-    const known = new Set([hello.instance, ...instances]);
-    return references.slice(0, MAX_REFERENCES).some((instance) => known.has(instance));
+    const directoryIds = localState.knownDirectoryIds();
+    if (directoryIds.length === 0 && this.#deps.knowsNoMembers()) return true;
+    const known = new Set([hello.instance, ...directoryIds]);
+    return references.slice(0, MAX_HELLO_DIRECTORY_IDS).some((directoryId) => known.has(directoryId));
   }
 }
 
 function toIncarnation({ instance, boot, bootId }: Hello): Incarnation {
-  return { instance, boot, bootId };
+  return { directoryId: instance, boot, bootId };
 }
 
 /**

@@ -9,11 +9,11 @@ import {
 import {
   bootstrapEntries,
   formatId,
+  hashClusterToken,
   type InitialCluster,
   type InitialMember,
   type Member,
   samePeerUrls,
-  tokenDigest,
 } from '../../cluster/index.js';
 import type { PeerNetwork } from '../../transport/index.js';
 import type { BootstrapResult } from '../directory/data-directory.js';
@@ -38,7 +38,7 @@ export interface BootstrapOptions {
   readonly peerListener: PeerListener;
 }
 
-export interface BootstrapPorts {
+export interface BootstrapDeps {
   readonly network: Pick<PeerNetwork, 'call'>;
   readonly clock: Clock;
   readonly log: Log;
@@ -57,22 +57,22 @@ interface DescribeResults {
 }
 
 /**
- * Determines the identity of the member of a new data directory. `instance` is the random ID of that directory.
+ * Determines the identity of the member of a new data directory. `directoryId` is the random ID of that directory.
  *
  * @throws `data_dir` if the peers report that the member must not start with these settings, `usage` if the settings
  * contradict each other, and `unavailable` if the cluster to join doesn't respond or doesn't know this member.
  */
 export async function bootstrap(
   options: BootstrapOptions,
-  ports: BootstrapPorts,
-  instance: bigint,
+  deps: BootstrapDeps,
+  directoryId: bigint,
 ): Promise<BootstrapResult> {
   const isSingleMember = options.clusterState === 'new' && options.cluster.members.length === 1;
   if (!isSingleMember && options.peerListener === 'none') throw peerListenerRequiredError(options.peerUrls);
   const hello: Hello = {
     clusterId: 0n,
     memberId: 0n,
-    instance,
+    instance: directoryId,
     peerUrls: [...options.peerUrls],
     protocol: PEER_PROTOCOL,
     logVersion: LOG_VERSION,
@@ -80,20 +80,20 @@ export async function bootstrap(
     bootId: 0n,
     references: [],
   };
-  if (options.clusterState === 'existing') return await joinCluster(options.cluster, ports, hello);
-  return await bootstrapNewCluster(options, ports, hello);
+  if (options.clusterState === 'existing') return await joinCluster(options.cluster, deps, hello);
+  return await bootstrapNewCluster(options, deps, hello);
 }
 
 /** Bootstraps an initial member of a new cluster, unless a peer already knows its ID or belongs to another cluster. */
 async function bootstrapNewCluster(
   { clusterToken, cluster }: BootstrapOptions,
-  ports: BootstrapPorts,
+  deps: BootstrapDeps,
   hello: Hello,
 ): Promise<BootstrapResult> {
   const { self, clusterId, members } = cluster;
   const others = members.filter(({ id }) => id !== self.id);
   const identified = { ...hello, clusterId, memberId: self.id };
-  const { responses, singleMembers } = await describeAll(ports, others, identified, self.id);
+  const { responses, singleMembers } = await describeAll(deps, others, identified, self.id);
   for (const response of responses) {
     rejectClusterIdMismatch(response, clusterId);
     rejectReusedMemberId(response, self.id);
@@ -104,8 +104,8 @@ async function bootstrapNewCluster(
     clusterId,
     entries: bootstrapEntries(cluster),
     peers: others,
-    joined: false,
-    tokenDigest: tokenDigest(clusterToken),
+    joinedExistingCluster: false,
+    clusterTokenDigest: hashClusterToken(clusterToken),
   };
 }
 
@@ -127,7 +127,7 @@ function singleMemberError({ name, peerUrls }: InitialMember): ConfetdError {
 /** Asks the other members for the identity of the member that was added with these peer URLs. */
 async function joinCluster(
   cluster: InitialCluster,
-  ports: BootstrapPorts,
+  deps: BootstrapDeps,
   hello: Hello,
 ): Promise<BootstrapResult> {
   const { self, members } = cluster;
@@ -138,20 +138,27 @@ async function joinCluster(
       `--initial-cluster-state existing, but --initial-cluster names no member except ${self.name}: name the members of the cluster too, as \`confetctl member add\` prints them`,
     );
   }
-  const { member, clusterId, clusterMembers, tokenDigest } = await findSelf(self, others, ports, hello);
+  const { member, clusterId, clusterMembers, clusterTokenDigest } = await findSelf(self, others, deps, hello);
   // Only now is the member's ID known, so that the others can be asked whether it has run before.
   const identified = { ...hello, clusterId, memberId: member.id };
-  const { responses } = await describeAll(ports, others, identified, member.id);
+  const { responses } = await describeAll(deps, others, identified, member.id);
   for (const response of responses) rejectReusedMemberId(response, member.id);
-  warnIfMembersDiffer(cluster, clusterMembers, ports);
+  warnIfMembersDiffer(cluster, clusterMembers, deps);
   const peers = clusterMembers
     .filter(({ id }) => id !== member.id && id !== 0n)
     .map(({ id, peerUrls }) => ({ id, peerUrls }));
-  return { memberId: member.id, clusterId, entries: [], peers, joined: true, tokenDigest };
+  return {
+    memberId: member.id,
+    clusterId,
+    entries: [],
+    peers,
+    joinedExistingCluster: true,
+    clusterTokenDigest,
+  };
 }
 
 /** This member's entry in the member list of the cluster that it joins, and the whole list. */
-interface JoinInfo extends Pick<BootstrapResult, 'tokenDigest'> {
+interface JoinInfo extends Pick<BootstrapResult, 'clusterTokenDigest'> {
   readonly member: Member;
   readonly clusterMembers: readonly Member[];
   readonly clusterId: bigint;
@@ -160,14 +167,14 @@ interface JoinInfo extends Pick<BootstrapResult, 'tokenDigest'> {
 async function findSelf(
   self: InitialMember,
   others: readonly InitialMember[],
-  ports: BootstrapPorts,
+  deps: BootstrapDeps,
   hello: Hello,
 ): Promise<JoinInfo> {
-  const { clock, log } = ports;
+  const { clock, log } = deps;
   const startMs = clock.monotonicMs();
   let firstResponseMs: number | undefined;
   for (let retries = 0; ; retries++) {
-    const results = await describeAll(ports, others, hello, 0n);
+    const results = await describeAll(deps, others, hello, 0n);
     const responses = results.responses.filter(({ description }) => description.members.length > 0);
     const clusterId = commonClusterId(responses);
     const nowMs = clock.monotonicMs();
@@ -177,7 +184,7 @@ async function findSelf(
     const member = clusterMembers.find(({ peerUrls }) => samePeerUrls(peerUrls, self.peerUrls));
     if (response !== undefined && member !== undefined) {
       rejectNameMismatch(self, member);
-      return { member, clusterMembers, clusterId, tokenDigest: response.description.tokenDigest };
+      return { member, clusterMembers, clusterId, clusterTokenDigest: response.description.tokenDigest };
     }
     const [singleMember] = results.singleMembers;
     const reason = response
@@ -250,7 +257,7 @@ function notAddedError(self: InitialMember, reason: string): ConfetdError {
 function warnIfMembersDiffer(
   { members }: InitialCluster,
   clusterMembers: readonly Member[],
-  { log }: BootstrapPorts,
+  { log }: BootstrapDeps,
 ): void {
   const inBoth = members.filter(({ peerUrls }) =>
     clusterMembers.some((member) => samePeerUrls(member.peerUrls, peerUrls)),
@@ -275,13 +282,13 @@ function formatMember({ id, name, peerUrls }: Member): string {
  * down, still starting, or not part of a cluster yet are left out. Each URL gets {@link DESCRIBE_TIMEOUT_MS}.
  */
 async function describeAll(
-  ports: BootstrapPorts,
+  deps: BootstrapDeps,
   peers: readonly InitialMember[],
   hello: Hello,
   about: bigint,
 ): Promise<DescribeResults> {
   const results = await Promise.all(
-    peers.map(async (from) => ({ from, description: await describe(ports, from, hello, about) })),
+    peers.map(async (from) => ({ from, description: await describe(deps, from, hello, about) })),
   );
   return {
     responses: results.filter((result): result is PeerDescription => typeof result.description === 'object'),
@@ -292,7 +299,7 @@ async function describeAll(
 }
 
 async function describe(
-  { network, log }: BootstrapPorts,
+  { network, log }: BootstrapDeps,
   { name, peerUrls }: InitialMember,
   hello: Hello,
   about: bigint,

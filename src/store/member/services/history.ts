@@ -6,7 +6,14 @@ import {
   KeyChange_Kind,
 } from '../../../proto/generated/history.js';
 import { getMember } from '../../cluster/index.js';
-import { type Change, type ReadView, type RowReads, readChanges, type Store } from '../../mvcc/index.js';
+import {
+  type Change,
+  type Origin,
+  type ReadView,
+  type RowReads,
+  readChanges,
+  type Store,
+} from '../../mvcc/index.js';
 import { revisionHeader } from '../apply/convert.js';
 
 /** Reads one page of the changes of a key or a range. Rejects like {@link Store.range}. */
@@ -41,6 +48,10 @@ function toKeyChange(change: Change, members: RowReads): KeyChange {
     revision,
     value,
     previousValue: previous,
-    origin: origin && { ...origin, memberName: getMember(members, origin.member)?.name ?? '' },
+    origin: origin && toRpcOrigin(origin, members),
   };
+}
+
+function toRpcOrigin({ isInternal, ...origin }: Origin, members: RowReads): KeyChange['origin'] {
+  return { ...origin, byMember: isInternal, memberName: getMember(members, origin.member)?.name ?? '' };
 }

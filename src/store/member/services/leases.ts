@@ -1,7 +1,7 @@
 import { etcdError, toBytes } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
 import type * as rpc from '../../../proto/generated/etcd_rpc.js';
-import type { Author } from '../../auth/index.js';
+import type { Principal } from '../../auth/index.js';
 import type { Lessor } from '../../lease/index.js';
 import { isTtlLease, type Store } from '../../mvcc/index.js';
 import { revisionHeader } from '../apply/convert.js';
@@ -63,19 +63,19 @@ export class Leases {
     this.#ids = new LeaseIdGenerator(deps.self, deps.clock.wallMs());
   }
 
-  async grant(request: rpc.LeaseGrantRequest, author: Author): Promise<rpc.LeaseGrantResponse> {
+  async grant(request: rpc.LeaseGrantRequest, principal: Principal): Promise<rpc.LeaseGrantResponse> {
     const { lessor, proposer } = this.#deps;
     // ID and TTL are chosen before the request enters the log: applying it must not depend on randomness or local
     // flags.
     const ID = request.ID === 0n ? this.#ids.next() : request.ID;
     const TTL = lessor.proposedTtl(request.TTL);
-    return await proposer.propose({ $case: 'leaseGrant', value: { ID, TTL } }, author);
+    return await proposer.propose({ $case: 'leaseGrant', value: { ID, TTL } }, principal);
   }
 
-  async revoke(request: rpc.LeaseRevokeRequest, author: Author): Promise<rpc.LeaseRevokeResponse> {
+  async revoke(request: rpc.LeaseRevokeRequest, principal: Principal): Promise<rpc.LeaseRevokeResponse> {
     // TTLs of the v2 API are also leases; only the leader revokes those.
     if (isTtlLease(request.ID)) throw etcdError('leaseNotFound');
-    return await this.#deps.proposer.propose({ $case: 'leaseRevoke', value: request }, author);
+    return await this.#deps.proposer.propose({ $case: 'leaseRevoke', value: request }, principal);
   }
 
   /** Returns the renewed TTL in seconds, or 0 if there is no such lease. */

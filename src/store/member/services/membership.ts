@@ -3,7 +3,7 @@ import type { Clock } from '../../../lib/io/index.js';
 import type * as rpc from '../../../proto/generated/etcd_rpc.js';
 import { type MemberChange, MemberChange_Kind } from '../../../proto/generated/member.js';
 import type { MembersChanged } from '../../../proto/generated/peer.js';
-import { ANONYMOUS, type Author } from '../../auth/index.js';
+import { ANONYMOUS, type Principal } from '../../auth/index.js';
 import {
   isPeerUrl,
   type Member,
@@ -59,34 +59,34 @@ export class Membership {
    */
   async add(
     { peerURLs, isLearner }: rpc.MemberAddRequest,
-    author = ANONYMOUS,
+    principal = ANONYMOUS,
   ): Promise<rpc.MemberAddResponse> {
     const peerUrls = parsePeerUrls(peerURLs);
     if (this.#deps.options.peerListener === 'none') throw memberAddNeedsListenerError();
     const id = this.#unusedId(peerUrls);
     const member: Member = { id, name: '', peerUrls, clientUrls: [], isLearner };
-    const { members } = await this.#submit(MemberChange_Kind.ADD, member, author);
+    const { members } = await this.#submit(MemberChange_Kind.ADD, member, principal);
     return { header: undefined, member: toRpcMember(member), members: members.map(toRpcMember) };
   }
 
-  async remove({ ID }: rpc.MemberRemoveRequest, author = ANONYMOUS): Promise<rpc.MemberRemoveResponse> {
-    const { members } = await this.#submit(MemberChange_Kind.REMOVE, memberWithId(ID), author);
+  async remove({ ID }: rpc.MemberRemoveRequest, principal = ANONYMOUS): Promise<rpc.MemberRemoveResponse> {
+    const { members } = await this.#submit(MemberChange_Kind.REMOVE, memberWithId(ID), principal);
     return { header: undefined, members: members.map(toRpcMember) };
   }
 
   /** Changes a member's peer URLs. The member keeps its ID and continues to listen on the URLs in its own flags. */
   async update(
     { ID, peerURLs }: rpc.MemberUpdateRequest,
-    author = ANONYMOUS,
+    principal = ANONYMOUS,
   ): Promise<rpc.MemberUpdateResponse> {
     const updated = { ...memberWithId(ID), peerUrls: parsePeerUrls(peerURLs) };
-    const { members } = await this.#submit(MemberChange_Kind.UPDATE, updated, author);
+    const { members } = await this.#submit(MemberChange_Kind.UPDATE, updated, principal);
     return { header: undefined, members: members.map(toRpcMember) };
   }
 
   /** Makes a learner a voting member. */
-  async promote({ ID }: rpc.MemberPromoteRequest, author = ANONYMOUS): Promise<rpc.MemberPromoteResponse> {
-    const { members } = await this.#submit(MemberChange_Kind.PROMOTE, memberWithId(ID), author);
+  async promote({ ID }: rpc.MemberPromoteRequest, principal = ANONYMOUS): Promise<rpc.MemberPromoteResponse> {
+    const { members } = await this.#submit(MemberChange_Kind.PROMOTE, memberWithId(ID), principal);
     return { header: undefined, members: members.map(toRpcMember) };
   }
 
@@ -104,7 +104,7 @@ export class Membership {
   async #submit(
     kind: MemberChange_Kind,
     member: Member,
-    { user, certificate }: Author,
+    { user, certificate }: Principal,
   ): Promise<MembersChanged> {
     const { self, leadership, peerClient } = this.#deps;
     const change: MemberChange = {

@@ -4,13 +4,13 @@ import { Permission_Type } from '../../../proto/generated/etcd_auth.js';
 import type * as rpc from '../../../proto/generated/etcd_rpc.js';
 import {
   ANONYMOUS,
-  type Author,
+  type AuthProviders,
   type AuthState,
   getRole,
-  type Logins,
   type MemberAuthenticator,
+  type Principal,
   ROOT,
-  type TokenLog,
+  type TokenReplicator,
   type UserChange,
 } from '../../auth/index.js';
 import { type Store, scanChunks } from '../../mvcc/index.js';
@@ -36,7 +36,7 @@ export interface UserService {
   status(): Promise<rpc.AuthStatusResponse>;
   /** Checks a password, which comes from this address, and returns a token. */
   authenticate(request: rpc.AuthenticateRequest, address: string): Promise<rpc.AuthenticateResponse>;
-  change(change: UserChange, author?: Author): Promise<{ header: rpc.ResponseHeader | undefined }>;
+  change(change: UserChange, principal?: Principal): Promise<{ header: rpc.ResponseHeader | undefined }>;
   user(name: string): Promise<rpc.AuthUserGetResponse>;
   users(): Promise<rpc.AuthUserListResponse>;
   role(name: string): Promise<rpc.AuthRoleGetResponse>;
@@ -48,7 +48,7 @@ export interface UsersDeps {
   readonly store: Store;
   readonly auth: Pick<AuthState, 'isEnabled' | 'revision' | 'user'>;
   readonly authenticator: MemberAuthenticator;
-  readonly logins: Pick<Logins, 'passwords'>;
+  readonly authProviders: Pick<AuthProviders, 'passwords'>;
   readonly loop: Pick<RaftLoop, 'readIndex'>;
   readonly proposer: Pick<Proposer, 'propose'>;
   readonly headers: Pick<ResponseHeaders, 'complete'>;
@@ -74,16 +74,16 @@ export class Users implements UserService {
     return this.#respond({ token });
   }
 
-  async change(change: UserChange, author = ANONYMOUS) {
+  async change(change: UserChange, principal = ANONYMOUS) {
     const { proposer, log } = this.#deps;
     const kind: RequestKind = { $case: 'auth', value: { change: await this.#hashPassword(change) } };
     try {
-      const { header } = await proposer.propose<AppliedAuthChange>(kind, author);
+      const { header } = await proposer.propose<AppliedAuthChange>(kind, principal);
       return { header };
     } catch (error) {
       // The outcome of a change that has timed out is unknown.
       if (error instanceof ConfetdError && error.code !== 'unavailable') {
-        const fields = { change: change.$case, by: author.user };
+        const fields = { change: change.$case, by: principal.user };
         log.warn(fields, `users and roles were not changed: ${explainError(error, change)}`);
       }
       throw error;
@@ -136,7 +136,7 @@ export class Users implements UserService {
 
   /** Replaces a password by its hash, because the log must not contain passwords. */
   async #hashPassword(change: UserChange): Promise<UserChange> {
-    const { passwords } = this.#deps.logins;
+    const { passwords } = this.#deps.authProviders;
     if (change.$case === 'userAdd') {
       const { name, password, options, hashedPassword } = change.value;
       const needsHash = options?.noPassword !== true && (password !== '' || hashedPassword === '');
@@ -170,13 +170,13 @@ function explainError({ message }: ConfetdError, { $case }: UserChange): string 
     : 'root and its role must stay while authentication is enabled';
 }
 
-export interface TokenLogDeps {
+export interface TokenReplicatorDeps {
   readonly loop: Pick<RaftLoop, 'appliedIndex' | 'readIndex'>;
   readonly proposer: Pick<Proposer, 'propose'>;
 }
 
 /** Passes tokens through the log, so that they are valid on all members. */
-export function tokenLog({ loop, proposer }: TokenLogDeps): TokenLog {
+export function createTokenReplicator({ loop, proposer }: TokenReplicatorDeps): TokenReplicator {
   return {
     get appliedIndex() {
       return loop.appliedIndex;

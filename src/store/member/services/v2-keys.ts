@@ -54,10 +54,10 @@ export class MemberV2Keys implements V2Keys {
     return this.#deps.v2Stats.counts;
   }
 
-  async change(request: V2Request, author = ANONYMOUS): Promise<V2Event> {
+  async change(request: V2Request, principal = ANONYMOUS): Promise<V2Event> {
     const { proposer } = this.#deps;
     checkPath(toByteString(request.path));
-    return await proposer.propose({ $case: 'v2', value: request }, author);
+    return await proposer.propose({ $case: 'v2', value: request }, principal);
   }
 
   watch(spec: V2WatchSpec, sink: V2WatchSink): Watcher {

@@ -1,19 +1,19 @@
 import { type ByteString, etcdError, type SliceBudget, type Sliced } from '../../../lib/index.js';
 import type { RowReads, TableAccess } from '../table-access.js';
 import type { KeyValue, RangeQuery, RangeResult } from '../types.js';
-import type { ModuleTable, WriteTxn } from '../write-txn.js';
+import type { AuxiliaryTable, WriteTxn } from '../write-txn.js';
 import { RangeScan, scanInSlices, singleKeyResult } from './range-scan.js';
 import { keyValueAt } from './single-key.js';
 
 /** A read-only view of the store at one revision. */
 export interface ReadView extends Pick<WriteTxn, 'revision' | 'budget' | 'get' | 'rangeSingleKey' | 'range'> {
   /** The current rows of another module, which have no history. */
-  table(name: ModuleTable): RowReads;
+  table(name: AuxiliaryTable): RowReads;
 }
 
-export interface ViewHost {
+export interface ViewSource {
   readonly tables: TableAccess;
-  table(name: ModuleTable): RowReads;
+  table(name: AuxiliaryTable): RowReads;
   readonly revision: number;
   readonly compactedRevision: number;
 }
@@ -25,14 +25,14 @@ export interface ViewHost {
 export class RevisionView implements ReadView {
   readonly revision: number;
   readonly budget: SliceBudget;
-  readonly #host: ViewHost;
+  readonly #store: ViewSource;
   readonly #compacted: number;
 
-  constructor(host: ViewHost, budget: SliceBudget) {
-    this.#host = host;
+  constructor(store: ViewSource, budget: SliceBudget) {
+    this.#store = store;
     this.budget = budget;
-    this.revision = host.revision;
-    this.#compacted = host.compactedRevision;
+    this.revision = store.revision;
+    this.#compacted = store.compactedRevision;
   }
 
   get(key: ByteString): KeyValue | undefined {
@@ -45,16 +45,16 @@ export class RevisionView implements ReadView {
 
   *range(query: RangeQuery): Sliced<RangeResult> {
     if (query.end === '') return this.rangeSingleKey(query);
-    const scan = new RangeScan(this.#host.tables, query, this.#resolveRevision(query), this.revision);
-    return yield* scanInSlices(scan, this.budget, this.#host);
+    const scan = new RangeScan(this.#store.tables, query, this.#resolveRevision(query), this.revision);
+    return yield* scanInSlices(scan, this.budget, this.#store);
   }
 
-  table(name: ModuleTable): RowReads {
-    return this.#host.table(name);
+  table(name: AuxiliaryTable): RowReads {
+    return this.#store.table(name);
   }
 
   #getAt(key: ByteString, revision: number): KeyValue | undefined {
-    return keyValueAt(this.#host.tables, key, revision, this.#host.revision);
+    return keyValueAt(this.#store.tables, key, revision, this.#store.revision);
   }
 
   /** Everything readable when the view was created remains readable. */

@@ -10,7 +10,7 @@ import type { Tables } from '../tables.js';
 import type { KeyValue, Origin, StoreEvent } from '../types.js';
 import type { EventSource, EventView } from './event-view.js';
 
-export interface HistoryHost {
+export interface HistorySource {
   readonly tables: Tables;
   readonly revision: number;
   readonly compactedRevision: number;
@@ -35,8 +35,13 @@ export interface PastRevisions {
  * Complete revisions from `from` on, in order, with at most `limit` events. If the result ends before the store's
  * revision, `next` is where to continue.
  */
-export function readHistory(host: HistoryHost, view: EventView, from: number, limit: number): PastRevisions {
-  const { tables, revision } = host;
+export function readHistory(
+  store: HistorySource,
+  view: EventView,
+  from: number,
+  limit: number,
+): PastRevisions {
+  const { tables, revision } = store;
   const end = eventKey(revision + 1, 0);
   let rows: readonly Row[] = tables.range('events', { start: eventKey(from, 0), end, limit });
   let next = revision + 1;
@@ -51,7 +56,7 @@ export function readHistory(host: HistoryHost, view: EventView, from: number, li
   const revisions: { revision: number; first: EventSource; events: EventSource[] }[] = [];
   for (const { key, value } of rows) {
     const eventRevision = revisionOfEvent(key);
-    const event = new PastEvent(host, eventRevision, decodeEvent(value));
+    const event = new PastEvent(store, eventRevision, decodeEvent(value));
     let current = revisions.at(-1);
     if (current?.revision !== eventRevision) {
       current = { revision: eventRevision, first: event, events: [] };
@@ -65,23 +70,23 @@ export function readHistory(host: HistoryHost, view: EventView, from: number, li
 /** Reads the events of one revision in slices. The state may be replaced in between. */
 export class RevisionReader {
   readonly revision: number;
-  readonly #host: HistoryHost;
+  readonly #store: HistorySource;
   readonly #tables: Tables;
   readonly #view: EventView;
   #from: ByteString;
   #first: EventSource | undefined;
 
-  constructor(host: HistoryHost, view: EventView, revision: number) {
+  constructor(store: HistorySource, view: EventView, revision: number) {
     this.revision = revision;
-    this.#host = host;
+    this.#store = store;
     this.#view = view;
-    this.#tables = host.tables;
+    this.#tables = store.tables;
     this.#from = eventKey(revision, 0);
   }
 
   /** The state was replaced, so the revision must be read again from the start. */
   get isStale(): boolean {
-    return this.#host.tables !== this.#tables;
+    return this.#store.tables !== this.#tables;
   }
 
   /** The next events; fewer than the limit means that these are the last. */
@@ -89,7 +94,7 @@ export class RevisionReader {
     const end = eventKey(this.revision + 1, 0);
     const rows = this.#tables.range('events', { start: this.#from, end, limit });
     this.#from = `${rows.at(-1)?.key ?? this.#from}\0`;
-    const events = rows.map(({ value }) => new PastEvent(this.#host, this.revision, decodeEvent(value)));
+    const events = rows.map(({ value }) => new PastEvent(this.#store, this.revision, decodeEvent(value)));
     this.#first ??= events[0];
     const first = this.#first;
     return first === undefined ? [] : events.filter((event) => this.#view.isVisible(event, first));
@@ -97,13 +102,13 @@ export class RevisionReader {
 }
 
 class PastEvent implements EventSource, StoreEvent {
-  readonly #host: HistoryHost;
+  readonly #store: HistorySource;
   readonly #revision: number;
   readonly #record: DecodedEvent;
   #kv: KeyValue | undefined;
 
-  constructor(host: HistoryHost, revision: number, record: DecodedEvent) {
-    this.#host = host;
+  constructor(store: HistorySource, revision: number, record: DecodedEvent) {
+    this.#store = store;
     this.#revision = revision;
     this.#record = record;
   }
@@ -125,7 +130,7 @@ class PastEvent implements EventSource, StoreEvent {
   }
 
   get origin(): Origin | undefined {
-    return readOrigin(this.#host.tables, this.#record);
+    return readOrigin(this.#store.tables, this.#record);
   }
 
   get kv(): KeyValue {
@@ -139,7 +144,7 @@ class PastEvent implements EventSource, StoreEvent {
   }
 
   previous(): KeyValue | undefined {
-    const { tables, compactedRevision } = this.#host;
+    const { tables, compactedRevision } = this.#store;
     const { key, previous } = this.#record;
     if (previous === 0 || this.#revision - 1 < compactedRevision) return undefined;
     const record = tables.get('past', pastKey(key, previous));
@@ -149,7 +154,7 @@ class PastEvent implements EventSource, StoreEvent {
   #read(): KeyValue {
     const { type, key } = this.#record;
     if (type === 'delete') return deletedKeyValue(key, this.#revision);
-    const record = recordAt(this.#host.tables, key, this.#revision);
+    const record = recordAt(this.#store.tables, key, this.#revision);
     assert(record !== undefined, `revision ${this.#revision} has an event without its version`);
     return decodeRecord(key, record);
   }

@@ -1,5 +1,5 @@
 import type { EventSource, EventView } from './event-view.js';
-import { type HistoryHost, RevisionReader } from './history.js';
+import { type HistorySource, RevisionReader } from './history.js';
 import type { HubWatcher } from './watcher.js';
 import { PendingBatches, type WatcherIndex } from './watcher-index.js';
 
@@ -41,7 +41,7 @@ export class LargeRevision {
     });
   }
 
-  static past(history: HistoryHost, view: EventView, revision: number): LargeRevision {
+  static past(history: HistorySource, view: EventView, revision: number): LargeRevision {
     return new LargeRevision(revision, undefined, () => new RevisionReader(history, view, revision));
   }
 

@@ -2,17 +2,17 @@ import type { Clock } from '../../../lib/io/index.js';
 import type { LiveEvent } from '../events.js';
 import type { Watcher, WatchSink, WatchSpec } from '../types.js';
 import { type EventSource, type EventView, KEYS, PATHS } from './event-view.js';
-import { type HistoryHost, readHistory } from './history.js';
+import { type HistorySource, readHistory } from './history.js';
 import { LargeRevision } from './large-revision.js';
-import { HubWatcher, type WatcherHost } from './watcher.js';
+import { HubWatcher, type WatcherOwner } from './watcher.js';
 import { WatcherIndex } from './watcher-index.js';
 
 /** Events read per step for one cohort, and the time that one step may block the event loop. */
 const REPLAY_EVENTS = 250;
 const STEP_MS = 1;
 
-export interface WatchHubPorts {
-  readonly history: HistoryHost;
+export interface WatchHubDeps {
+  readonly history: HistorySource;
   readonly view: EventView;
   readonly clock: Clock;
   /** A revision with more events than this is processed in slices of this many events. */
@@ -35,8 +35,8 @@ interface LargeCohort {
  * A commit with very many events is processed in slices as well. Until it is delivered, all synced watchers are behind
  * the store; they receive revisions committed in the meantime from history.
  */
-class WatchHub implements WatcherHost {
-  readonly #ports: WatchHubPorts;
+class WatchHub implements WatcherOwner {
+  readonly #deps: WatchHubDeps;
   readonly #replayEvents: number;
   readonly #synced: WatcherIndex;
   /**
@@ -54,14 +54,14 @@ class WatchHub implements WatcherHost {
   #running = false;
   #stopped = false;
 
-  constructor(ports: WatchHubPorts) {
-    this.#ports = ports;
-    this.#synced = new WatcherIndex(ports.view);
-    this.#replayEvents = Math.min(REPLAY_EVENTS, ports.sliceRows);
+  constructor(deps: WatchHubDeps) {
+    this.#deps = deps;
+    this.#synced = new WatcherIndex(deps.view);
+    this.#replayEvents = Math.min(REPLAY_EVENTS, deps.sliceRows);
   }
 
   get revision(): number {
-    return this.#ports.history.revision;
+    return this.#deps.history.revision;
   }
 
   get delivered(): number {
@@ -87,8 +87,8 @@ class WatchHub implements WatcherHost {
   /** Must be called right after the store has reached this revision. */
   commit(revision: number, events: readonly EventSource[]): void {
     if (this.#behind !== undefined || this.#synced.isEmpty) return;
-    const now = this.#ports.clock.monotonicMs();
-    if (events.length > this.#ports.sliceRows) {
+    const now = this.#deps.clock.monotonicMs();
+    if (events.length > this.#deps.sliceRows) {
       this.#behind = { delivered: revision - 1, large: LargeRevision.live(revision, events, now) };
       this.#start();
     } else {
@@ -171,11 +171,11 @@ class WatchHub implements WatcherHost {
   #start(): void {
     if (this.#running || this.#stopped) return;
     this.#running = true;
-    this.#run().catch(this.#ports.onFailure);
+    this.#run().catch(this.#deps.onFailure);
   }
 
   async #run(): Promise<void> {
-    const { clock } = this.#ports;
+    const { clock } = this.#deps;
     while (this.#cohorts.size > 0 || this.#largeCohorts.size > 0 || this.#behind !== undefined) {
       // Yields first, because the caller must have its watcher before the first event arrives.
       await clock.yield();
@@ -198,7 +198,7 @@ class WatchHub implements WatcherHost {
   #catchUp(): void {
     const behind = this.#behind;
     if (behind === undefined) return;
-    const { history, view, sliceRows } = this.#ports;
+    const { history, view, sliceRows } = this.#deps;
     if (behind.large !== undefined) {
       if (!behind.large.collect(this.#synced, sliceRows)) return;
       const { revision } = behind.large;
@@ -225,7 +225,7 @@ class WatchHub implements WatcherHost {
   }
 
   #advance(position: number, cohort: ReadonlySet<HubWatcher>): void {
-    const { history, view } = this.#ports;
+    const { history, view } = this.#deps;
     if (this.#endIfCompacted(position, cohort)) return;
     const { revisions, next, isLarge } = readHistory(history, view, position, this.#replayEvents);
     const index = new WatcherIndex(view);
@@ -248,7 +248,7 @@ class WatchHub implements WatcherHost {
     this.#largeCohorts.delete(cohort);
     const { watchers, index, large } = cohort;
     if (this.#endIfCompacted(large.revision, watchers)) return;
-    if (!large.collect(index, this.#ports.sliceRows)) {
+    if (!large.collect(index, this.#deps.sliceRows)) {
       this.#largeCohorts.add(cohort);
       return;
     }
@@ -273,7 +273,7 @@ class WatchHub implements WatcherHost {
 
   /** If the history at a position was compacted, notifies and ends the cohort's watchers, and returns true. */
   #endIfCompacted(position: number, cohort: ReadonlySet<HubWatcher>): boolean {
-    const { compactedRevision } = this.#ports.history;
+    const { compactedRevision } = this.#deps.history;
     if (position >= compactedRevision) return false;
     for (const watcher of cohort) {
       if (watcher.state === 'ended') continue;
@@ -289,9 +289,9 @@ export class WatchHubs {
   readonly keys: WatchHub;
   readonly paths: WatchHub;
 
-  constructor(ports: Omit<WatchHubPorts, 'view'>) {
-    this.keys = new WatchHub({ ...ports, view: KEYS });
-    this.paths = new WatchHub({ ...ports, view: PATHS });
+  constructor(deps: Omit<WatchHubDeps, 'view'>) {
+    this.keys = new WatchHub({ ...deps, view: KEYS });
+    this.paths = new WatchHub({ ...deps, view: PATHS });
   }
 
   /** The oldest revision whose history synced watchers still need; undefined if they need none. */

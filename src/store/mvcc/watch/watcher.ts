@@ -10,7 +10,7 @@ import type { Watcher, WatchSink, WatchSpec } from '../types.js';
 export type WatcherState = 'synced' | 'replaying' | 'paused' | 'ended';
 
 /** The part of the hub that watchers use. */
-export interface WatcherHost {
+export interface WatcherOwner {
   /** The store's revision. */
   readonly revision: number;
   /** All `synced` watchers have received everything up to this revision. */
@@ -28,32 +28,32 @@ export interface WatcherHost {
 export class HubWatcher implements Watcher {
   readonly spec: WatchSpec;
   readonly sink: WatchSink;
-  readonly #host: WatcherHost;
+  readonly #hub: WatcherOwner;
   state: WatcherState;
   /** Revisions before this one aren't delivered. The position of a synced watcher advances without updating it. */
   from: number;
 
-  constructor(host: WatcherHost, spec: WatchSpec, sink: WatchSink) {
-    this.#host = host;
+  constructor(hub: WatcherOwner, spec: WatchSpec, sink: WatchSink) {
+    this.#hub = hub;
     this.spec = spec;
     this.sink = sink;
-    this.from = spec.startRevision > 0 ? spec.startRevision : host.revision + 1;
-    this.state = this.from > host.delivering ? 'synced' : 'replaying';
+    this.from = spec.startRevision > 0 ? spec.startRevision : hub.revision + 1;
+    this.state = this.from > hub.delivering ? 'synced' : 'replaying';
   }
 
   get position(): number {
-    return this.state === 'synced' ? Math.max(this.from, this.#host.delivered + 1) : this.from;
+    return this.state === 'synced' ? Math.max(this.from, this.#hub.delivered + 1) : this.from;
   }
 
   get synced(): boolean {
-    return this.state !== 'ended' && this.position > this.#host.revision;
+    return this.state !== 'ended' && this.position > this.#hub.revision;
   }
 
   resume(): void {
-    if (this.state === 'paused') this.#host.resumeWatcher(this);
+    if (this.state === 'paused') this.#hub.resumeWatcher(this);
   }
 
   cancel(): void {
-    if (this.state !== 'ended') this.#host.cancelWatcher(this);
+    if (this.state !== 'ended') this.#hub.cancelWatcher(this);
   }
 }

@@ -12,13 +12,13 @@ import { parsePeerUrl } from './peer-url.js';
 /** TLS settings for https:// peer URLs. */
 export type PeerTls = ConnectingTls;
 
-export interface ConnectPorts {
+export interface ConnectDeps {
   readonly clock: Clock;
   /** Called before each handshake, because the files may have been renewed. */
   readonly tls: (() => Promise<PeerTls>) | undefined;
 }
 
-export interface DialPorts extends ConnectPorts {
+export interface DialDeps extends ConnectDeps {
   readonly limits: PeerLimits;
   /** For metrics: called with the round-trip time of each ping. */
   readonly onRoundTrip?: (roundTripMs: number) => void;
@@ -35,7 +35,7 @@ export class PeerSession {
   readonly #maxBytes: number;
   #failure: Error | undefined;
 
-  constructor(url: string, session: ClientHttp2Session, { clock, limits, onRoundTrip }: DialPorts) {
+  constructor(url: string, session: ClientHttp2Session, { clock, limits, onRoundTrip }: DialDeps) {
     this.url = url;
     this.#session = session;
     this.#maxBytes = limits.receiveBytes;
@@ -89,23 +89,23 @@ export class PeerSession {
 /** Connects to a peer URL. Rejects with `unavailable` and the reason on failure, after `timeoutMs`, or when aborted. */
 export async function dial(
   url: string,
-  ports: DialPorts,
+  deps: DialDeps,
   timeoutMs: number,
   signal?: AbortSignal,
 ): Promise<PeerSession> {
-  return new PeerSession(url, await connectHttp2(url, ports, timeoutMs, signal), ports);
+  return new PeerSession(url, await connectHttp2(url, deps, timeoutMs, signal), deps);
 }
 
 /** Like {@link dial}, for any HTTP/2 server. */
 export async function connectHttp2(
   url: string,
-  ports: ConnectPorts,
+  deps: ConnectDeps,
   timeoutMs: number,
   signal?: AbortSignal,
   options: http2.ClientSessionOptions = {},
 ): Promise<ClientHttp2Session> {
   const address = parsePeerUrl(url);
-  const socket = await connectSocket(url, ports, 'h2', timeoutMs, signal);
+  const socket = await connectSocket(url, deps, 'h2', timeoutMs, signal);
   return http2.connect(`${address.tls ? 'https' : 'http'}://${address.authority}`, {
     createConnection: () => socket,
     maxOutstandingPings: MAX_PINGS,
@@ -118,7 +118,7 @@ export async function connectHttp2(
 /** Like {@link dial}, for any protocol over TCP or TLS. */
 export async function connectSocket(
   url: string,
-  { clock, tls: loadTls }: ConnectPorts,
+  { clock, tls: loadTls }: ConnectDeps,
   protocol: 'h2' | 'http/1.1',
   timeoutMs: number,
   signal: AbortSignal | undefined,

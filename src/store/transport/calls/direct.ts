@@ -5,7 +5,7 @@ import { type Clock, KeepAlive } from '../../../lib/io/index.js';
 import { framed } from '../../../proto/index.js';
 import { keepAliveLimits, type PeerLimits } from '../limits.js';
 import { connectError } from './connect-error.js';
-import { type ConnectPorts, connectSocket } from './dial.js';
+import { type ConnectDeps, connectSocket } from './dial.js';
 
 /*
  * A direct connection carries the message batches of one stream with gRPC's framing but without HTTP/2, which would
@@ -68,19 +68,19 @@ export class DirectConnection {
 export async function connectDirectly(
   url: string,
   ticket: string,
-  ports: ConnectPorts,
+  deps: ConnectDeps,
   limits: PeerLimits,
   signal: AbortSignal,
 ): Promise<DirectConnection> {
   const { handshakeMs } = limits;
-  const socket = await connectSocket(url, ports, 'http/1.1', handshakeMs, signal);
+  const socket = await connectSocket(url, deps, 'http/1.1', handshakeMs, signal);
   return await new Promise((resolve, reject) => {
     const fail = (error: unknown): void => {
       timer.cancel();
       socket.destroy();
       reject(connectError(url, error));
     };
-    const timer = ports.clock.schedule(handshakeMs, () => fail(new Error('no response to an upgrade')));
+    const timer = deps.clock.schedule(handshakeMs, () => fail(new Error('no response to an upgrade')));
     const request = http.request({
       createConnection: () => socket,
       path: '/',
@@ -90,7 +90,7 @@ export async function connectDirectly(
     request.on('response', ({ statusCode }) => fail(new Error(`status ${statusCode} instead of an upgrade`)));
     request.on('upgrade', () => {
       timer.cancel();
-      resolve(new DirectConnection(socket, ports.clock, limits));
+      resolve(new DirectConnection(socket, deps.clock, limits));
     });
     request.end();
   });

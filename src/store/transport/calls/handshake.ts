@@ -6,7 +6,7 @@ import {
   type Welcome,
 } from '../../../proto/generated/peer.js';
 import { formatId } from '../../cluster/index.js';
-import type { PeerHost } from '../types.js';
+import type { PeerHandler } from '../types.js';
 import type { OutgoingCall } from './outgoing-call.js';
 
 /** The peer has rejected this member's hello, or isn't the member that was expected. */
@@ -27,15 +27,15 @@ export class HandshakeRejectedError extends Error {
 export async function handshake(
   call: OutgoingCall<MessageBatch, Welcome>,
   to: bigint,
-  host: PeerHost,
+  handler: PeerHandler,
 ): Promise<{ readonly hello: Hello; readonly ticket: string }> {
-  call.request({ hello: host.hello, to, messages: [] });
+  call.request({ hello: handler.hello, to, messages: [] });
   const { handshake, hello, ticket } = await call.next();
   if (handshake !== HandshakeResult.ADMITTED)
     throw new HandshakeRejectedError(handshake, `it rejected this member: ${rejectionName(handshake)}`);
   if (hello?.memberId !== to)
     throw new HandshakeRejectedError(HandshakeResult.OTHER_MEMBER, 'another member is listening there');
-  const admission = await host.admit(hello);
+  const admission = await handler.admit(hello);
   if (admission !== HandshakeResult.ADMITTED) {
     throw new ConfetdError(
       'unavailable',

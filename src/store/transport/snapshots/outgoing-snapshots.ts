@@ -10,22 +10,22 @@ import type { Message } from '../../../proto/generated/raft.js';
 import { dial } from '../calls/dial.js';
 import { rejectionName } from '../calls/handshake.js';
 import type { OutgoingCall } from '../calls/outgoing-call.js';
-import type { LinkPorts } from '../link.js';
+import type { LinkDeps } from '../link.js';
 import type { OutgoingSnapshot } from '../types.js';
 import { framePart, snapshotParts } from './snapshot-stream.js';
 
 /** Snapshot transfers to other members: one at a time per receiver, each on its own connection. */
 export class OutgoingSnapshots {
-  readonly #ports: LinkPorts;
+  readonly #deps: LinkDeps;
   readonly #limiter: RateLimiter;
   readonly #transfers = new Map<bigint, Promise<void>>();
   /** Copies that are being removed. This takes time, and the end of a transfer doesn't wait for it. */
   readonly #removals = new Set<Promise<void>>();
   readonly #closing = new AbortController();
 
-  constructor(ports: LinkPorts) {
-    this.#ports = ports;
-    this.#limiter = new RateLimiter(ports.clock, ports.limits.snapshotBytesPerSecond);
+  constructor(deps: LinkDeps) {
+    this.#deps = deps;
+    this.#limiter = new RateLimiter(deps.clock, deps.limits.snapshotBytesPerSecond);
   }
 
   /**
@@ -33,19 +33,19 @@ export class OutgoingSnapshots {
    * unknown.
    */
   send(message: Message, url: string | undefined): void {
-    const { host, log, clock } = this.#ports;
+    const { handler, log, clock } = this.#deps;
     const { to } = message;
     // A second transfer to the same member is not started. Raft is notified asynchronously, as usual.
     const cannotStart = this.#transfers.has(to) || url === undefined || this.#closing.signal.aborted;
     if (cannotStart) {
-      void clock.yield().then(() => host.snapshotSent(to, false));
+      void clock.yield().then(() => handler.snapshotSent(to, false));
       return;
     }
     const transfer = this.#transfer(message, url).then(
       () => true,
       (error: unknown) => {
         log.warn(
-          { peer: host.memberName(to), url },
+          { peer: handler.memberName(to), url },
           `sending a snapshot to a member failed: ${messageOf(error)}`,
         );
         return false;
@@ -55,7 +55,7 @@ export class OutgoingSnapshots {
       to,
       transfer.then((succeeded) => {
         this.#transfers.delete(to);
-        host.snapshotSent(to, succeeded);
+        handler.snapshotSent(to, succeeded);
       }),
     );
   }
@@ -69,9 +69,9 @@ export class OutgoingSnapshots {
 
   #remove(copy: OutgoingSnapshot): void {
     const removal = copy
-      .close((ms) => sleep(this.#ports.clock, ms, this.#closing.signal))
+      .close((ms) => sleep(this.#deps.clock, ms, this.#closing.signal))
       .catch((error: unknown) => {
-        this.#ports.log.warn(
+        this.#deps.log.warn(
           {},
           `could not remove a copy of the state; it is removed at the next start: ${messageOf(error)}`,
         );
@@ -81,10 +81,10 @@ export class OutgoingSnapshots {
   }
 
   async #transfer(message: Message, url: string): Promise<void> {
-    const { host, limits } = this.#ports;
-    const copy = await host.openSnapshot();
+    const { handler, limits } = this.#deps;
+    const copy = await handler.openSnapshot();
     try {
-      const session = await dial(url, this.#ports, limits.handshakeMs, this.#closing.signal);
+      const session = await dial(url, this.#deps, limits.handshakeMs, this.#closing.signal);
       const abort = (): void => session.destroy(new ConfetdError('unavailable', 'this member is stopping'));
       this.#closing.signal.addEventListener('abort', abort, { once: true });
       try {
@@ -106,7 +106,7 @@ export class OutgoingSnapshots {
     call: OutgoingCall<SnapshotChunk, SnapshotResponse>,
     markAlive: () => void,
   ): Promise<void> {
-    const { host, clock, limits } = this.#ports;
+    const { handler, clock, limits } = this.#deps;
     let stalled: ConfetdError | undefined;
     const startTimeout = (ms: number, description: string): Timer =>
       clock.schedule(ms, () => {
@@ -119,9 +119,9 @@ export class OutgoingSnapshots {
       receipt = received;
     });
     response.catch(() => {});
-    const head = { hello: host.hello, to: message.to, message };
+    const head = { hello: handler.hello, to: message.to, message };
     const partBytes = this.#limiter.partBytes(limits.snapshotPartBytes);
-    const stats = this.#ports.traffic.forPeer(message.to);
+    const stats = this.#deps.traffic.forPeer(message.to);
     for await (const part of snapshotParts(head, copy.chunks(), partBytes)) {
       if (call.isClosed || receipt !== undefined) break;
       if (part.data.length > 0) await this.#limiter.acquire(part.data.length);

@@ -5,7 +5,7 @@ import { silentLog } from '../../../../src/lib/io/log.js';
 import { memberKeys } from '../../../../src/main/adapters/member-keys.js';
 import { MemberListResponse, RangeResponse } from '../../../../src/proto/generated/etcd_rpc.js';
 import { RenderStatusResponse } from '../../../../src/proto/generated/render.js';
-import { type Author, BY_MEMBER } from '../../../../src/store/auth/types.js';
+import { INTERNAL_PRINCIPAL, type Principal } from '../../../../src/store/auth/types.js';
 import type { MemberService } from '../../../../src/store/member/member-service.js';
 import { VirtualClock } from '../../../sim/clock.js';
 
@@ -14,8 +14,8 @@ test('a single member reports to hosts without one, also if authentication is en
   let isPresent = false;
   const member = memberKeys({
     memberList: async () => MemberListResponse.fromPartial({ members: [{}] }),
-    range: async (_request: unknown, author?: Author) => {
-      if (author !== BY_MEMBER) throw new Error('etcdserver: user name is empty');
+    range: async (_request: unknown, principal?: Principal) => {
+      if (principal !== INTERNAL_PRINCIPAL) throw new Error('etcdserver: user name is empty');
       return RangeResponse.fromPartial({ count: 1 });
     },
     leaseGrant: async () => {

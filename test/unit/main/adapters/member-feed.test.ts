@@ -16,7 +16,7 @@ import { MemoryBackend } from '../../../support/memory-backend.js';
 import { entry, openStore, query } from '../../store/mvcc/harness.js';
 
 const clock = new NodeClock();
-const IDENTITY = { memberId: 1n, clusterId: 0xabcn, instance: 5n, name: 'm' };
+const IDENTITY = { memberId: 1n, clusterId: 0xabcn, directoryId: 5n, name: 'm' };
 
 /** A member over a store, as far as a feed sees it. */
 function fakeMember(store: Store, more: Partial<FeedMember> = {}): FeedMember {
@@ -154,7 +154,7 @@ test('changes come with their authors, by the names of their members', async () 
       user,
       certificate: '',
       member,
-      byMember: false,
+      isInternal: false,
     });
     txn.put(key, Buffer.from('2'), 0n);
     txn.end(store.applied.index + 1, 1);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { settingsConflicts } from '../../../../src/main/daemon/existing-member.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
-import { memberId, tokenDigest } from '../../../../src/store/cluster/identity.js';
+import { hashClusterToken, memberId } from '../../../../src/store/cluster/identity.js';
 import type { StoredCluster } from '../../../../src/store/member/member-service.js';
 
 const url = (name: string): string => `http://${name}:2380`;
@@ -16,8 +16,12 @@ const member = (name: string, peerUrl = url(name)) => ({
 });
 const [a, b, c, d] = [member('a'), member('b'), member('c'), member('d')];
 const DISCOVERY = 'http://discovery:2379/v2/keys/token';
-const identity = { memberId: a.id, tokenDigest: tokenDigest('etcd-cluster'), joined: false };
-const joined = { ...identity, joined: true };
+const identity = {
+  memberId: a.id,
+  clusterTokenDigest: hashClusterToken('etcd-cluster'),
+  joinedExistingCluster: false,
+};
+const joinedExistingCluster = { ...identity, joinedExistingCluster: true };
 
 function report(args: readonly string[], stored: Partial<StoredCluster>): string[] {
   const config = readConfig(['--name=a', '--data-dir=/data', ...args], {});
@@ -35,13 +39,17 @@ test.each<[string, string[], Partial<StoredCluster>]>([
   ['a member that has not started', [initial('a', 'b')], { members: [a, { ...b, id: 1n, name: '' }] }],
   ['another token', [initial('a', 'b'), '--initial-cluster-token=x'], { members: [a, b] }],
   ['a restore with other members', [initial('a', 'b', 'c')], { members: [a, b, d], isRestored: true }],
-  ['a proxy in the list of a joined member', [initial('a', 'b', 'd')], { members: [a, b], identity: joined }],
+  [
+    'a proxy in the list of a joined member',
+    [initial('a', 'b', 'd')],
+    { members: [a, b], identity: joinedExistingCluster },
+  ],
   ['a member that is still joining', [initial('a', 'b')], { members: [] }],
   ['a discovered cluster', [`--discovery=${DISCOVERY}`], { members: [a, b] }],
   [
     'a discovered cluster of one',
     [`--discovery=${DISCOVERY}`],
-    { identity: { ...identity, tokenDigest: tokenDigest(DISCOVERY) } },
+    { identity: { ...identity, clusterTokenDigest: hashClusterToken(DISCOVERY) } },
   ],
 ])('%s is not a conflict', (_what, args, stored) => {
   expect(report(args, stored)).toEqual([]);
@@ -51,11 +59,15 @@ test.each<[string[], Partial<StoredCluster>, RegExp]>([
   [
     [initial('a', 'b', 'c')],
     {},
-    /^--initial-cluster has no effect: b, c never joined.*member add.*\/data\/member/,
+    /^--initial-cluster has no effect: b, c never joinedExistingCluster.*member add.*\/data\/member/,
   ],
-  [[initial('a', 'b', 'c')], { isRestored: true }, /b, c never joined/],
-  [[initial('a', 'x', 'y')], { members: [a, b, d], removed: 1 }, /x, y never joined/],
-  [[initial('a', 'x', 'y')], { members: [a, b], identity: joined }, /x, y never joined/],
+  [[initial('a', 'b', 'c')], { isRestored: true }, /b, c never joinedExistingCluster/],
+  [[initial('a', 'x', 'y')], { members: [a, b, d], removed: 1 }, /x, y never joinedExistingCluster/],
+  [
+    [initial('a', 'x', 'y')],
+    { members: [a, b], identity: joinedExistingCluster },
+    /x, y never joinedExistingCluster/,
+  ],
   [['--initial-cluster=a'], {}, /is not of the form/],
   [[`--discovery=${DISCOVERY}`], {}, /^--discovery has no effect/],
   [['--discovery-srv=example.com'], {}, /^--discovery-srv has no effect/],

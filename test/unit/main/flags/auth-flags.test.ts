@@ -7,7 +7,7 @@ import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../../src/lib/node/random.js';
 import { createTokens } from '../../../../src/main/flags/auth-flags.js';
 import { SimpleTokens } from '../../../../src/store/auth/simple-tokens.js';
-import type { TokenLog } from '../../../../src/store/auth/tokens.js';
+import type { TokenReplicator } from '../../../../src/store/auth/tokens.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'confetd-tokens-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -41,8 +41,8 @@ test.each([
   `jwt,sign-method=HS256,priv-key=${file('secret', Buffer.alloc(32, 1))}`,
 ])('%s', async (setting) => {
   const made = await tokens(setting);
-  const token = await made.issue('u', 3, {} as TokenLog);
-  expect(await made.find(token, {} as TokenLog)).toMatchObject({ user: 'u', revision: 3 });
+  const token = await made.issue('u', 3, {} as TokenReplicator);
+  expect(await made.find(token, {} as TokenReplicator)).toMatchObject({ user: 'u', revision: 3 });
 });
 
 test.each([

@@ -33,8 +33,8 @@ const BAD_TOKEN = { code: 16, details: 'etcdserver: invalid auth token' };
 
 describe('with authentication', () => {
   beforeEach(() => {
-    harness.member.rules.set('root', []);
-    harness.member.rules.set('web', ['/web/']);
+    harness.member.authRules.set('root', []);
+    harness.member.authRules.set('web', ['/web/']);
   });
 
   test('callers need a token, and permission for the keys', async () => {
@@ -87,7 +87,7 @@ describe('with authentication', () => {
     const outcome = rpc.outcome(KVService.put, put('/new/a'), as('web'));
     // This read arrives after the put, so when it returns, the put has failed its first permission check.
     await rpc.outcome(KVService.range, range('/web/a', { serializable: true }), as('web'));
-    harness.member.rules.set('web', ['/web/', '/new/']);
+    harness.member.authRules.set('web', ['/web/', '/new/']);
     commit();
     expect(await outcome).toHaveProperty('response');
   });
@@ -113,27 +113,27 @@ describe('on a member that has not applied yet that authentication is enabled', 
   };
 
   test.each(Object.entries(REQUESTS))('%s needs a user', async (_method, request) => {
-    harness.member.linearizable = async () => harness.member.rules.set('root', []);
+    harness.member.linearizable = async () => harness.member.authRules.set('root', []);
     expect(await request()).toEqual(NO_USER);
   });
 });
 
 test('the keys of a lease are checked against permissions that are as new as the list', async () => {
   const { member } = harness;
-  member.rules.set('web', ['/web/']);
+  member.authRules.set('web', ['/web/']);
   await member.leaseGrant({ ID: 5n, TTL: 60 });
   await member.put(put('/web/a', '1', { lease: 5n }));
-  member.linearizable = async () => member.rules.set('web', []);
+  member.linearizable = async () => member.authRules.set('web', []);
   expect(await rpc.outcome(LeaseService.leaseTimeToLive, { ID: 5n, keys: true }, as('web'))).toEqual(DENIED);
 });
 
 describe('watches', () => {
   test('end when they are not permitted any more', async () => {
-    harness.member.rules.set('web', ['/web/', '/shared/']);
+    harness.member.authRules.set('web', ['/web/', '/shared/']);
     const watchStream = rpc.watchStream(as('web'));
     const kept = await watchStream.created({ key: bytes('/web/a') });
     const lost = await watchStream.created({ key: bytes('/shared/a') });
-    harness.member.rules.set('web', ['/web/']);
+    harness.member.authRules.set('web', ['/web/']);
     const canceled = await watchStream.waitFor(() =>
       watchStream.responses.find((response) => response.canceled),
     );
@@ -150,7 +150,7 @@ describe('watches', () => {
   test('end when authentication is enabled and their client has no user', async () => {
     const watchStream = rpc.watchStream();
     await watchStream.created({ key: bytes('/web/a') });
-    harness.member.rules.set('web', ['/web/']);
+    harness.member.authRules.set('web', ['/web/']);
     const canceled = await watchStream.waitFor(() =>
       watchStream.responses.find((response) => response.canceled),
     );
@@ -160,16 +160,16 @@ describe('watches', () => {
   });
 
   test('end with their stream when the user is deleted', async () => {
-    harness.member.rules.set('web', ['/web/']);
+    harness.member.authRules.set('web', ['/web/']);
     const watchStream = rpc.watchStream(as('web'));
     await watchStream.created({ key: bytes('/web/a') });
-    harness.member.rules.set('web', undefined);
+    harness.member.authRules.set('web', undefined);
     await expect(watchStream.waitFor(() => undefined)).rejects.toMatchObject(BAD_TOKEN);
   });
 
   test('are created in order, even if authentication is asynchronous', async () => {
-    harness.member.rules.set('web', ['/web/']);
-    harness.member.rules.delay = Promise.resolve();
+    harness.member.authRules.set('web', ['/web/']);
+    harness.member.authRules.delay = Promise.resolve();
     const watchStream = rpc.watchStream(as('web'));
     const created = Promise.all([
       watchStream.created({ key: bytes('/web/a'), watchId: 7n }),

@@ -33,7 +33,7 @@ async function start(users: readonly string[] = ['web']): Promise<number> {
   const tls = await loadTls(files, '', { clock: new NodeClock(), log: silentLog });
   assert(tls !== undefined, 'there are certificates');
   harness = await Harness.start({ tls: async () => tls });
-  for (const user of users) harness.member.rules.set(user, ['/web/']);
+  for (const user of users) harness.member.authRules.set(user, ['/web/']);
   return (await harness.api.listen('https://127.0.0.1:0', '')).port;
 }
 
@@ -75,9 +75,9 @@ test('a certificate whose subject is malformed names no user', async () => {
 test('without users, the certificate is the author of a change', async () => {
   const port = await start([]);
   expect(await callStatus(port, KVService.put, put('a'))).toBe('ok');
-  expect(harness?.member.author).toEqual({ ...ANONYMOUS, certificate: 'web' });
+  expect(harness?.member.principal).toEqual({ ...ANONYMOUS, certificate: 'web' });
   await harness?.call(KVService.put, put('a'));
-  expect(harness?.member.author).toBe(ANONYMOUS);
+  expect(harness?.member.principal).toBe(ANONYMOUS);
 });
 
 test('a token takes precedence over a certificate', async () => {
@@ -124,7 +124,7 @@ async function post(port: number, path: string, body: string): Promise<number | 
 test('a certificate names no user for the JSON gateway, but is recorded', async () => {
   const port = await start([]);
   expect(await post(port, '/v3/kv/put', '{"key":"YQ=="}')).toBe(200);
-  expect(harness?.member.author).toEqual({ ...ANONYMOUS, certificate: 'web' });
-  harness?.member.rules.set('web', ['/web/']);
+  expect(harness?.member.principal).toEqual({ ...ANONYMOUS, certificate: 'web' });
+  harness?.member.authRules.set('web', ['/web/']);
   expect(await post(port, '/v3/kv/range', '{"key":"L3dlYi9h"}')).toBe(400);
 });

@@ -20,12 +20,12 @@ test('a request that is waiting when authentication is disabled is rejected for 
     gate.blocking({ permission: 'root', run }),
   ];
   for (const invoke of methods) {
-    member.rules.set('root', []);
+    member.authRules.set('root', []);
     const [restricted, other] = [
       invoke({}, { ...ANONYMOUS_CALLER, restriction: 'not in the group' }),
       invoke({}, ANONYMOUS_CALLER),
     ];
-    member.rules.disable();
+    member.authRules.disable();
     await expect(restricted).rejects.toThrow('not in the group');
     expect(await other).toBe('done');
   }
@@ -45,7 +45,7 @@ test('a member rejects the restricted clients of a proxy that has not noticed ye
     await proxy.stop();
     await member.stop();
   });
-  member.member.rules.set('root', []);
+  member.member.authRules.set('root', []);
   const overGrpc = () => proxy.client.range({ key: Buffer.from('a') });
   // So many headers that a server with Node's defaults would drop the proxy's.
   const headers = Object.fromEntries(Array.from({ length: 1_100 }, (_, at) => [`x${at}`, '']));
@@ -57,7 +57,7 @@ test('a member rejects the restricted clients of a proxy that has not noticed ye
   await expect(overGrpc()).rejects.toThrow('user name is empty');
   expect(await overHttp()).toContain('user name is empty');
   // The proxy's clock is stopped, so it doesn't poll again for these connections.
-  member.member.rules.disable();
+  member.member.authRules.disable();
   await expect(overGrpc()).rejects.toThrow('so the proxy serves only root');
   expect(await overHttp()).toContain('so the proxy serves only root');
   agent.destroy();

@@ -71,8 +71,8 @@ describe('in a cluster with users', () => {
   const as = (token: string): Caller => ({ ...ANONYMOUS_CALLER, credentials: { token, certificate: '' } });
   beforeEach(() => {
     member = new FakeMember();
-    member.rules.set('root', []);
-    member.rules.set('web', ['/web/']);
+    member.authRules.set('root', []);
+    member.authRules.set('web', ['/web/']);
     methods = renderMethods(
       render,
       memberRenderAuthorizer(new MemberGate(member, new NodeClock(), 1_000), member),
@@ -150,8 +150,8 @@ describe('in a cluster with users', () => {
   });
 
   test('access to one key is enough for a file only while the history has no others', async () => {
-    for (const user of ['key', 'below']) member.rules.set(user, []);
-    member.rules.allows = (user, accesses) =>
+    for (const user of ['key', 'below']) member.authRules.set(user, []);
+    member.authRules.allows = (user, accesses) =>
       accesses.every(
         (access) =>
           'key' in access && access.key.startsWith('/db') && (access.end === '') === (user === 'key'),

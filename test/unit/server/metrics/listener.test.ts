@@ -145,7 +145,7 @@ describe('--metrics-addr', () => {
     });
     const ready = async () => (await fetch(`http://${listener?.address}/readyz/render`)).text();
     expect(await ready()).toBe('/a\tfailed\tsee confetctl render status\n');
-    member.rules.set('root', []);
+    member.authRules.set('root', []);
     expect(await ready()).not.toContain('secret');
   });
 

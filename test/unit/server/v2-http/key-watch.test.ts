@@ -154,7 +154,7 @@ describe('a v2 watch', () => {
   });
 
   it('leaks no watcher if the client disconnects while its password is checked', async () => {
-    const { rules } = harness.member;
+    const { authRules: rules } = harness.member;
     rules.set('root', []);
     let checked = (): void => {};
     rules.delay = new Promise((resolve) => {

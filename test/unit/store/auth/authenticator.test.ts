@@ -3,29 +3,29 @@ import { logTo } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../../src/lib/node/random.js';
 import { MemberAuthenticator } from '../../../../src/store/auth/authenticator.js';
-import type { TokenLog } from '../../../../src/store/auth/tokens.js';
+import type { TokenReplicator } from '../../../../src/store/auth/tokens.js';
 import { ANONYMOUS, type Credentials, NO_CREDENTIALS } from '../../../../src/store/auth/types.js';
-import { quickLogins } from '../../../support/logins.js';
+import { quickAuthProviders } from '../../../support/auth-providers.js';
 import { Cluster } from './harness.js';
 
 /** A cluster with authentication, and a member that may lag behind it. */
 function setUp() {
   let nowMs = 0;
   const clock = Object.assign(new NodeClock(), { monotonicMs: () => nowMs });
-  const cluster = new Cluster(quickLogins(clock, new NodeRandom()));
+  const cluster = new Cluster(quickAuthProviders(clock, new NodeRandom()));
   cluster.addUser('u', 'secret');
   cluster.enable();
   const log = {
     appliedIndex: Number.MAX_SAFE_INTEGER,
     grant: async (value) => cluster.apply({ $case: 'tokenGrant', value }),
     linearizable: async () => {},
-  } satisfies TokenLog;
+  } satisfies TokenReplicator;
   const lines: string[] = [];
   const failureLog = logTo((_level, fields, message) => lines.push(`${message} ${JSON.stringify(fields)}`));
   const authenticator = new MemberAuthenticator({
     state: cluster.state,
-    logins: cluster.logins,
-    log,
+    authProviders: cluster.authProviders,
+    replicator: log,
     failureLog,
   });
   const identify = (credentials: Partial<Credentials>) =>
@@ -45,7 +45,7 @@ test('a token identifies its user synchronously, at the current auth revision', 
     user: 'u',
     certificate: '',
     authRevision: cluster.state.revision,
-    byMember: false,
+    isInternal: false,
   });
   expect(identify({ token: `Bearer ${token}` })).toBe(author);
   cluster.addUser('other');
@@ -138,9 +138,9 @@ test('a password or a certificate also identifies a user', async () => {
 
 test('without --client-cert-auth, a certificate is recorded but identifies no user', () => {
   const { cluster } = setUp();
-  const logins = { ...cluster.logins, acceptsCertificates: false };
-  const log = {} as TokenLog;
-  const authenticator = new MemberAuthenticator({ state: cluster.state, logins, log });
+  const authProviders = { ...cluster.authProviders, acceptsCertificates: false };
+  const log = {} as TokenReplicator;
+  const authenticator = new MemberAuthenticator({ state: cluster.state, authProviders, replicator: log });
   expect(authenticator.identify({ token: '', certificate: 'u' })).toMatchObject({
     user: '',
     certificate: 'u',

@@ -4,9 +4,9 @@ import { runToCompletion } from '../../../../src/lib/sliced.js';
 import { Permission_Type } from '../../../../src/proto/generated/etcd_auth.js';
 import type { AuthChange } from '../../../../src/proto/generated/member.js';
 import { AuthState } from '../../../../src/store/auth/state.js';
-import type { Logins } from '../../../../src/store/auth/tokens.js';
+import type { AuthProviders } from '../../../../src/store/auth/tokens.js';
 import type { Store } from '../../../../src/store/mvcc/store.js';
-import { quickHash, quickLogins } from '../../../support/logins.js';
+import { quickAuthProviders, quickHash } from '../../../support/auth-providers.js';
 import { entry, openStore } from '../mvcc/harness.js';
 
 type Change = NonNullable<AuthChange['change']>;
@@ -14,12 +14,12 @@ type Change = NonNullable<AuthChange['change']>;
 /** Users and roles in a store, changed as by log entries. */
 export class Cluster {
   readonly store: Store = openStore();
-  readonly logins: Logins;
+  readonly authProviders: AuthProviders;
   readonly state: AuthState;
 
-  constructor(logins: Logins = quickLogins(new NodeClock(), new NodeRandom())) {
-    this.logins = logins;
-    this.state = new AuthState(this.store, logins);
+  constructor(authProviders: AuthProviders = quickAuthProviders(new NodeClock(), new NodeRandom())) {
+    this.authProviders = authProviders;
+    this.state = new AuthState(this.store, authProviders);
   }
 
   /** Returns the index of the entry. Throws what apply throws. */

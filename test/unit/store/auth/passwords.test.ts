@@ -4,7 +4,7 @@ import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../../src/lib/node/random.js';
 import { Passwords } from '../../../../src/store/auth/passwords.js';
 import { VirtualClock } from '../../../sim/clock.js';
-import { QuickBcrypt, quickHash } from '../../../support/logins.js';
+import { QuickBcrypt, quickHash } from '../../../support/auth-providers.js';
 
 const HASH = Buffer.from(quickHash('secret'));
 

@@ -3,13 +3,13 @@ import { expect, test } from 'vitest';
 import type { Clock } from '../../../../src/lib/io/clock.js';
 import { NodeRandom } from '../../../../src/lib/node/random.js';
 import { SimpleTokens } from '../../../../src/store/auth/simple-tokens.js';
-import type { TokenLog } from '../../../../src/store/auth/tokens.js';
+import type { TokenReplicator } from '../../../../src/store/auth/tokens.js';
 
 function setUp() {
   let nowMs = 0;
   const clock = { monotonicMs: () => nowMs } as Clock;
   const tokens = new SimpleTokens({ clock, random: new NodeRandom(), ttlMs: 300_000 });
-  const log = { appliedIndex: 1_000_000 } as TokenLog;
+  const log = { appliedIndex: 1_000_000 } as TokenReplicator;
   const letters = (n: number) =>
     String(n)
       .padStart(16, '0')
@@ -43,7 +43,7 @@ test('a user who logs in constantly evicts only their own oldest tokens', () => 
 
 test('several requests with a new token all succeed at a member that is behind', async () => {
   const { tokens, letters, grant } = setUp();
-  const behind = { appliedIndex: 6, linearizable: async () => {} } as TokenLog;
+  const behind = { appliedIndex: 6, linearizable: async () => {} } as TokenReplicator;
   const found = [1, 2].map(async () => await tokens.find(`${letters(7)}.7`, behind));
   grant(7, 'u');
   expect(await Promise.all(found)).toMatchObject([{ user: 'u' }, { user: 'u' }]);

@@ -79,7 +79,7 @@ test('a member that starts with the same tables has the same rules', () => {
   cluster.addRole('web', '/web/', '/web0');
   cluster.addUser('u', 'pw', 'web');
   cluster.enable();
-  const restarted = new AuthState(cluster.store, cluster.logins);
+  const restarted = new AuthState(cluster.store, cluster.authProviders);
   expect([restarted.isEnabled, restarted.revision]).toEqual([true, cluster.state.revision]);
   expect(restarted.allows('u', [write('/web/a')])).toBe(true);
 });

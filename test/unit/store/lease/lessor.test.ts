@@ -66,7 +66,7 @@ describe('lessor', () => {
     expect([lessor.has(1n), lessor.list(), store.leaseKeys(1n)]).toEqual([false, [2n], []]);
     const second = revoke(2n);
     runToCompletion(second.slices);
-    await store.halt();
+    await store.stopWithoutFlush();
     expect([second.txn.isAbandoned, lessor.list()]).toEqual([true, [2n]]);
   });
 

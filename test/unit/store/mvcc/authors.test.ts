@@ -9,9 +9,9 @@ const ALICE: Origin = {
   user: 'alice',
   certificate: '',
   member: 7n,
-  byMember: false,
+  isInternal: false,
 };
-const EXPIRY: Origin = { ...ALICE, timeMs: 1_700_000_000_001, user: '', byMember: true };
+const EXPIRY: Origin = { ...ALICE, timeMs: 1_700_000_000_001, user: '', isInternal: true };
 
 function put(store: Store, key: string, origin?: Origin): void {
   const txn = store.begin(origin);

@@ -18,7 +18,7 @@ const ORIGIN: Origin = {
   user: 'alice',
   certificate: '',
   member: 7n,
-  byMember: false,
+  isInternal: false,
 };
 
 function page(store: Store, query: Omit<ChangesQuery, 'before'> & { readonly before?: ChangePosition }) {

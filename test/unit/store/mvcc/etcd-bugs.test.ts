@@ -31,14 +31,14 @@ describe('bugs that etcd had', () => {
     remove(store, 'a');
     void compact(store, 4);
     await store.flush();
-    await store.halt();
+    await store.stopWithoutFlush();
 
     const again = openStore(backend);
     expect(again.revision).toBe(4);
     expect(again.compactedRevision).toBe(4);
     await setImmediate();
     await again.flush();
-    await again.halt();
+    await again.stopWithoutFlush();
     const third = openStore(backend);
     expect(third.revision).toBe(4);
     put(third, 'b');

@@ -165,7 +165,7 @@ describe('an entry in slices', () => {
     expect(backend.get('latest', 'a')).toBeUndefined();
   });
 
-  it.each(['halt', 'close'] as const)(
+  it.each(['stopWithoutFlush', 'close'] as const)(
     'is abandoned by %s, and replaying it yields the same bytes as an uninterrupted run',
     async (end) => {
       const { store, backend, txn } = halfWay();
@@ -247,7 +247,7 @@ describe('an entry in slices', () => {
     const store = openStore(undefined, undefined, 5);
     fill(store, 40);
     const reading = store.withReadView((view) => view.range(all));
-    await store.halt();
+    await store.stopWithoutFlush();
     await expect(reading).rejects.toThrow('closed or replaced');
   });
 

@@ -217,7 +217,7 @@ async function run(pair: StoreAndModel, step: Step, reopen: () => Promise<Store>
       await new Promise((resolve) => setImmediate(resolve));
       return;
     case 'crash':
-      await pair.store.halt();
+      await pair.store.stopWithoutFlush();
       pair.watched = [];
       pair.store = await reopen();
       expect(pair.store.applied.index).toBe(pair.store.flushedIndex);
@@ -336,7 +336,7 @@ describe.each(BACKENDS)('store over $name', (kind) => {
             const hash = await pair.store.hash(0);
             // Checks again from the backend alone, after the compaction has run.
             await pair.store.flush();
-            await pair.store.halt();
+            await pair.store.stopWithoutFlush();
             backend = await kind.reopen(tempDir, backend);
             pair.store = open();
             pair.replay();
@@ -344,7 +344,7 @@ describe.each(BACKENDS)('store over $name', (kind) => {
             await checkAll(pair);
             expect(await pair.store.hash(0)).toEqual(hash);
           } finally {
-            await pair.store.halt();
+            await pair.store.stopWithoutFlush();
             await backend.close();
             await removeTempDir(tempDir);
           }

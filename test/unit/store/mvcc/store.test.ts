@@ -153,7 +153,7 @@ describe('store', () => {
     const store = openStore(backend);
     for (let at = 0; at < 2_000; at++) put(store, name(at));
     await store.flush();
-    await store.halt();
+    await store.stopWithoutFlush();
     let reads = 0;
     const counting: Backend = {
       get: (table, key) => {

@@ -192,7 +192,7 @@ describe('tables', () => {
     await clock.advance(20);
     expect(await flushed).toBe('disk');
     await expect(tables.flush()).rejects.toMatchObject({ code: 'disk' });
-    await clock.until(tables.halt());
+    await clock.until(tables.stopWithoutFlush());
     const before = attempts();
     await clock.advance(60_000);
     expect(attempts()).toBe(before);
@@ -232,6 +232,6 @@ describe('tables', () => {
     expect(failures.map(({ message }) => message)).toEqual([
       expect.stringContaining('a write has taken 300 seconds'),
     ]);
-    await clock.until(tables.halt());
+    await clock.until(tables.stopWithoutFlush());
   });
 });

@@ -50,7 +50,7 @@ async function imported(database: BoltReader, dropAuth = false): Promise<Backend
   if (compacted > 0) tables.put('meta', 'compacted', encodeCompacted(compacted));
   tables.endEntry({ index: 1, term: 1, revision });
   await tables.flush();
-  await tables.halt();
+  await tables.stopWithoutFlush();
   return backend;
 }
 
@@ -120,14 +120,14 @@ async function watchHistory(store: ReturnType<typeof openStore>): Promise<readon
 }
 
 test('a round trip preserves the author and the time of each change, and the reason for a deletion', async () => {
-  const origin = { timeMs: 1_700_000_000_000, user: 'alice', certificate: '', member: 7n, byMember: false };
+  const origin = { timeMs: 1_700_000_000_000, user: 'alice', certificate: '', member: 7n, isInternal: false };
   const backend = new MemoryBackend();
   const store = openStore(backend);
   const txn = store.begin(origin);
   txn.put('a', Buffer.from('1'), 5n);
   txn.put('b', Buffer.from('1'), 5n);
   txn.end(1, 1);
-  const expiry = store.begin({ ...origin, user: '', byMember: true });
+  const expiry = store.begin({ ...origin, user: '', isInternal: true });
   runToCompletion(expiry.deleteLeaseKeys(5n));
   expiry.end(2, 1);
   await store.flush();

@@ -8,7 +8,7 @@ import { AlarmResponse, MemberListResponse } from '../../../../src/proto/generat
 import { BoltWriter } from '../../../../src/store/snapshot/bbolt/writer.js';
 import {
   ScheduledSnapshots,
-  type ScheduledSnapshotsPorts,
+  type ScheduledSnapshotsDeps,
 } from '../../../../src/store/snapshot/scheduled-snapshots.js';
 import { openSnapshot } from '../../../../src/store/snapshot/snapshot-file.js';
 
@@ -28,7 +28,7 @@ let errors: string[];
 let saveMs: number;
 let isCorrupt: boolean;
 /** The disk of the directory. */
-let target: ScheduledSnapshotsPorts['disk'];
+let target: ScheduledSnapshotsDeps['disk'];
 let running: ScheduledSnapshots | undefined;
 /** The timer that was set last; it is set again after each attempt. */
 let timers: ((timer: { readonly delayMs: number; readonly run: () => void }) => void)[];
@@ -56,7 +56,7 @@ afterEach(async () => {
 });
 
 /** Starts the second of three members. The returned function waits for the next attempt, and returns how long that was. */
-async function start(keep = 3, instance = 0xabcn): Promise<() => Promise<number>> {
+async function start(keep = 3, directoryId = 0xabcn): Promise<() => Promise<number>> {
   const nextTimer = () =>
     new Promise<{ readonly delayMs: number; readonly run: () => void }>((resolve) => timers.push(resolve));
   const ignore = (): void => {};
@@ -88,7 +88,7 @@ async function start(keep = 3, instance = 0xabcn): Promise<() => Promise<number>
         }),
       },
       member: {
-        identity: { name: 'm/2', memberId: 2n, clusterId: 9n, instance },
+        identity: { name: 'm/2', memberId: 2n, clusterId: 9n, directoryId },
         alarm: async ({ alarm }) =>
           AlarmResponse.fromPartial({ alarms: isCorrupt ? [{ memberID: 3n, alarm }] : [] }),
         memberList: async () =>

@@ -14,7 +14,7 @@ import { sniff } from '../../../../src/server/listener/sniff.js';
 import { GrpcNetwork } from '../../../../src/server/peers/grpc-network.js';
 import { createMessage } from '../../../../src/store/raft/message.js';
 import type { PeerLimits } from '../../../../src/store/transport/limits.js';
-import type { OutgoingSnapshot, PeerHost, Transport } from '../../../../src/store/transport/types.js';
+import type { OutgoingSnapshot, PeerHandler, Transport } from '../../../../src/store/transport/types.js';
 
 /** Short timeouts, so that a lost connection is detected within a test. */
 export const QUICK: Partial<PeerLimits> = {
@@ -53,7 +53,7 @@ export function append(from: bigint, to: bigint, index: number, bytes: number): 
 }
 
 /** A member that records everything that it receives. */
-export class FakeHost implements PeerHost {
+export class FakeHost implements PeerHandler {
   readonly hello: Hello;
   readonly received: Message[] = [];
   readonly batches: number[] = [];

@@ -62,7 +62,7 @@ class Reopened {
 
   async reopen(): Promise<void> {
     await this.v2.store.flush();
-    await this.v2.store.halt();
+    await this.v2.store.stopWithoutFlush();
     this.v2 = this.#open();
   }
 

@@ -11,7 +11,7 @@ import {
 } from '../../../../../src/proto/generated/etcd_rpc.js';
 import { ChangesRequest } from '../../../../../src/proto/generated/history.js';
 import { createMethodTable, type MethodTable } from '../../../../../src/server/methods/table.js';
-import { ANONYMOUS_CALLER, BY_MEMBER, type Caller } from '../../../../../src/store/auth/types.js';
+import { ANONYMOUS_CALLER, type Caller, INTERNAL_PRINCIPAL } from '../../../../../src/store/auth/types.js';
 import { bytes, put, started } from '../single-member.js';
 
 const as = (certificate: string): Caller => ({
@@ -164,7 +164,7 @@ test('no interleaving with changes of permissions lets a user change a key witho
       }
       await clock.until(Promise.all(running));
       const all = ChangesRequest.fromPartial({ key: bytes('\0'), rangeEnd: bytes('\0') });
-      const { changes } = await clock.until(member.changes(all, BY_MEMBER));
+      const { changes } = await clock.until(member.changes(all, INTERNAL_PRINCIPAL));
       for (const { key, revision, origin } of changes) {
         if (origin?.user !== 'web') continue;
         changed++;

@@ -3,7 +3,7 @@ import { Message, MessageType } from '../../../../../src/proto/generated/raft.js
 import { Statistics } from '../../../../../src/store/member/consensus/statistics.js';
 import { VirtualClock } from '../../../../sim/clock.js';
 
-const identity = { memberId: 1n, clusterId: 9n, instance: 5n, name: 'one' };
+const identity = { memberId: 1n, clusterId: 9n, directoryId: 5n, name: 'one' };
 const entry = { data: Buffer.alloc(100) };
 
 test('measures the latency of followers and the rate of appends', async () => {

@@ -8,8 +8,8 @@ import {
   SnapshotInstaller,
   type SnapshotInstallerDeps,
 } from '../../../../../src/store/member/directory/snapshot-installer.js';
+import { quickAuthProviders } from '../../../../support/auth-providers.js';
 import { currentPair } from '../../../../support/current-pair.js';
-import { quickLogins } from '../../../../support/logins.js';
 import { MemoryBackend } from '../../../../support/memory-backend.js';
 import { Cluster } from '../../auth/harness.js';
 import { openStore, put } from '../../mvcc/harness.js';
@@ -23,7 +23,7 @@ test('the permissions of a snapshot apply as soon as its keys can be read', asyn
 
   const backend = new MemoryBackend();
   const store = openStore(backend);
-  const auth = new AuthState(store, quickLogins(new NodeClock(), new NodeRandom()));
+  const auth = new AuthState(store, quickAuthProviders(new NodeClock(), new NodeRandom()));
   const seen: unknown[] = [];
   const close = backend.close.bind(backend);
   backend.close = () => {

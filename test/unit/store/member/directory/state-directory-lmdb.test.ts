@@ -7,7 +7,7 @@ import { NodeDisk } from '../../../../../src/lib/node/disk.js';
 import { ConfState } from '../../../../../src/proto/generated/raft.js';
 import {
   StateDirectory,
-  type StateDirectoryPorts,
+  type StateDirectoryDeps,
 } from '../../../../../src/store/member/directory/state-directory.js';
 import { LmdbBackend } from '../../../../../src/store/mvcc/backend/lmdb.js';
 import { currentPair } from '../../../../support/current-pair.js';
@@ -29,7 +29,7 @@ describe('state directory with LMDB', () => {
     await mkdir(snap);
     const disk = new NodeDisk();
     const open = (path: string) => LmdbBackend.open({ directory: path, quotaBytes: 2 ** 30, disk });
-    const ports: StateDirectoryPorts = {
+    const ports: StateDirectoryDeps = {
       disk,
       log: silentLog,
       openBackend: open,

@@ -6,7 +6,7 @@ import { ConfState } from '../../../../../src/proto/generated/raft.js';
 import {
   LOCAL_META_ROWS,
   StateDirectory,
-  type StateDirectoryPorts,
+  type StateDirectoryDeps,
 } from '../../../../../src/store/member/directory/state-directory.js';
 import type { Backend } from '../../../../../src/store/mvcc/backend/backend.js';
 import { encodeApplied } from '../../../../../src/store/mvcc/meta.js';
@@ -76,7 +76,7 @@ export class Machine {
     return this;
   }
 
-  ports(disk: Disk): StateDirectoryPorts {
+  ports(disk: Disk): StateDirectoryDeps {
     return {
       disk,
       log: silentLog,

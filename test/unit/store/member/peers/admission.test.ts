@@ -131,7 +131,7 @@ describe('a caller that is not in the member list', () => {
     const { admit, local } = await host();
     expect(await admit(hello(4n, 44n, { references: [0n, 44n] }))).toBe(HandshakeResult.UNKNOWN_MEMBER);
     expect(await admit(hello(0n, 44n, { references: [11n] }))).toBe(HandshakeResult.UNKNOWN_MEMBER);
-    expect(local.knownInstances()).toEqual([]);
+    expect(local.knownDirectoryIds()).toEqual([]);
   });
 
   test('is admitted if its references show that it was added meanwhile', async () => {
@@ -183,7 +183,7 @@ test('beyond 1,000 known peers, removed members are evicted first, then non-memb
   for (let id = 2n; id < 1_002n; id++) await admit(referred(id));
   for (const id of [500n, 501n]) removed.add(id);
   await admit(referred(2_000n));
-  expect([500n, 501n, 3n].map((id) => local.knownPeer(id)?.instance)).toEqual([undefined, undefined, 22n]);
+  expect([500n, 501n, 3n].map((id) => local.knownPeer(id)?.directoryId)).toEqual([undefined, undefined, 22n]);
   removed.clear();
   await admit(referred(2_001n));
   await admit(referred(2_002n));

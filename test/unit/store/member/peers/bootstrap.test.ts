@@ -7,7 +7,7 @@ import {
   type PeerRequest,
   type PeerResponse,
 } from '../../../../../src/proto/generated/peer.js';
-import { formatId, tokenDigest } from '../../../../../src/store/cluster/identity.js';
+import { formatId, hashClusterToken } from '../../../../../src/store/cluster/identity.js';
 import { parseInitialCluster } from '../../../../../src/store/cluster/initial-cluster.js';
 import type { Member } from '../../../../../src/store/cluster/members.js';
 import type { MemberOptions } from '../../../../../src/store/member/options.js';
@@ -112,7 +112,7 @@ class FakePeers {
           otherInstance: false,
           removed: false,
           version: '',
-          tokenDigest: tokenDigest('tok'),
+          tokenDigest: hashClusterToken('tok'),
           applied: 0,
           ...response,
         };
@@ -314,7 +314,7 @@ describe('a member that joins', () => {
   });
 
   test('does not need the cluster’s token', async () => {
-    const clusterDigest = tokenDigest('another');
+    const clusterDigest = hashClusterToken('another');
     const peers = new FakePeers().at(B, { clusterId: 0xc1n, members, tokenDigest: clusterDigest });
     expect(await peers.clock.until(peers.bootstrap(joiner()))).toMatchObject({
       memberId: 9n,

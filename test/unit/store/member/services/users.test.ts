@@ -4,12 +4,12 @@ import { NodeRandom } from '../../../../../src/lib/node/random.js';
 import { MemberAuthenticator } from '../../../../../src/store/auth/authenticator.js';
 import { Users, type UsersDeps } from '../../../../../src/store/member/services/users.js';
 import { VirtualClock } from '../../../../sim/clock.js';
-import { quickLogins } from '../../../../support/logins.js';
+import { quickAuthProviders } from '../../../../support/auth-providers.js';
 import { Cluster } from '../../auth/harness.js';
 
 test('excess failed logins are rejected without a read index, but a client that has logged in before is not', async () => {
   const clock = new VirtualClock();
-  const cluster = new Cluster(quickLogins(clock, new NodeRandom()));
+  const cluster = new Cluster(quickAuthProviders(clock, new NodeRandom()));
   cluster.addUser('u', 'secret');
   cluster.enable();
   let reads = 0;
@@ -19,7 +19,11 @@ test('excess failed logins are rejected without a read index, but a client that 
     linearizable: async () => {},
   };
   const users = new Users({
-    authenticator: new MemberAuthenticator({ state: cluster.state, logins: cluster.logins, log }),
+    authenticator: new MemberAuthenticator({
+      state: cluster.state,
+      authProviders: cluster.authProviders,
+      replicator: log,
+    }),
     loop: { readIndex: async () => void reads++ },
     store: cluster.store,
     headers: { complete: (response: unknown) => response },

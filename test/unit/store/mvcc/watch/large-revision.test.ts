@@ -179,7 +179,7 @@ describe('a revision of very many events', () => {
     commitLarge(store);
     store.watch(spec({ startRevision: 1 }), replaying);
     await yieldTimes(4);
-    await store.halt();
+    await store.stopWithoutFlush();
     await yieldTimes(40);
     expect([sink.batches, replaying.batches]).toEqual([[], []]);
   });

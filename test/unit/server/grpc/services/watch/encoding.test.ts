@@ -64,7 +64,7 @@ const wire = (event: StoreEvent, withPrevious: boolean): Event => {
 
 /** Encodes a header as the server does. */
 function encodeHeader({ clusterId, memberId, revision, raftTerm }: ResponseHeader): Buffer {
-  const identity = { clusterId, memberId, instance: 0n, name: '' };
+  const identity = { clusterId, memberId, directoryId: 0n, name: '' };
   return new ResponseHeaders({ identity, revision, term: raftTerm, appliedIndex: 0 }).encoded(revision);
 }
 

@@ -4,7 +4,7 @@ import type { Random } from '../../src/lib/io/random.js';
 import type { Bcrypt } from '../../src/store/auth/bcrypt.js';
 import { Passwords } from '../../src/store/auth/passwords.js';
 import { SimpleTokens } from '../../src/store/auth/simple-tokens.js';
-import type { Logins } from '../../src/store/auth/tokens.js';
+import type { AuthProviders } from '../../src/store/auth/tokens.js';
 
 /** A fast fake of bcrypt, whose hashes have the same format. */
 export class QuickBcrypt implements Bcrypt {
@@ -26,7 +26,11 @@ export function quickHash(password: string, cost = 10): string {
   return `$2b$${String(cost).padStart(2, '0')}$${digest.slice(0, 53)}`;
 }
 
-export function quickLogins(clock: Clock, random: Random, bcrypt: Bcrypt = new QuickBcrypt()): Logins {
+export function quickAuthProviders(
+  clock: Clock,
+  random: Random,
+  bcrypt: Bcrypt = new QuickBcrypt(),
+): AuthProviders {
   return {
     tokens: new SimpleTokens({ clock, random, ttlMs: 300_000 }),
     passwords: new Passwords({ bcrypt, cost: 10, random, clock }),
