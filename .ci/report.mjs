@@ -1,4 +1,4 @@
-// Sums up the reports in out/ci. Failed tests are listed once more, because the end may be all of a log that is kept.
+// Sums up the reports in out/ci. Failed tests are listed once more, because CI may keep only the tail of the log.
 // The arguments are the names of the steps that have failed.
 import { readdirSync, readFileSync } from 'node:fs';
 import { relative } from 'node:path';

@@ -1,4 +1,4 @@
-# Sourced by .ci/run and .ci/nightly. Every step runs, whatever became of the ones before it.
+# Sourced by .ci/run and .ci/nightly. Every step runs, even if an earlier one has failed.
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export CI=1
 rm -rf out/ci

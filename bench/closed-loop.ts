@@ -2,7 +2,7 @@ export interface LoadResult {
   readonly perSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
-  /** Including those of the warm-up. */
+  /** Number of calls, including the warm-up. */
   readonly calls: number;
 }
 
@@ -16,20 +16,20 @@ export interface Load {
   readonly path: string;
   readonly message: (sequence: number) => Uint8Array;
   /** Minimum length of a valid response. */
-  readonly answerBytes?: number;
+  readonly responseBytes?: number;
   readonly warmUpMs: number;
   readonly measureMs: number;
 }
 
 /** A response that takes longer makes the benchmark fail. */
-const PATIENCE_MS = 15_000;
+const RESPONSE_TIMEOUT_MS = 15_000;
 
 /**
- * Makes calls for the requested time, and counts those answered within the measured part. Rejects when the first call
- * fails.
+ * Runs a closed-loop load: each client sends its next request when the previous one returns. Only responses within the
+ * measured interval count. Rejects when the first call fails.
  */
 export async function closedLoop(load: Load): Promise<LoadResult> {
-  const { client, clients, path, message, answerBytes = 0, warmUpMs, measureMs } = load;
+  const { client, clients, path, message, responseBytes = 0, warmUpMs, measureMs } = load;
   const latencies: number[] = [];
   const began = performance.now();
   const from = began + warmUpMs;
@@ -37,25 +37,25 @@ export async function closedLoop(load: Load): Promise<LoadResult> {
   let sequence = 0;
   let running = clients;
   await new Promise<void>((resolve, reject) => {
-    const limit = setTimeout(
+    const timer = setTimeout(
       () => reject(new Error(`${running} of ${clients} calls got no response`)),
-      warmUpMs + measureMs + PATIENCE_MS,
+      warmUpMs + measureMs + RESPONSE_TIMEOUT_MS,
     );
     const fail = (error: Error) => {
-      clearTimeout(limit);
+      clearTimeout(timer);
       reject(error);
     };
     const next = () => {
       const sent = performance.now();
       if (sent >= until) {
         if (--running > 0) return;
-        clearTimeout(limit);
+        clearTimeout(timer);
         resolve();
         return;
       }
       client.start(path, message(sequence++), (error, bytes) => {
         if (error !== undefined) return fail(error);
-        if (bytes < answerBytes) {
+        if (bytes < responseBytes) {
           return fail(new Error(`a response of ${bytes} bytes lacks the requested data`));
         }
         const now = performance.now();
@@ -79,7 +79,7 @@ export async function closedLoop(load: Load): Promise<LoadResult> {
 export function percentiles(values: readonly number[]): Pick<LoadResult, 'p50Ms' | 'p99Ms'> {
   if (values.length === 0) throw new Error('nothing was measured');
   const sorted = Float64Array.from(values).sort();
-  const at = (share: number) =>
-    sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] as number;
+  const at = (quantile: number) =>
+    sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * quantile))] as number;
   return { p50Ms: at(0.5), p99Ms: at(0.99) };
 }

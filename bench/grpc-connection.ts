@@ -26,7 +26,7 @@ export interface CallEvents {
 export interface ConnectionOptions {
   /** How long the server may take to respond. */
   readonly timeoutMs?: number;
-  /** Of the user; none by default. */
+  /** The authentication token to send with each call. */
   readonly token?: string;
 }
 
@@ -42,7 +42,7 @@ const PADDED_OR_PRIORITY = FLAG.padded | FLAG.priority;
 
 /**
  * gRPC over one HTTP/2 connection with prior knowledge. It supports only what a load generator needs: no priorities,
- * padding or continuation frames, which are refused. node:http2 uses five times as much CPU time per call, and on two
+ * padding or continuation frames, which are rejected. node:http2 uses five times as much CPU time per call, and on two
  * cores shared with the server under test the benchmark would mostly measure that.
  */
 export class Connection {
@@ -50,11 +50,17 @@ export class Connection {
   readonly #authority: string;
   readonly #token: string | undefined;
   readonly #encoder = new HeaderEncoder(TABLE_BYTES);
-  /** The headers of each method, with one byte for each as long as the table is the same. */
+  /**
+   * The encoded header block of the last method. HPACK needs one byte per field as long as its dynamic table is
+   * unchanged.
+   */
   readonly #blocks = new Map<string, Buffer>();
   readonly #decoder = new HeaderDecoder(
     { tableBytes: TABLE_BYTES, listBytes: MAX_FRAME_BYTES },
-    (fields) => ({ status: fieldOf(fields, 'grpc-status'), message: fieldOf(fields, 'grpc-message') }),
+    (fields) => ({
+      status: headerValue(fields, 'grpc-status'),
+      message: headerValue(fields, 'grpc-message'),
+    }),
   );
   readonly #reader = new FrameReader(MAX_FRAME_BYTES, (type, flags, id, payload) =>
     this.#frame(type, flags, id, payload),
@@ -65,8 +71,8 @@ export class Connection {
   #sendWindow = DEFAULT_WINDOW;
   #initialSendWindow = DEFAULT_WINDOW;
   /** DATA frames that wait for the connection's window, in order. Limited by the number of calls in progress. */
-  #held: { stream: number; part: Buffer; flags: number }[] = [];
-  #heldFrom = 0;
+  #pendingData: { stream: number; part: Buffer; flags: number }[] = [];
+  #pendingHead = 0;
   #received = 0;
   #ready: () => void = () => {};
   #failure: Error | undefined;
@@ -158,22 +164,26 @@ export class Connection {
     stream.sendWindow -= length;
     for (let at = 0; at < length; at += MAX_FRAME_BYTES) {
       const part = body.subarray(at, at + MAX_FRAME_BYTES);
-      this.#held.push({ stream: id, part, flags: last && at + part.length === length ? FLAG.endStream : 0 });
+      this.#pendingData.push({
+        stream: id,
+        part,
+        flags: last && at + part.length === length ? FLAG.endStream : 0,
+      });
     }
-    this.#release();
+    this.#flushData();
   }
 
-  #release(): void {
+  #flushData(): void {
     for (;;) {
-      const next = this.#held[this.#heldFrom];
+      const next = this.#pendingData[this.#pendingHead];
       if (next === undefined) {
-        this.#held = [];
-        this.#heldFrom = 0;
+        this.#pendingData = [];
+        this.#pendingHead = 0;
         return;
       }
       if (next.part.length > this.#sendWindow) return;
       this.#sendWindow -= next.part.length;
-      this.#heldFrom++;
+      this.#pendingHead++;
       this.#outgoing.frame(FRAME.data, next.flags, next.stream, next.part);
     }
   }
@@ -192,7 +202,7 @@ export class Connection {
     return first;
   }
 
-  /** Everything that is sent in one turn goes out in one write. */
+  /** All frames that are written in one tick go out in one system call. */
   get #outgoing(): FrameWriter {
     if (this.#frames.length === 0)
       process.nextTick(() => {
@@ -258,7 +268,7 @@ export class Connection {
   #onWindow(id: number, increment: number): void {
     if (id === 0) {
       this.#sendWindow += increment;
-      this.#release();
+      this.#flushData();
       return;
     }
     const stream = this.#streams.get(id);
@@ -303,7 +313,7 @@ export class Connection {
   }
 }
 
-function fieldOf(fields: readonly string[], name: string): string | undefined {
+function headerValue(fields: readonly string[], name: string): string | undefined {
   const at = fields.indexOf(name);
   return at === -1 ? undefined : fields[at + 1];
 }

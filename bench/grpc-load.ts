@@ -15,7 +15,7 @@ export class LoadClient {
     return LoadClient.connectAll([endpoint], connections, options);
   }
 
-  /** Opens this many connections in total, spread over the endpoints. Calls use them in turn. */
+  /** Opens this many connections in total, spread over the endpoints. Calls use them round-robin. */
   static async connectAll(
     endpoints: readonly string[],
     connections: number,
@@ -28,8 +28,10 @@ export class LoadClient {
         return Connection.open(host, Number(port), endpoint.startsWith('https://'), options);
       }),
     );
-    const client = new LoadClient(opened.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : [])));
-    const failed = opened.find((one) => one.status === 'rejected');
+    const client = new LoadClient(
+      opened.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : [])),
+    );
+    const failed = opened.find((result) => result.status === 'rejected');
     if (failed !== undefined) {
       client.close();
       throw failed.reason;
@@ -41,26 +43,26 @@ export class LoadClient {
   start(
     path: string,
     message: Uint8Array,
-    done: (error: Error | undefined, answerBytes: number) => void,
+    done: (error: Error | undefined, responseBytes: number) => void,
   ): void {
-    let answerBytes = 0;
+    let responseBytes = 0;
     this.#connection().call(path, message, true, {
       message: (bytes) => {
-        answerBytes = bytes.length;
+        responseBytes = bytes.length;
       },
-      end: (error) => done(error, answerBytes),
+      end: (error) => done(error, responseBytes),
     });
   }
 
   /** Makes one unary call and returns the bytes of the response. */
   call(path: string, message: Uint8Array): Promise<Buffer> {
     return new Promise((resolve, reject) => {
-      let answer: Buffer = Buffer.alloc(0);
+      let response: Buffer = Buffer.alloc(0);
       this.#connection().call(path, message, true, {
         message: (bytes) => {
-          answer = Buffer.from(bytes);
+          response = Buffer.from(bytes);
         },
-        end: (error) => (error === undefined ? resolve(answer) : reject(error)),
+        end: (error) => (error === undefined ? resolve(response) : reject(error)),
       });
     });
   }

@@ -5,10 +5,10 @@ import { cluster } from './cluster/cluster.js';
 import { puts } from './cluster/puts.js';
 import { writePage } from './page/page.js';
 import type { PartName } from './page/sections.js';
-import { Bench, type Options } from './plan.js';
 import { type MainRow, quick } from './quick.js';
 import { badChanges, reloads } from './reloads/reloads.js';
 import { describeMachine, save } from './results.js';
+import { Bench, type Options } from './runner.js';
 import { command } from './scenarios/command.js';
 import { kv } from './scenarios/kv.js';
 import { longPoll } from './scenarios/long-poll.js';
@@ -20,7 +20,7 @@ import { tls } from './scenarios/tls.js';
 import { users } from './scenarios/users.js';
 import { v2 } from './scenarios/v2.js';
 import { watch } from './scenarios/watch.js';
-import { type Kind, root } from './servers.js';
+import { root, type ServerKind } from './servers.js';
 
 type Scenario = (bench: Bench) => Promise<void>;
 
@@ -50,17 +50,17 @@ const MAIN: Readonly<Partial<Record<PartName, readonly Scenario[]>>> = {
 };
 
 /** With this, the main figures take less than a minute on two slow cores. */
-const FIRST_LOOK = { rounds: 3, warmUpCalls: 7_000 };
+const FIRST_RUN = { rounds: 3, warmUpCalls: 7_000 };
 
 const USAGE = `usage: npm run bench -- [${Object.keys(PARTS).join('] [')}] [--quick]
        npm run bench -- quick [PART…] [--check | --record]
 
 Measures these parts, by default all, and writes docs/benchmarks.md. With --quick, only checks that they work.
 quick prints the main figures in a minute, beside those in bench/recorded.json, which --record writes. --check measures
-again what is more than 15 % lower, and fails if it stays so.
+figures again that are more than 15 % lower, and fails if they stay so.
 
 BENCH_ROUNDS=5        pairs of short measurements
-BENCH_LONG_ROUNDS=1   repetitions of what takes minutes
+BENCH_LONG_ROUNDS=1   repetitions of measurements that take minutes
 BENCH_KINDS=confetd,etcd
 `;
 
@@ -74,14 +74,14 @@ function positive(name: string, fallback: number): number {
   return value;
 }
 
-function readKinds(etcdVersion: string | undefined): Kind[] {
-  const asked = process.env.BENCH_KINDS?.split(',');
-  if (asked === undefined) {
+function readKinds(etcdVersion: string | undefined): ServerKind[] {
+  const requested = process.env.BENCH_KINDS?.split(',');
+  if (requested === undefined) {
     if (etcdVersion !== undefined) return ['confetd', 'etcd'];
     process.stderr.write('etcd isn’t installed: measuring only confetd\n');
     return ['confetd'];
   }
-  return asked.map((kind) => {
+  return requested.map((kind) => {
     if (kind !== 'confetd' && kind !== 'etcd')
       throw new Error(`BENCH_KINDS: ${kind} is neither confetd nor etcd`);
     return kind;
@@ -121,8 +121,8 @@ async function main(args: readonly string[]): Promise<void> {
       const rows: MainRow[] = [];
       const wants = ({ name, isMain }: { name: string; isMain?: true }) =>
         names?.has(name) ?? isMain === true;
-      // What seems to have fallen is measured again more thoroughly.
-      const effort = names === undefined ? FIRST_LOOK : {};
+      // Suspected regressions are measured again more thoroughly.
+      const effort = names === undefined ? FIRST_RUN : {};
       for (const part of parts) {
         const { report } = await run(MAIN[part] ?? [], part, { ...options, ...effort, wants });
         rows.push(...report.rows().flatMap((row) => (row.isMain ? [{ ...row, part }] : [])));
@@ -141,7 +141,7 @@ async function main(args: readonly string[]): Promise<void> {
     if (bench.report.isEmpty) continue;
     const results = { machine, versions, ...bench.results() };
     process.stdout.write(`${await save(part, results)}\n`);
-    // The page is for people who compare: it gets no figures that were only a test, or that lack the reference.
+    // Figures from a smoke test, or without etcd's for comparison, aren't published.
     if (!isQuick && options.kinds.length === 2) process.stdout.write(`${await writePage(part, results)}\n`);
     else process.stdout.write('docs/benchmarks.md keeps its figures, which are more exact or complete\n');
   }

@@ -4,9 +4,9 @@ import { figureTable, type Row } from './report.js';
 import { root } from './servers.js';
 
 /** A ratio varies by several percent from run to run. */
-const TOLERATED = 0.85;
-const MOST_RUNS = 4;
-const MEMORY = '/dev/shm';
+const REGRESSION_THRESHOLD = 0.85;
+const MAX_RUNS = 4;
+const TMPFS = '/dev/shm';
 const NEEDED_BYTES = 4 * 2 ** 30;
 const FILE = join(root, 'bench/recorded.json');
 
@@ -22,14 +22,14 @@ export interface MainRow extends Row {
 export type Measure = (names?: ReadonlySet<string>) => Promise<readonly MainRow[]>;
 
 /**
- * Prints the main figures beside the recorded ratios. `--record` replaces those, and `--check` measures again what
- * seems to have fallen. Returns false if the check has confirmed it.
+ * Prints the main figures beside the recorded ratios. `--record` replaces those, and `--check` measures suspected
+ * regressions again. Returns false if one is confirmed.
  */
 export async function quick(measure: Measure, flag: string | undefined): Promise<boolean> {
-  if (existsSync(MEMORY)) {
-    const { bavail, bsize } = statfsSync(MEMORY);
+  if (existsSync(TMPFS)) {
+    const { bavail, bsize } = statfsSync(TMPFS);
     // The time of a synced write varies too much to compare one day with another.
-    if (bavail * bsize > NEEDED_BYTES) process.env.TMPDIR = MEMORY;
+    if (bavail * bsize > NEEDED_BYTES) process.env.TMPDIR = TMPFS;
   }
   const recorded: Ratios = JSON.parse(readFileSync(FILE, 'utf8'));
   const rows = await (flag === '--check' ? measureRepeatedly(measure, recorded) : measure());
@@ -42,32 +42,34 @@ export async function quick(measure: Measure, flag: string | undefined): Promise
     process.stdout.write(`${FILE}\n`);
   }
   if (flag !== '--check') return true;
-  const down = fallen(rows, recorded);
-  for (const { name, part, ratio } of down) {
+  const regressions = findRegressions(rows, recorded);
+  for (const { name, part, ratio } of regressions) {
     process.stdout.write(
-      `${name}: only ${ratio?.toFixed(2)} times as good, in the best of ${MOST_RUNS} runs; ${recorded[name]} is recorded. ` +
+      `${name}: only ${ratio?.toFixed(2)} times as good, in the best of ${MAX_RUNS} runs; ${recorded[name]} is recorded. ` +
         `To measure it for longer: npm run bench -- ${part}\n`,
     );
   }
-  return down.length === 0;
+  return regressions.length === 0;
 }
 
 /**
- * Measures what has fallen again, and keeps the best ratio of each figure: another process can spoil one measurement,
- * but hardly all.
+ * Measures suspected regressions again, and keeps the best ratio of each figure: another process can spoil one
+ * measurement, but hardly all.
  */
 export async function measureRepeatedly(measure: Measure, recorded: Ratios): Promise<readonly MainRow[]> {
   const best = new Map((await measure()).map((row) => [row.name, row]));
-  for (let run = 2; run <= MOST_RUNS; run++) {
-    const again = new Set(fallen([...best.values()], recorded).map(({ name }) => name));
-    if (again.size === 0) break;
-    process.stderr.write(`run ${run} of at most ${MOST_RUNS} for ${[...again].join('; ')}\n`);
-    for (const row of await measure(again))
+  for (let run = 2; run <= MAX_RUNS; run++) {
+    const suspects = new Set(findRegressions([...best.values()], recorded).map(({ name }) => name));
+    if (suspects.size === 0) break;
+    process.stderr.write(`run ${run} of at most ${MAX_RUNS} for ${[...suspects].join('; ')}\n`);
+    for (const row of await measure(suspects))
       if ((row.ratio ?? 0) > (best.get(row.name)?.ratio ?? 0)) best.set(row.name, row);
   }
   return [...best.values()];
 }
 
-function fallen(rows: readonly MainRow[], recorded: Ratios): readonly MainRow[] {
-  return rows.filter(({ name, ratio }) => ratio !== undefined && ratio < TOLERATED * (recorded[name] ?? 0));
+function findRegressions(rows: readonly MainRow[], recorded: Ratios): readonly MainRow[] {
+  return rows.filter(
+    ({ name, ratio }) => ratio !== undefined && ratio < REGRESSION_THRESHOLD * (recorded[name] ?? 0),
+  );
 }

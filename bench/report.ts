@@ -1,55 +1,53 @@
-import { table } from './table.js';
-
 export interface Row {
   readonly name: string;
   readonly unit: string;
   readonly confetd: number | undefined;
   /** The program that confetd is compared with, and its value. */
-  readonly peer: string | undefined;
-  readonly theirs: number | undefined;
+  readonly baseline: string | undefined;
+  readonly baselineValue: number | undefined;
   /** Median of the ratios of all rounds; above 1, confetd is better. */
   readonly ratio: number | undefined;
-  readonly mark: string;
+  readonly target: string;
   /** Undefined if there is no target, or nothing to compare with it. */
   readonly reached: boolean | undefined;
   readonly isMain: boolean;
 }
 
 /** The target of a figure, checked against its medians. */
-export interface Mark {
+export interface Target {
   readonly text: string;
-  holds(confetd: number, ratio: number | undefined): boolean | undefined;
+  isReached(confetd: number, ratio: number | undefined): boolean | undefined;
 }
 
 export interface Figure {
   readonly name: string;
   readonly unit: string;
   readonly better: 'higher' | 'lower';
-  readonly mark?: Mark;
-  /** Belongs to those that `npm run bench -- quick` measures, and with which docs/benchmarks.md begins. */
+  readonly target?: Target;
+  /** Whether `npm run bench -- quick` measures the figure, and docs/benchmarks.md lists it at the top. */
   readonly isMain?: true;
 }
 
-export function atLeast(ratio: number): Mark {
+export function atLeast(ratio: number): Target {
   return {
     text: `ratio ≥ ${ratio}`,
-    holds: (_, measured) => (measured === undefined ? undefined : measured >= ratio),
+    isReached: (_, measured) => (measured === undefined ? undefined : measured >= ratio),
   };
 }
 
-export function betterThanPeer(): Mark {
+export function betterThanEtcd(): Target {
   return {
     text: 'better than etcd',
-    holds: (_, measured) => (measured === undefined ? undefined : measured > 1),
+    isReached: (_, measured) => (measured === undefined ? undefined : measured > 1),
   };
 }
 
-export function below(limit: number, unit: string): Mark {
-  return { text: `< ${limit} ${unit}`, holds: (confetd) => confetd < limit };
+export function below(limit: number, unit: string): Target {
+  return { text: `< ${limit} ${unit}`, isReached: (confetd) => confetd < limit };
 }
 
-export function atMost(limit: number, unit: string): Mark {
-  return { text: `≤ ${limit} ${unit}`, holds: (confetd) => confetd <= limit };
+export function atMost(limit: number, unit: string): Target {
+  return { text: `≤ ${limit} ${unit}`, isReached: (confetd) => confetd <= limit };
 }
 
 export interface Failure {
@@ -84,8 +82,8 @@ export class Report {
     known.values.set(kind, rounds.set(this.round, value));
   }
 
-  addTable(one: TextTable): void {
-    this.#tables.push(one);
+  addTable(textTable: TextTable): void {
+    this.#tables.push(textTable);
   }
 
   failed(name: string, kind: string, reason: string): void {
@@ -110,20 +108,20 @@ export class Report {
   rows(): Row[] {
     return [...this.#figures.values()].map(({ figure, values }) => {
       const ours = values.get('confetd') ?? new Map<number, number>();
-      const [peer, theirs = new Map<number, number>()] =
+      const [baseline, theirs = new Map<number, number>()] =
         [...values].find(([kind]) => kind !== 'confetd') ?? [];
-      const ratios = figure.better === 'higher' ? pair(ours, theirs) : pair(theirs, ours);
+      const ratios = figure.better === 'higher' ? pairedRatios(ours, theirs) : pairedRatios(theirs, ours);
       const ratio = ratios.length > 0 ? median(ratios) : undefined;
       const confetd = ours.size > 0 ? median([...ours.values()]) : undefined;
       return {
         name: figure.name,
         unit: figure.unit,
         confetd,
-        peer,
-        theirs: theirs.size > 0 ? median([...theirs.values()]) : undefined,
+        baseline,
+        baselineValue: theirs.size > 0 ? median([...theirs.values()]) : undefined,
         ratio,
-        mark: figure.mark?.text ?? '',
-        reached: confetd === undefined ? undefined : figure.mark?.holds(confetd, ratio),
+        target: figure.target?.text ?? '',
+        reached: confetd === undefined ? undefined : figure.target?.isReached(confetd, ratio),
         isMain: figure.isMain ?? false,
       };
     });
@@ -141,33 +139,36 @@ export class Report {
 
   print(): void {
     process.stdout.write(figureTable(this.rows()));
-    for (const one of this.#tables) process.stdout.write(table(one.header, one.rows));
+    for (const textTable of this.#tables) process.stdout.write(table(textTable.header, textTable.rows));
     for (const { name, kind, reason } of this.#failures) {
       process.stdout.write(`not measured: ${name} (${kind}): ${reason}\n`);
     }
   }
 }
 
-/** With the ratios of an earlier run, if there are any. */
+/** Formats the figures for the terminal, beside the ratios of an earlier run if there are any. */
 export function figureTable(rows: readonly Row[], earlier?: Readonly<Record<string, number>>): string {
   if (rows.length === 0) return '';
   const cells = rows.map((row) => [
     `${row.name} [${row.unit}]`,
     format(row.confetd),
-    row.theirs === undefined ? '–' : `${row.peer} ${format(row.theirs)}`,
+    row.baselineValue === undefined ? '–' : `${row.baseline} ${format(row.baselineValue)}`,
     row.ratio?.toFixed(2) ?? '–',
     ...(earlier === undefined ? [] : [earlier[row.name]?.toFixed(2) ?? '–']),
-    row.mark,
+    row.target,
     row.reached === undefined ? '' : row.reached ? 'reached' : 'missed',
   ]);
   const recorded = earlier === undefined ? [] : ['recorded'];
-  return table(['', 'confetd', 'compared with', 'ratio', ...recorded, 'mark', ''], cells);
+  return table(['', 'confetd', 'compared with', 'ratio', ...recorded, 'target', ''], cells);
 }
 
 /** The ratios of all rounds in which both succeeded. */
-function pair(over: ReadonlyMap<number, number>, under: ReadonlyMap<number, number>): number[] {
-  return [...over].flatMap(([round, value]) => {
-    const other = under.get(round);
+function pairedRatios(
+  numerators: ReadonlyMap<number, number>,
+  denominators: ReadonlyMap<number, number>,
+): number[] {
+  return [...numerators].flatMap(([round, value]) => {
+    const other = denominators.get(round);
     return other === undefined ? [] : [value / other];
   });
 }
@@ -184,4 +185,24 @@ export function format(value: number | undefined): string {
   if (value >= 1000) return Math.round(value).toLocaleString('en');
   if (Number.isInteger(value)) return String(value);
   return value.toPrecision(3);
+}
+
+/**
+ * Columns are as wide as their widest cell. Numbers are aligned to the right; the first and the last two columns to the
+ * left.
+ */
+function table(header: readonly string[], rows: readonly (readonly string[])[]): string {
+  const all = [header, ...rows];
+  const widths = header.map((_, column) => Math.max(...all.map((row) => row[column]?.length ?? 0)));
+  const lines = all.map((row) =>
+    row
+      .map((cell, column) => {
+        const width = widths[column] ?? 0;
+        const left = column === 0 || column >= header.length - 2;
+        return left ? cell.padEnd(width) : cell.padStart(width);
+      })
+      .join('  ')
+      .trimEnd(),
+  );
+  return `${lines.join('\n')}\n`;
 }

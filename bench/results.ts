@@ -1,9 +1,9 @@
 import { mkdir, open, readFile, writeFile } from 'node:fs/promises';
 import { cpus, loadavg, totalmem } from 'node:os';
 import { join } from 'node:path';
-import { makeDirectory, removeDirectory } from './children.js';
-import type { BenchResults } from './plan.js';
+import { makeDirectory, removeDirectory } from './cleanup.js';
 import { median } from './report.js';
+import type { BenchResults } from './runner.js';
 import { root } from './servers.js';
 
 export interface Machine {
@@ -13,13 +13,13 @@ export interface Machine {
   readonly memoryGiB: number;
   readonly kernel: string;
   readonly node: string;
-  /** The lower limit for a put, in milliseconds. */
+  /** Median time of a synced write, which is the lower bound for the latency of a put. */
   readonly fdatasyncMs: number;
   /** A busy machine makes all figures worse, and not all by the same factor. */
   readonly loadAverageBefore: readonly number[];
 }
 
-/** What one part of the benchmark has measured, as it is saved. */
+/** The saved results of one part of the benchmark. */
 export interface Results extends BenchResults {
   readonly machine: Machine;
   /** Versions of the programs that were compared, by their names. */

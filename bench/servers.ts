@@ -5,24 +5,24 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { peer as pathOf } from '../test/support/peers.js';
-import { keepTrackOf, makeDirectory, removeDirectory } from './children.js';
+import { makeDirectory, removeDirectory, trackChild } from './cleanup.js';
 import { LoadClient } from './grpc-load.js';
 import { PATHS, range } from './messages.js';
-import { sleep, within } from './wait.js';
+import { sleep, withTimeout } from './timeout.js';
 
-export type Kind = 'confetd' | 'etcd';
+export type ServerKind = 'confetd' | 'etcd';
 
 /** The repository's root. */
 export const root = fileURLToPath(new URL('..', import.meta.url));
 
 export const confetdCommand = join(root, 'bin/confetd.cjs');
 
-const START_LIMIT_MS = 60_000;
-const STOP_LIMIT_MS = 30_000;
+const START_TIMEOUT_MS = 60_000;
+const STOP_TIMEOUT_MS = 30_000;
 
 /** A server under test with its own directory. */
 export class Server {
-  readonly kind: Kind;
+  readonly kind: ServerKind;
   /** HOST:PORT. */
   readonly endpoint: string;
   readonly directory: string;
@@ -33,7 +33,7 @@ export class Server {
   #output = '';
 
   private constructor(
-    kind: Kind,
+    kind: ServerKind,
     directory: string,
     ports: [number, number],
     flags: () => readonly string[],
@@ -48,7 +48,7 @@ export class Server {
   }
 
   /** Starts a new, empty server and waits until it serves. It only stores keys, unless confetd is given other flags. */
-  static async start(kind: Kind, flags?: readonly string[], etcd?: string): Promise<Server> {
+  static async start(kind: ServerKind, flags?: readonly string[], etcd?: string): Promise<Server> {
     const server = await Server.prepare(
       kind,
       () => flags ?? (kind === 'confetd' ? ['--no-render'] : []),
@@ -67,7 +67,7 @@ export class Server {
    * Chooses ports and a directory without starting the server. The flags are added last, so they take precedence, and
    * may contain the ports of other servers. `etcd` is the path of another etcd than the usual one.
    */
-  static async prepare(kind: Kind, flags: () => readonly string[], etcd?: string): Promise<Server> {
+  static async prepare(kind: ServerKind, flags: () => readonly string[], etcd?: string): Promise<Server> {
     const directory = await makeDirectory(kind);
     return new Server(kind, directory, [await freePort(), await freePort()], flags, etcd);
   }
@@ -101,19 +101,19 @@ export class Server {
       stdio: ['ignore', 'pipe', 'pipe'],
       cwd: this.directory,
     });
-    keepTrackOf(child);
+    trackChild(child);
     this.#process = child;
     this.#output = '';
-    const keep = (chunk: Buffer) => {
+    const capture = (chunk: Buffer) => {
       this.#output = (this.#output + chunk.toString()).slice(-4096);
     };
-    child.stdout?.on('data', keep);
-    child.stderr?.on('data', keep);
-    child.once('error', keep);
+    child.stdout?.on('data', capture);
+    child.stderr?.on('data', capture);
+    child.once('error', capture);
     for (;;) {
       if (child.pid === undefined) throw new Error(`${command} can't be started`);
-      if (this.#ended) throw new Error(`${this.kind} exited immediately:\n${this.#output}`);
-      if (performance.now() - began > START_LIMIT_MS) {
+      if (this.#hasExited) throw new Error(`${this.kind} exited immediately:\n${this.#output}`);
+      if (performance.now() - began > START_TIMEOUT_MS) {
         throw new Error(`${this.kind} doesn't serve:\n${this.#output}`);
       }
       if (await this.#serves()) return performance.now() - began;
@@ -125,7 +125,7 @@ export class Server {
     let probe: LoadClient | undefined;
     try {
       probe = await LoadClient.connect(this.endpoint, 1, { timeoutMs: 1000 });
-      await within(1000, 'a first read', probe.call(PATHS.range, range('bench')));
+      await withTimeout(1000, 'a first read', probe.call(PATHS.range, range('bench')));
       return true;
     } catch {
       return false;
@@ -134,7 +134,7 @@ export class Server {
     }
   }
 
-  get #ended(): boolean {
+  get #hasExited(): boolean {
     const child = this.#process;
     return child === undefined || child.exitCode !== null || child.signalCode !== null;
   }
@@ -142,10 +142,10 @@ export class Server {
   /** Fails if the server doesn't exit. */
   async stop(signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM'): Promise<void> {
     const child = this.#process;
-    if (child?.pid === undefined || this.#ended) return;
+    if (child?.pid === undefined || this.#hasExited) return;
     const exit = once(child, 'exit');
     child.kill(signal);
-    await within(STOP_LIMIT_MS, `the exit of ${this.kind} after ${signal}`, exit);
+    await withTimeout(STOP_TIMEOUT_MS, `the exit of ${this.kind} after ${signal}`, exit);
   }
 
   async remove(): Promise<void> {
@@ -175,15 +175,15 @@ export class Server {
   }
 }
 
-/** As the program says it. */
-export function versionOf(path: string, flag = '--version'): string {
+/** The version that a program prints, as MAJOR.MINOR.PATCH. */
+export function programVersion(path: string, flag = '--version'): string {
   // nginx and consul-template write it to standard error.
   const text = execFileSync('sh', ['-c', '"$0" "$1" 2>&1', path, flag], { encoding: 'utf8' });
   return /\d+\.\d+\.\d+/.exec(text)?.[0] ?? 'unknown';
 }
 
 /** Ports that were already chosen: the kernel may return the same one again until something listens on it. */
-const given = new Set<number>();
+const allocatedPorts = new Set<number>();
 
 export async function freePort(): Promise<number> {
   const server = createServer().listen(0, '127.0.0.1');
@@ -193,7 +193,7 @@ export async function freePort(): Promise<number> {
   await once(server, 'close');
   if (address === null || typeof address === 'string') throw new Error('no port');
   const { port } = address;
-  if (given.has(port)) return await freePort();
-  given.add(port);
+  if (allocatedPorts.has(port)) return await freePort();
+  allocatedPorts.add(port);
   return port;
 }

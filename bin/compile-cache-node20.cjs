@@ -1,18 +1,20 @@
-// What module.enableCompileCache does in newer versions, for the program's own files, which are named *.cjs. This file goes
-// when Node.js 20 does.
+// A stand-in for module.enableCompileCache, for the program's own files (*.cjs). Delete it when support for Node.js 20
+// ends.
 const { readFileSync, renameSync, rmSync, statSync, writeFileSync } = require('node:fs');
 const { createRequire } = require('node:module');
 const paths = require('node:path');
 const { Script } = require('node:vm');
 const { crc32 } = require('node:zlib');
 
-/** The same names wherever the package is installed: the directory of code doesn't grow with each installation. */
+/**
+ * Cache file names don't depend on where the package is installed, so the cache doesn't grow with each installation.
+ */
 const ROOT = paths.dirname(__dirname);
 
 exports.enable = (directory) => {
   // Node.js 20 finds no source maps for such files.
   if (process.env.NODE_DISABLE_COMPILE_CACHE || process.sourceMapsEnabled) return;
-  // The code crashes any other build of Node.js, and V8 only compares its own version.
+  // Cached code crashes any other build of Node.js, and V8 checks only its own version.
   const { size, mtimeMs } = statSync(process.execPath);
   const runtime = crc32([process.execPath, process.version, size, mtimeMs].join());
   const compiled = [];
@@ -33,7 +35,7 @@ exports.enable = (directory) => {
   process.once('exit', () => compiled.forEach(write));
 };
 
-/** A file is the code and a checksum of the runtime, the source and the code. */
+/** A cache file contains the compiled code and a checksum over the runtime, the source and that code. */
 function checksum(sum, code) {
   const bytes = Buffer.alloc(4);
   bytes.writeUInt32LE(crc32(code, sum));

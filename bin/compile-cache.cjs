@@ -4,13 +4,15 @@ const { mkdirSync, statSync } = require('node:fs');
 const { enableCompileCache } = require('node:module');
 const { homedir } = require('node:os');
 
-/** Whether others could leave code there for this user to run. */
+/** Whether another user could plant code there that this user would run. */
 function isOpen(path) {
   const { uid, mode } = statSync(path);
   return uid !== process.geteuid() || (mode & 0o022) !== 0;
 }
 
-/** Undefined if there is no safe place: no home, or the one of the user who has called sudo. */
+/**
+ * The cache directory. Undefined if none is safe: there is no home directory, or it belongs to the user who ran sudo.
+ */
 function privateDirectory() {
   const { XDG_CACHE_HOME: given } = process.env;
   const home = given || homedir();

@@ -20,9 +20,9 @@ function licences(path) {
   return [`${license}, as its package.json says${author ? `. Author: ${author.name ?? author}` : ''}`];
 }
 
-/** Debian's file `copyright`: where the packages and Node.js come from, and their licences as they have them. */
+/** Debian's file `copyright`: where the packages and Node.js come from, and their licences verbatim. */
 export function copyright(packages, runtime) {
-  /** Text → the packages that have it. */
+  /** Maps each licence text to the packages that use it. */
   const owners = new Map();
   for (const path of packages) {
     const { name, version } = manifestOf(path);

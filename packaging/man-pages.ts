@@ -12,10 +12,10 @@ import { USAGE } from '../src/main/confetd.js';
 import { DAEMON_FLAGS } from '../src/main/flags/flags.js';
 
 const [directory = '.'] = process.argv.slice(2);
-/** The commit's, so that the same commit gives the same pages. */
+/** The date of the commit, so that the pages are reproducible. */
 const date = new Date(Number(process.env.SOURCE_DATE_EPOCH ?? 0) * 1000).toISOString().slice(0, 10);
 
-/** Text for roff, in which a backslash, a leading dot or quote, and a bare hyphen or quote have a meaning. */
+/** Escapes text for roff, in which a backslash, a leading dot or quote, and a bare hyphen or quote have a meaning. */
 function escaped(text: string): string {
   const marks: Readonly<Record<string, string>> = {
     '\\': '\\e',
@@ -28,7 +28,7 @@ function escaped(text: string): string {
   return text.replace(/[\\'`^~-]/g, (mark) => marks[mark] ?? mark).replace(/^\./gm, '\\&.');
 }
 
-/** Lines as they are, such as those of an example. */
+/** Preformatted lines, such as those of an example. */
 const verbatim = (text: string): string => `.nf\n${escaped(text)}\n.fi\n`;
 
 /** Text whose lines may be filled, unless some are indented, as in a table. */

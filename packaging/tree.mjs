@@ -1,5 +1,5 @@
-// node packaging/tree.mjs DIR: assembles below DIR what the Debian package installs, but for what debhelper adds. Needs
-// what `npm ci`, `npm ci --prefix packaging/runtime` and `npm run prepack` have made.
+// node packaging/tree.mjs DIR: assembles the files of the Debian package in DIR, except those that debhelper adds. Run
+// `npm ci`, `npm ci --prefix packaging/runtime` and `npm run prepack` first.
 import { execFileSync } from 'node:child_process';
 import {
   chmodSync,
@@ -50,7 +50,7 @@ const runtime = `packaging/runtime/node_modules/${platform}`;
 if (!existsSync(runtime)) throw new Error(`${runtime} is missing: run npm ci --prefix packaging/runtime`);
 copy(`${runtime}/bin/node`, join(home, 'bin/node'), 0o755);
 
-// The packages that it needs here, without what only their authors, compilers and other systems use.
+// The runtime dependencies, without their development files and their binaries for other platforms.
 const { packages } = JSON.parse(readFileSync('package-lock.json', 'utf8'));
 const installed = Object.keys(packages).filter(
   // The lock file doesn't mark TypeScript as a development tool, because valibot names it as an optional peer.

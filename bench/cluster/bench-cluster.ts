@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import * as rpc from '../../src/proto/generated/etcd_rpc.js';
 import { LoadClient } from '../grpc-load.js';
 import { PATHS } from '../messages.js';
-import { type Kind, Server } from '../servers.js';
-import { sleep, within } from '../wait.js';
+import { Server, type ServerKind } from '../servers.js';
+import { sleep, withTimeout } from '../timeout.js';
 
 const SIZE = 3;
-const SETTLE_LIMIT_MS = 60_000;
+const LEADER_TIMEOUT_MS = 60_000;
 const NO_REQUEST = Buffer.alloc(0);
 
 /** The default of etcd and of confetd. */
@@ -15,22 +15,23 @@ export const ELECTION_MS = 1_000;
 
 /** Three members of one kind, each with its own process and directory. */
 export class BenchCluster {
-  readonly kind: Kind;
+  readonly kind: ServerKind;
   readonly members: readonly Server[];
 
-  private constructor(kind: Kind, members: readonly Server[]) {
+  private constructor(kind: ServerKind, members: readonly Server[]) {
     this.kind = kind;
     this.members = members;
   }
 
   /** Starts a new, empty cluster and waits until it serves. */
-  static async start(kind: Kind, flags: readonly string[] = []): Promise<BenchCluster> {
+  static async start(kind: ServerKind, flags: readonly string[] = []): Promise<BenchCluster> {
     const members: Server[] = [];
-    const named = (): string => members.map(({ peerUrl }, index) => `m${index}=${peerUrl}`).join(',');
+    const initialCluster = (): string =>
+      members.map(({ peerUrl }, index) => `m${index}=${peerUrl}`).join(',');
     for (let index = 0; index < SIZE; index++) {
       const server = await Server.prepare(kind, () => [
         `--name=m${index}`,
-        `--initial-cluster=${named()}`,
+        `--initial-cluster=${initialCluster()}`,
         `--election-timeout=${ELECTION_MS}`,
         ...(kind === 'confetd' ? ['--no-render'] : ['--logger=zap', '--log-level=error']),
         ...flags,
@@ -58,14 +59,14 @@ export class BenchCluster {
 
   /** The leader that these members (by default all) agree on; waits until they do. */
   async leader(among: readonly Server[] = this.members): Promise<Server> {
-    const until = performance.now() + SETTLE_LIMIT_MS;
+    const deadline = performance.now() + LEADER_TIMEOUT_MS;
     for (;;) {
-      const states = await Promise.all(among.map((member) => statusOf(member).catch(() => undefined)));
+      const states = await Promise.all(among.map((member) => fetchStatus(member).catch(() => undefined)));
       const leaders = new Set(states.map((state) => state?.leader ?? 0n));
       const [leader] = leaders;
       const found = among[states.findIndex((state) => state?.header?.memberId === leader)];
       if (leaders.size === 1 && leader !== 0n && found !== undefined) return found;
-      if (performance.now() > until) throw new Error(`${this.kind}: the members agree on no leader`);
+      if (performance.now() > deadline) throw new Error(`${this.kind}: the members agree on no leader`);
       await sleep(20);
     }
   }
@@ -76,11 +77,11 @@ export class BenchCluster {
 }
 
 /** Uses a separate connection, because the member may be down. */
-export async function statusOf(member: Server): Promise<rpc.StatusResponse> {
+export async function fetchStatus(member: Server): Promise<rpc.StatusResponse> {
   const client = await LoadClient.connect(member.endpoint, 1, { timeoutMs: 1_000 });
   try {
-    const answer = await within(1_000, 'a status', client.call(PATHS.status, NO_REQUEST));
-    return rpc.StatusResponse.decode(answer);
+    const response = await withTimeout(1_000, 'a status', client.call(PATHS.status, NO_REQUEST));
+    return rpc.StatusResponse.decode(response);
   } finally {
     client.close();
   }

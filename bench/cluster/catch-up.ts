@@ -1,25 +1,25 @@
 import { LoadClient } from '../grpc-load.js';
-import type { Bench } from '../plan.js';
 import { below } from '../report.js';
-import type { Kind, Server } from '../servers.js';
-import { sleep, within } from '../wait.js';
-import { BenchCluster, statusOf } from './bench-cluster.js';
-import { PacedPuts } from './paced-puts.js';
+import type { Bench } from '../runner.js';
+import type { Server, ServerKind } from '../servers.js';
+import { sleep, withTimeout } from '../timeout.js';
+import { BenchCluster, fetchStatus } from './bench-cluster.js';
+import { PacedPuts } from './open-loop.js';
 
 const VALUE = Buffer.alloc(256, 'c');
-const PUTS_A_SECOND = 500;
-const LOAD_LIMIT_MS = 300_000;
-const CATCH_UP_LIMIT_MS = 300_000;
+const PUTS_PER_SECOND = 500;
+const LOAD_TIMEOUT_MS = 300_000;
+const CATCH_UP_TIMEOUT_MS = 300_000;
 
 interface Size {
   readonly keys: number;
-  /** So many transactions that they exceed the log: etcd keeps 5,000 entries, and up to `kept` more. */
+  /** Small enough that the transactions overflow the log: etcd keeps 5,000 entries, and up to `snapshotCount` more. */
   readonly keysPerTransaction: number;
-  readonly kept: number;
+  readonly snapshotCount: number;
 }
 
-const FULL: Size = { keys: 1_000_000, keysPerTransaction: 100, kept: 5_000 };
-const QUICK: Size = { keys: 80_000, keysPerTransaction: 10, kept: 1_000 };
+const FULL: Size = { keys: 1_000_000, keysPerTransaction: 100, snapshotCount: 5_000 };
+const QUICK: Size = { keys: 80_000, keysPerTransaction: 10, snapshotCount: 1_000 };
 
 function* pairs(keys: number): Generator<readonly [string, Buffer]> {
   for (let index = 0; index < keys; index++) yield [String(index).padStart(8, '0'), VALUE];
@@ -30,10 +30,10 @@ export async function catchUp(bench: Bench): Promise<void> {
   await bench.interleaved('cluster: catch up', (kind) => run(bench, kind));
 }
 
-async function run(bench: Bench, kind: Kind): Promise<void> {
+async function run(bench: Bench, kind: ServerKind): Promise<void> {
   const size = bench.quick ? QUICK : FULL;
   const named = (what: string) => `${size.keys.toLocaleString('en')} keys behind: ${what}`;
-  const cluster = await BenchCluster.start(kind, [`--snapshot-count=${size.kept}`]);
+  const cluster = await BenchCluster.start(kind, [`--snapshot-count=${size.snapshotCount}`]);
   try {
     const leader = await cluster.leader();
     const [follower] = cluster.others(leader) as [Server, Server];
@@ -42,7 +42,7 @@ async function run(bench: Bench, kind: Kind): Promise<void> {
     await sleep(bench.quick ? 1_000 : 5_000);
     const client = await LoadClient.connect(leader.endpoint, 4);
     try {
-      const puts = new PacedPuts(client, PUTS_A_SECOND);
+      const puts = new PacedPuts(client, PUTS_PER_SECOND);
       await sleep(1_000);
       puts.p99();
       await sleep(bench.quick ? 3_000 : 10_000);
@@ -57,7 +57,7 @@ async function run(bench: Bench, kind: Kind): Promise<void> {
       report.add({ name: named('put p99 before'), unit: 'ms', better: 'lower' }, kind, before);
       report.add({ name: named('put p99 meanwhile'), unit: 'ms', better: 'lower' }, kind, during);
       report.add(
-        { name: named('put p99 meanwhile, of before'), unit: '×', better: 'lower', mark: below(2, '×') },
+        { name: named('put p99 meanwhile, of before'), unit: '×', better: 'lower', target: below(2, '×') },
         kind,
         during / before,
       );
@@ -72,7 +72,7 @@ async function run(bench: Bench, kind: Kind): Promise<void> {
 async function load(leader: Server, { keys, keysPerTransaction }: Size): Promise<void> {
   const client = await LoadClient.connect(leader.endpoint, 4);
   try {
-    await within(LOAD_LIMIT_MS, `${keys} keys`, client.loadAll(pairs(keys), keysPerTransaction));
+    await withTimeout(LOAD_TIMEOUT_MS, `${keys} keys`, client.loadAll(pairs(keys), keysPerTransaction));
   } finally {
     client.close();
   }
@@ -80,14 +80,20 @@ async function load(leader: Server, { keys, keysPerTransaction }: Size): Promise
 
 /** Starts the follower. Resolves once it has applied everything that the leader had at that time. */
 async function rejoin(leader: Server, follower: Server): Promise<void> {
-  const { raftIndex: goal } = await statusOf(leader);
+  const { raftIndex: goal } = await fetchStatus(leader);
   const started = follower.run();
   const caughtUp = async (): Promise<void> => {
-    for (const until = performance.now() + CATCH_UP_LIMIT_MS; performance.now() < until; await sleep(50)) {
-      const state = await statusOf(follower).catch(() => undefined);
+    for (
+      const deadline = performance.now() + CATCH_UP_TIMEOUT_MS;
+      performance.now() < deadline;
+      await sleep(50)
+    ) {
+      const state = await fetchStatus(follower).catch(() => undefined);
       if ((state?.raftAppliedIndex ?? 0) >= goal) return;
     }
-    throw new Error(`the follower isn't at index ${goal} after ${CATCH_UP_LIMIT_MS} ms:\n${follower.output}`);
+    throw new Error(
+      `the follower isn't at index ${goal} after ${CATCH_UP_TIMEOUT_MS} ms:\n${follower.output}`,
+    );
   };
   await Promise.all([started, caughtUp()]);
 }

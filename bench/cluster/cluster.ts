@@ -1,4 +1,4 @@
-import type { Bench } from '../plan.js';
+import type { Bench } from '../runner.js';
 import { catchUp } from './catch-up.js';
 import { failover } from './failover.js';
 import { memory } from './memory.js';

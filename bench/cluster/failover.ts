@@ -1,13 +1,13 @@
 import { LoadClient } from '../grpc-load.js';
 import { PATHS, put } from '../messages.js';
-import type { Bench } from '../plan.js';
 import { atMost, median } from '../report.js';
+import type { Bench } from '../runner.js';
 import type { Server } from '../servers.js';
-import { sleep, within } from '../wait.js';
+import { sleep, withTimeout } from '../timeout.js';
 import { BenchCluster, ELECTION_MS } from './bench-cluster.js';
 
-const ASK_EVERY_MS = 5;
-const LIMIT_MS = 30_000;
+const PUT_INTERVAL_MS = 5;
+const TIMEOUT_MS = 30_000;
 
 /** Measures how long no write is acknowledged after the leader was killed. */
 export async function failover(bench: Bench): Promise<void> {
@@ -23,7 +23,7 @@ export async function failover(bench: Bench): Promise<void> {
       }
       const unit = 'election timeouts';
       const name = `leader killed, next write, median of ${times}`;
-      bench.report.add({ name, unit, better: 'lower', mark: atMost(2, unit) }, kind, median(gaps));
+      bench.report.add({ name, unit, better: 'lower', target: atMost(2, unit) }, kind, median(gaps));
       const longest = `leader killed, next write, longest of ${times}`;
       bench.report.add({ name: longest, unit, better: 'lower' }, kind, Math.max(...gaps));
     } finally {
@@ -39,26 +39,26 @@ async function killAndWrite(cluster: BenchCluster, leader: Server): Promise<numb
   );
   try {
     const killed = performance.now();
-    const ended = leader.stop('SIGKILL');
-    let asking = true;
+    const exited = leader.stop('SIGKILL');
+    let isSending = true;
     const first = new Promise<number>((resolve) => {
-      const ask = async (): Promise<void> => {
-        for (let sequence = 0; asking && performance.now() - killed < LIMIT_MS; sequence++) {
-          // Calls that are refused, or lost with the old leader, are ignored.
+      const sendPuts = async (): Promise<void> => {
+        for (let sequence = 0; isSending && performance.now() - killed < TIMEOUT_MS; sequence++) {
+          // Calls that are rejected, or lost with the old leader, are ignored.
           for (const client of clients) {
             client.start(PATHS.put, put('failover', String(sequence)), (error) => {
               if (error === undefined) resolve(performance.now() - killed);
             });
           }
-          await sleep(ASK_EVERY_MS);
+          await sleep(PUT_INTERVAL_MS);
         }
       };
-      void ended.then(ask);
+      void exited.then(sendPuts);
     });
     try {
-      return await within(LIMIT_MS, 'a write after the leader was killed', first);
+      return await withTimeout(TIMEOUT_MS, 'a write after the leader was killed', first);
     } finally {
-      asking = false;
+      isSending = false;
     }
   } finally {
     for (const client of clients) client.close();

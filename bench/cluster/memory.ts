@@ -1,17 +1,17 @@
 import { closedLoop } from '../closed-loop.js';
 import { LoadClient } from '../grpc-load.js';
 import { PATHS, put } from '../messages.js';
-import type { Bench } from '../plan.js';
 import { below } from '../report.js';
-import type { Kind, Server } from '../servers.js';
-import { sleep } from '../wait.js';
+import type { Bench } from '../runner.js';
+import type { Server, ServerKind } from '../servers.js';
+import { sleep } from '../timeout.js';
 import { BenchCluster, logBytes } from './bench-cluster.js';
 
 const MiB = 2 ** 20;
 const VALUE = Buffer.alloc(1024, 'w');
 const KEYS = 10_000;
 /** Entries that the log keeps, as configured: about 5 MiB of these values. */
-const KEPT = 5_000;
+const SNAPSHOT_COUNT = 5_000;
 
 /**
  * Measures the memory that a stopped follower costs the leader: the follower needs the log's entries, but they should
@@ -21,26 +21,26 @@ export async function memory(bench: Bench): Promise<void> {
   await bench.interleaved('cluster: memory', (kind) => run(bench, kind));
 }
 
-async function run(bench: Bench, kind: Kind): Promise<void> {
+async function run(bench: Bench, kind: ServerKind): Promise<void> {
   const writes = bench.quick ? 10_000 : 100_000;
   const { report } = bench;
-  const cluster = await BenchCluster.start(kind, [`--snapshot-count=${KEPT}`]);
+  const cluster = await BenchCluster.start(kind, [`--snapshot-count=${SNAPSHOT_COUNT}`]);
   try {
     const leader = await cluster.leader();
     const [follower] = cluster.others(leader) as [Server, Server];
     const name = `leader, follower down for ${writes.toLocaleString('en')} writes`;
-    const memoryOf = async (): Promise<number> => {
+    const measureMemory = async (): Promise<number> => {
       // Wait until flushes, log compaction and garbage collection have finished.
       await sleep(bench.quick ? 1_000 : 5_000);
       return leader.anonymousBytes() / MiB;
     };
-    // Write the same number before, so that the difference doesn't include what any load needs.
+    // Make the same number of writes first, so that the difference doesn't include what any load needs.
     await write(leader, writes);
-    const before = await memoryOf();
+    const before = await measureMemory();
     const logBefore = (await logBytes(leader)) / MiB;
     await follower.stop('SIGKILL');
     await write(leader, writes);
-    const after = await memoryOf();
+    const after = await measureMemory();
     const figure = (what: string) => ({ name: `${name}: ${what}`, unit: 'MiB', better: 'lower' }) as const;
     report.add(figure('anonymous memory before'), kind, before);
     report.add(figure('anonymous memory after'), kind, after);
@@ -48,7 +48,7 @@ async function run(bench: Bench, kind: Kind): Promise<void> {
     // for noise from the garbage collector.
     const half = (writes * VALUE.length) / 2 / MiB;
     report.add(
-      { ...figure('anonymous memory grown by'), mark: below(Math.max(half, 32), 'MiB') },
+      { ...figure('anonymous memory grown by'), target: below(Math.max(half, 32), 'MiB') },
       kind,
       Math.max(0, after - before),
     );

@@ -15,9 +15,9 @@ const WORSE = '#d9730d';
  */
 export function ratioChart(title: string, ratios: readonly (readonly [string, number])[]): string {
   const logs = ratios.map(([, ratio]) => Math.log2(ratio));
-  const [least, most] = [Math.min(-1, ...logs), Math.max(1, ...logs)];
-  const scale = (WIDTH - NAMES_WIDTH - 2 * VALUES_WIDTH) / (most - least);
-  const line = Math.round(NAMES_WIDTH + VALUES_WIDTH - least * scale);
+  const [min, max] = [Math.min(-1, ...logs), Math.max(1, ...logs)];
+  const scale = (WIDTH - NAMES_WIDTH - 2 * VALUES_WIDTH) / (max - min);
+  const line = Math.round(NAMES_WIDTH + VALUES_WIDTH - min * scale);
   const height = TOP + ratios.length * STEP;
   const bars = ratios.flatMap(([name, ratio], at) => {
     const length = Math.round(Math.abs(Math.log2(ratio)) * scale);

@@ -14,21 +14,21 @@ const INTRODUCTION = `# Benchmarks
 confetd compared with etcd, and with confd and consul-template, which also render configuration files, each on the same machine.
 `;
 
-const HOW = `The columns with the programs' names contain medians over all rounds. “Times better” is the median ratio of both in the same round: with 2.00, confetd handles twice as many requests, or needs half the time or memory; below 1.00, the other program is better. The programs are measured in turn and share the processor with the clients. The requests come from the benchmark's own client, which needs little processor time. With etcd's Go client, confetd handles only 1.1 to 1.3 times as many reads as etcd. A difference of a few percent means nothing: the same program varies as much from run to run.
+const METHOD = `The columns with the programs' names contain medians over all rounds. “Times better” is the median ratio of both in the same round: with 2.00, confetd handles twice as many requests, or needs half the time or memory; below 1.00, the other program is better. The programs are measured in turn and share the processor with the clients. The requests come from the benchmark's own client, which needs little processor time. With etcd's Go client, confetd handles only 1.1 to 1.3 times as many reads as etcd. A difference of a few percent means nothing: the same program varies as much from run to run.
 
 To repeat the measurements, build etcd with \`npm run peers\` and consul-template with \`test/support/peers/consul.sh\`, then run \`npm run bench\` on a machine that does nothing else. That takes about half an hour and rewrites this page. \`npm run bench -- kv\` measures only one part. The values of all rounds are written to \`out/bench/\`.
 `;
 
-/** Writes the section of this part anew, and the table and the chart of the main figures. Returns the page's path. */
+/** Rewrites the section of this part, and the table and the chart of the main figures. Returns the page's path. */
 export async function writePage(part: PartName, results: Results): Promise<string> {
   const page = await readFile(PAGE, 'utf8').catch(() => '');
   const written = withSection(page, part, results);
   await writeFile(PAGE, written);
-  await writeFile(CHART, chartOf(written));
+  await writeFile(CHART, renderChart(written));
   return PAGE;
 }
 
-/** The page with a new section for this part. Those of the other parts stay as they are. */
+/** The page with a new section for this part. The other sections stay as they are. */
 export function withSection(page: string, part: PartName, results: Results): string {
   const sections = new Map(
     page
@@ -36,41 +36,43 @@ export function withSection(page: string, part: PartName, results: Results): str
       .slice(1)
       .map((section) => [/^## (.*)/.exec(section)?.[1], section.trimEnd()]),
   );
-  sections.set(SECTIONS[part].title, sectionOf(part, results));
+  sections.set(SECTIONS[part].title, renderSection(part, results));
   const inOrder = Object.values(SECTIONS).flatMap(({ title }) => sections.get(title) ?? []);
   const rows = mainFigures(inOrder.join('\n'));
   const header = ['', 'unit', 'confetd', 'compared with', 'times better'];
   const summary = rows.length > 0 ? [CHART_LINK, markdown({ header, rows })] : [];
-  return `${[INTRODUCTION, ...summary, HOW, ...inOrder].map((text) => text.trimEnd()).join('\n\n')}\n`;
+  return `${[INTRODUCTION, ...summary, METHOD, ...inOrder].map((text) => text.trimEnd()).join('\n\n')}\n`;
 }
 
 /** The rows of all sections whose names are bold. */
 function mainFigures(sections: string): readonly (readonly string[])[] {
-  let peer = '';
+  let baseline = '';
   return sections.split('\n').flatMap((line) => {
-    const [title = '', unit = '', confetd = '', theirs, ratio = '–'] = line.slice(2, -2).split(' | ');
-    if (ratio === 'times better') peer = theirs ?? '';
+    const [title = '', unit = '', confetd = '', baselineValue, ratio = '–'] = line.slice(2, -2).split(' | ');
+    if (ratio === 'times better') baseline = baselineValue ?? '';
     const [, name] = /^\*\*(.*)\*\*$/.exec(title) ?? [];
     if (name === undefined) return [];
-    return [[name, unit, confetd, theirs === undefined ? '–' : `${peer}: ${theirs}`, ratio]];
+    return [
+      [name, unit, confetd, baselineValue === undefined ? '–' : `${baseline}: ${baselineValue}`, ratio],
+    ];
   });
 }
 
-function sectionOf(part: PartName, results: Results): string {
+function renderSection(part: PartName, results: Results): string {
   const { machine, versions, medians, tables, values, failures } = results;
   const { title, about } = SECTIONS[part];
   const all = [...(medians.length > 0 ? [figures(medians)] : []), ...tables];
   const missing = failures.map(
     ({ name, kind, reason }) => `Not measured: ${name} (${kind}): ${reason.replace(/\n.*/s, '')}.`,
   );
-  return [`## ${title}\n${about}`, ...all.map(markdown), ...missing, circumstances()].join('\n\n');
+  return [`## ${title}\n${about}`, ...all.map(markdown), ...missing, environment()].join('\n\n');
 
-  function circumstances(): string {
+  function environment(): string {
     const date = new Intl.DateTimeFormat('en-GB', { dateStyle: 'long', timeZone: 'UTC' });
     const programs = Object.entries(versions).map(([name, version]) => `${name} ${version}`);
     const counts = Object.values(values).map(({ confetd = {} }) => Object.keys(confetd).length);
-    const [fewest, most] = counts.length > 0 ? [Math.min(...counts), Math.max(...counts)] : [1, 1];
-    const rounds = `${fewest === most ? '' : `${fewest} to `}${most} round${most === 1 ? '' : 's'}`;
+    const [min, max] = counts.length > 0 ? [Math.min(...counts), Math.max(...counts)] : [1, 1];
+    const rounds = `${min === max ? '' : `${min} to `}${max} round${max === 1 ? '' : 's'}`;
     return [
       `Measured on ${date.format(new Date(machine.at))} in ${rounds}: ${programs.join(', ')}`,
       `Node.js ${machine.node.slice(1)}`,
@@ -84,13 +86,13 @@ function sectionOf(part: PartName, results: Results): string {
 }
 
 function figures(rows: readonly Row[]): TextTable {
-  const { peer } = rows.find((row) => row.peer !== undefined) ?? {};
-  const header = ['', 'unit', 'confetd', ...(peer === undefined ? [] : [peer, 'times better'])];
-  const cells = rows.map(({ name, isMain, unit, confetd, theirs, ratio }) => [
+  const { baseline } = rows.find((row) => row.baseline !== undefined) ?? {};
+  const header = ['', 'unit', 'confetd', ...(baseline === undefined ? [] : [baseline, 'times better'])];
+  const cells = rows.map(({ name, isMain, unit, confetd, baselineValue, ratio }) => [
     isMain ? `**${name}**` : name,
     unit,
     format(confetd),
-    ...(peer === undefined ? [] : [format(theirs), ratio?.toFixed(2) ?? '–']),
+    ...(baseline === undefined ? [] : [format(baselineValue), ratio?.toFixed(2) ?? '–']),
   ]);
   return { header, rows: cells };
 }
@@ -102,7 +104,7 @@ function markdown({ header, rows }: TextTable): string {
   return [header, rule, ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
 }
 
-function chartOf(page: string): string {
+function renderChart(page: string): string {
   const ratios = mainFigures(page).map(([name = '', , , , ratio]) => [name, Number(ratio)] as const);
   return ratioChart(
     'times better than etcd or confd',

@@ -2,50 +2,50 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { Load } from '../../test/e2e/services/load.js';
-import { sleep } from '../wait.js';
-import type { Program, Running } from './programs.js';
+import { sleep } from '../timeout.js';
+import type { Program, RunningProgram } from './programs.js';
 import { Service, type ServiceKind } from './services.js';
 import { Upstreams } from './upstreams.js';
 
 const REQUESTS_PER_SECOND = 50;
-/** Longer than services need to give up on a port (2.5 s), and programs to notice that and go back. */
+/** Longer than services need to give up on a port (2.5 s), and programs to notice that and roll back. */
 const WATCH_MS = 15_000;
-const READY_LIMIT_MS = 60_000;
+const READY_TIMEOUT_MS = 60_000;
 const START_MS = 4_000;
-/** As confetd, confd and consul-template mark errors in their logs. */
+/** Matches an error in the log of confetd, confd or consul-template. */
 const ERROR = /"level":50|\bERR(?:OR)?\b/;
 
-export interface BadOutcome {
+export interface BadChangeResult {
   /** How long requests failed. */
   readonly failedSeconds: number;
-  /** Whether the service starts again with the file that is there. */
+  /** Whether the service starts again with the file on disk. */
   readonly restarts: boolean;
   /** Whether the program has logged an error. */
   readonly reported: boolean;
-  /** Whether the program has ended. */
-  readonly ended: boolean;
+  /** Whether the program has exited. */
+  readonly exited: boolean;
 }
 
 /** Makes each change that the service can't run with, each for a service and a store of its own. */
-export function changeBadly(program: Program, kind: ServiceKind): Promise<readonly BadOutcome[]> {
-  return Promise.all(Object.keys(kind.bad(0)).map((change) => tryChange(program, kind, change)));
+export function tryBadChanges(program: Program, kind: ServiceKind): Promise<readonly BadChangeResult[]> {
+  return Promise.all(Object.keys(kind.badChanges(0)).map((change) => tryChange(program, kind, change)));
 }
 
-async function tryChange(program: Program, kind: ServiceKind, change: string): Promise<BadOutcome> {
-  const stranger = createServer().listen(0, '127.0.0.1');
-  await once(stranger, 'listening');
-  const address = stranger.address();
+async function tryChange(program: Program, kind: ServiceKind, change: string): Promise<BadChangeResult> {
+  const portHolder = createServer().listen(0, '127.0.0.1');
+  await once(portHolder, 'listening');
+  const address = portHolder.address();
   const takenPort = typeof address === 'object' && address !== null ? address.port : 0;
-  const lines = kind.bad(takenPort)[change] ?? '';
+  const lines = kind.badChanges(takenPort)[change] ?? '';
   const upstreams = await Upstreams.start(2);
   let service: Service | undefined;
-  let renderer: Running | undefined;
+  let renderer: RunningProgram | undefined;
   try {
     service = await Service.start(kind, { a: upstreams.address(1) });
     renderer = await program.start(service, new Map([['/web/a', upstreams.address(1)]]));
     // The program is ready once it has made a good change.
     await renderer.put('/web/a', upstreams.address(2));
-    await until(service, (text) => text.includes(upstreams.address(2)));
+    await waitForContent(service, (text) => text.includes(upstreams.address(2)));
     await sleep(3_000);
 
     const { length } = renderer.output;
@@ -65,18 +65,18 @@ async function tryChange(program: Program, kind: ServiceKind, change: string): P
       failedSeconds: failures.length / REQUESTS_PER_SECOND,
       restarts,
       reported: ERROR.test(output.slice(length)),
-      ended: !running,
+      exited: !running,
     };
   } finally {
     await renderer?.remove();
     await service?.remove();
     await upstreams.remove();
-    stranger.close();
+    portHolder.close();
   }
 }
 
-async function until({ path }: Service, holds: (text: string) => boolean): Promise<void> {
-  for (const end = performance.now() + READY_LIMIT_MS; performance.now() < end; await sleep(50))
-    if (holds(await readFile(path, 'utf8'))) return;
+async function waitForContent({ path }: Service, condition: (text: string) => boolean): Promise<void> {
+  for (const deadline = performance.now() + READY_TIMEOUT_MS; performance.now() < deadline; await sleep(50))
+    if (condition(await readFile(path, 'utf8'))) return;
   throw new Error(`${path} doesn't change`);
 }

@@ -1,29 +1,29 @@
 import { Load } from '../../test/e2e/services/load.js';
 import { percentiles } from '../closed-loop.js';
-import { sleep } from '../wait.js';
-import type { Program, Running } from './programs.js';
+import { sleep } from '../timeout.js';
+import type { Program, RunningProgram } from './programs.js';
 import { Service, type ServiceKind } from './services.js';
-import { numberIn, SLOW, Upstreams } from './upstreams.js';
+import { SLOW, Upstreams, upstreamNumber } from './upstreams.js';
 
 /** Servers of the service at any time. Each change replaces the one that has been there longest. */
 const SERVERS = 4;
 const WARM_UP_CHANGES = 2;
 const SLOW_EVERY_MS = 2_000;
-const LOOK_EVERY_MS = 20;
-const START_LIMIT_MS = 60_000;
-const LAST_CHANGE_LIMIT_MS = 30_000;
+const POLL_MS = 20;
+const START_TIMEOUT_MS = 60_000;
+const LAST_CHANGE_TIMEOUT_MS = 30_000;
 
-export interface SliceBudget {
+export interface Pace {
   readonly changes: number;
   readonly everyMs: number;
   readonly requestsPerSecond: number;
 }
 
-export interface Outcome {
+export interface ReloadResult {
   readonly requests: number;
   readonly failures: readonly string[];
   readonly reloads: number;
-  /** The most worker processes at the same time. */
+  /** Peak number of worker processes. */
   readonly workers: number;
   /** From a change until a request reached the new server, or one that came later. */
   readonly p50Ms: number;
@@ -31,11 +31,7 @@ export interface Outcome {
 }
 
 /** Replaces servers one by one under load. */
-export async function changeServers(
-  program: Program,
-  kind: ServiceKind,
-  pace: SliceBudget,
-): Promise<Outcome> {
+export async function changeServers(program: Program, kind: ServiceKind, pace: Pace): Promise<ReloadResult> {
   const last = SERVERS + WARM_UP_CHANGES + pace.changes;
   const upstreams = await Upstreams.start(last);
   const key = (number: number): string => `/web/s${number % SERVERS}`;
@@ -43,7 +39,7 @@ export async function changeServers(
     Array.from({ length: SERVERS }, (_, at) => [key(at + 1), upstreams.address(at + 1)] as const),
   );
   let service: Service | undefined;
-  let renderer: Running | undefined;
+  let renderer: RunningProgram | undefined;
   try {
     const files = [...keys].map(([path, address]) => [path.slice('/web/'.length), address]);
     service = await Service.start(kind, Object.fromEntries(files));
@@ -55,37 +51,37 @@ export async function changeServers(
     await upstreams.remove();
   }
 
-  async function measure({ port, process }: Service, { put }: Running): Promise<Outcome> {
-    /** When each change was made; undefined once a request has reached it. */
-    const made = new Map<number, number>();
+  async function measure({ port, process }: Service, { put }: RunningProgram): Promise<ReloadResult> {
+    /** The time of each change that no request has reached yet. */
+    const pendingChanges = new Map<number, number>();
     const latencies: number[] = [];
-    const heard = (answer: string): void => {
+    const onResponse = (response: string): void => {
       const now = performance.now();
-      const number = numberIn(answer);
-      for (const [change, at] of made) {
+      const number = upstreamNumber(response);
+      for (const [change, at] of pendingChanges) {
         if (change > number) continue;
         latencies.push(now - at);
-        made.delete(change);
+        pendingChanges.delete(change);
       }
     };
     const change = async (number: number): Promise<void> => {
-      made.set(number, performance.now());
+      pendingChanges.set(number, performance.now());
       await put(key(number), upstreams.address(number));
     };
-    const arrival = async (limitMs: number): Promise<void> => {
-      for (const until = performance.now() + limitMs; made.size > 0; await sleep(LOOK_EVERY_MS))
-        if (performance.now() > until)
+    const waitForChanges = async (timeoutMs: number): Promise<void> => {
+      for (const deadline = performance.now() + timeoutMs; pendingChanges.size > 0; await sleep(POLL_MS))
+        if (performance.now() > deadline)
           throw new Error(`no request reached the new server:\n${renderer?.output.slice(-1_000)}`);
     };
 
-    const first = new Load(port, 20, heard);
+    const warmUp = new Load(port, 20, onResponse);
     try {
       for (let number = SERVERS + 1; number <= SERVERS + WARM_UP_CHANGES; number++) {
         await change(number);
-        await arrival(START_LIMIT_MS);
+        await waitForChanges(START_TIMEOUT_MS);
       }
     } finally {
-      await first.stop();
+      await warmUp.stop();
     }
     latencies.length = 0;
 
@@ -96,8 +92,8 @@ export async function changeServers(
       const now = process.children();
       for (const pid of now) seen.add(pid);
       workers = Math.max(workers, now.length);
-    }, LOOK_EVERY_MS);
-    const load = new Load(port, pace.requestsPerSecond, heard);
+    }, POLL_MS);
+    const load = new Load(port, pace.requestsPerSecond, onResponse);
     const slow = setInterval(() => load.send(SLOW.path, SLOW.ms * 2), SLOW_EVERY_MS);
     try {
       const start = performance.now();
@@ -105,7 +101,7 @@ export async function changeServers(
         await change(SERVERS + WARM_UP_CHANGES + count + 1);
         await sleep(Math.max(0, start + (count + 1) * pace.everyMs - performance.now()));
       }
-      await arrival(LAST_CHANGE_LIMIT_MS);
+      await waitForChanges(LAST_CHANGE_TIMEOUT_MS);
     } catch (error) {
       await load.stop();
       throw error;

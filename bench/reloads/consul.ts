@@ -1,10 +1,10 @@
 import { benchPeer } from '../../test/support/peers.js';
-import { makeDirectory, removeDirectory } from '../children.js';
+import { makeDirectory, removeDirectory } from '../cleanup.js';
 import { freePort } from '../servers.js';
-import { sleep } from '../wait.js';
+import { sleep } from '../timeout.js';
 import { ProcessGroup } from './process-group.js';
 
-const START_LIMIT_MS = 30_000;
+const START_TIMEOUT_MS = 30_000;
 
 /** A Consul server, for consul-template. */
 export class Consul {
@@ -27,7 +27,11 @@ export class Consul {
   static async start(): Promise<Consul> {
     const directory = await makeDirectory('consul');
     const consul = new Consul(directory, [await freePort(), await freePort(), await freePort()]);
-    for (const until = performance.now() + START_LIMIT_MS; performance.now() < until; await sleep(50)) {
+    for (
+      const deadline = performance.now() + START_TIMEOUT_MS;
+      performance.now() < deadline;
+      await sleep(50)
+    ) {
       try {
         await consul.put('bench', '');
         return consul;
@@ -41,8 +45,8 @@ export class Consul {
 
   async put(key: string, value: string): Promise<void> {
     const path = key.replace(/^\//, '');
-    const answer = await fetch(`http://${this.endpoint}/v1/kv/${path}`, { method: 'PUT', body: value });
-    if (!answer.ok || (await answer.text()).trim() !== 'true') throw new Error(`Consul refuses ${key}`);
+    const response = await fetch(`http://${this.endpoint}/v1/kv/${path}`, { method: 'PUT', body: value });
+    if (!response.ok || (await response.text()).trim() !== 'true') throw new Error(`Consul rejected ${key}`);
   }
 
   async remove(): Promise<void> {

@@ -1,13 +1,13 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { keepTrackOf } from '../children.js';
-import { within } from '../wait.js';
+import { trackChild } from '../cleanup.js';
+import { withTimeout } from '../timeout.js';
 
-const STOP_LIMIT_MS = 10_000;
+const STOP_TIMEOUT_MS = 10_000;
 const MAX_OUTPUT = 1 << 20;
 
-/** A program with all processes that it starts. They end with it. */
+/** A program with all processes that it starts. They are stopped together. */
 export class ProcessGroup {
   readonly #child: ChildProcess;
   readonly #name: string;
@@ -16,13 +16,13 @@ export class ProcessGroup {
   constructor(command: string, args: readonly string[], cwd: string) {
     this.#name = command;
     this.#child = spawn(command, args, { cwd, detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
-    keepTrackOf(this.#child, () => this.#signal('SIGKILL'));
-    const keep = (chunk: Buffer | Error): void => {
+    trackChild(this.#child, () => this.#signal('SIGKILL'));
+    const capture = (chunk: Buffer | Error): void => {
       this.#output = (this.#output + chunk.toString()).slice(-MAX_OUTPUT);
     };
-    this.#child.stdout?.on('data', keep);
-    this.#child.stderr?.on('data', keep);
-    this.#child.on('error', keep);
+    this.#child.stdout?.on('data', capture);
+    this.#child.stderr?.on('data', capture);
+    this.#child.on('error', capture);
   }
 
   get output(): string {
@@ -41,17 +41,17 @@ export class ProcessGroup {
       const text = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8');
       return text.split(' ').filter(Boolean).map(Number);
     } catch {
-      // It has ended.
+      // The process has exited.
       return [];
     }
   }
 
-  /** Ends the main process, then what is left of its group. */
+  /** Stops the main process, then kills the rest of its group. */
   async stop(): Promise<void> {
     if (this.running) {
       const exit = once(this.#child, 'exit');
       this.#child.kill('SIGTERM');
-      await within(STOP_LIMIT_MS, `the exit of ${this.#name}`, exit).catch(() => {});
+      await withTimeout(STOP_TIMEOUT_MS, `the exit of ${this.#name}`, exit).catch(() => {});
     }
     this.#signal('SIGKILL');
   }
@@ -62,7 +62,7 @@ export class ProcessGroup {
     try {
       process.kill(-pid, signal);
     } catch {
-      // Nothing is left of it.
+      // The group has no processes left.
     }
   }
 }

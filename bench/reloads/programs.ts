@@ -3,20 +3,20 @@ import { join } from 'node:path';
 import { benchPeer } from '../../test/support/peers.js';
 import { LoadClient } from '../grpc-load.js';
 import { PATHS, put } from '../messages.js';
-import { Server, versionOf } from '../servers.js';
+import { programVersion, Server } from '../servers.js';
 import { Consul } from './consul.js';
 import { ProcessGroup } from './process-group.js';
 import type { Service, Syntax } from './services.js';
 
 /** A program that renders the file of a service from keys, and reloads the service. */
 export interface Program {
-  /** With its version, unless it is confetd. */
+  /** Includes the version, except for confetd. */
   readonly name: string;
-  /** Starts it with a store of its own, which contains these keys. */
-  start(service: Service, keys: ReadonlyMap<string, string>): Promise<Running>;
+  /** Starts the program with a store of its own, which contains these keys. */
+  start(service: Service, keys: ReadonlyMap<string, string>): Promise<RunningProgram>;
 }
 
-export interface Running {
+export interface RunningProgram {
   readonly put: (key: string, value: string) => Promise<void>;
   readonly output: string;
   readonly running: boolean;
@@ -75,11 +75,11 @@ const confetd: Program = {
 };
 
 /** A renderer whose store is another process. */
-function runningWith(
+function withExternalStore(
   renderer: ProcessGroup,
-  putKey: Running['put'],
+  putKey: RunningProgram['put'],
   removeStore: () => Promise<void>,
-): Running {
+): RunningProgram {
   return {
     put: putKey,
     get output() {
@@ -95,7 +95,7 @@ function runningWith(
   };
 }
 
-/** With the commands of its quick start guide: the check of the new file, then a reload of the service. */
+/** confd, with the commands of its quick start guide: a check of the new file, then a reload of the service. */
 const confd = (name: string, run: (node: string) => [string, string[]]): Program => ({
   name,
   async start(service, keys) {
@@ -109,7 +109,7 @@ const confd = (name: string, run: (node: string) => [string, string[]]): Program
     const client = await fill(server.endpoint, keys);
     const [command, args] = run(`http://${server.endpoint}`);
     const renderer = new ProcessGroup(command, [...args, '--confdir', directory], directory);
-    return runningWith(
+    return withExternalStore(
       renderer,
       async (key, value) => void (await client.call(PATHS.put, put(key, value))),
       async () => {
@@ -120,7 +120,7 @@ const confd = (name: string, run: (node: string) => [string, string[]]): Program
   },
 });
 
-/** It has no check of its own. */
+/** consul-template, which has no check command. */
 const consulTemplate = (name: string, command: string, wait: string): Program => ({
   name,
   async start(service, keys) {
@@ -142,7 +142,7 @@ template {
 `,
     );
     const renderer = new ProcessGroup(command, ['-config', 'consul-template.hcl'], directory);
-    return runningWith(
+    return withExternalStore(
       renderer,
       (key, value) => consul.put(key, value),
       () => consul.remove(),
@@ -150,14 +150,16 @@ template {
   },
 });
 
-/** Where each of them is expected, in ~/.cache/confetd-peers. */
+/** The directory in ~/.cache/confetd-peers, the program, and a hint on how to install it. */
 const INSTALLED = {
   confd: ['confd-0.16', 'confd', 'its release 0.16.0 belongs there'],
   fork: ['confd-0.41', 'confd', 'release 0.41.1 of github.com/abtreece/confd belongs there'],
   consulTemplate: ['consul', 'consul-template', 'test/support/peers/consul.sh builds it'],
 } as const;
 
-/** confetd first. Throws if one isn't installed, because a table without it would say less. */
+/**
+ * The programs to compare, with confetd first. Throws if one isn't installed, rather than publish an incomplete table.
+ */
 export function programs(): readonly Program[] {
   const old = installed(INSTALLED.confd);
   const fork = installed(INSTALLED.fork);
@@ -170,15 +172,15 @@ export function programs(): readonly Program[] {
   ];
 }
 
-/** Waits for further changes, with the values of the example in its documentation. */
-export function waiting(): Program {
+/** consul-template with debouncing, using the values of the example in its documentation. */
+export function debouncedConsulTemplate(): Program {
   const { path, version } = installed(INSTALLED.consulTemplate);
   const wait = 'wait {\n    min = "2s"\n    max = "10s"\n  }';
   return consulTemplate(`consul-template ${version} with \`wait\``, path, wait);
 }
 
-function installed([directory, program, how]: readonly [string, string, string]) {
+function installed([directory, program, hint]: readonly [string, string, string]) {
   const path = benchPeer(directory, program);
-  if (path === undefined) throw new Error(`${program} isn't in ~/.cache/confetd-peers/${directory}: ${how}`);
-  return { path, version: versionOf(path) };
+  if (path === undefined) throw new Error(`${program} isn't in ~/.cache/confetd-peers/${directory}: ${hint}`);
+  return { path, version: programVersion(path) };
 }

@@ -1,26 +1,27 @@
-import type { Bench } from '../plan.js';
+import { messageOf } from '../../src/lib/errors.js';
 import { format } from '../report.js';
-import { versionOf } from '../servers.js';
-import { type BadOutcome, changeBadly } from './bad-changes.js';
-import { changeServers, type Outcome, type SliceBudget } from './changes.js';
-import { type Program, programs, waiting } from './programs.js';
+import type { Bench } from '../runner.js';
+import { programVersion } from '../servers.js';
+import { type BadChangeResult, tryBadChanges } from './bad-changes.js';
+import { changeServers, type Pace, type ReloadResult } from './changes.js';
+import { debouncedConsulTemplate, type Program, programs } from './programs.js';
 import { SERVICES, type ServiceKind } from './services.js';
 
-const FULL: SliceBudget = { changes: 100, everyMs: 600, requestsPerSecond: 500 };
-const QUICK: SliceBudget = { changes: 10, everyMs: 600, requestsPerSecond: 50 };
+const FULL: Pace = { changes: 100, everyMs: 600, requestsPerSecond: 500 };
+const QUICK: Pace = { changes: 10, everyMs: 600, requestsPerSecond: 50 };
 
 /** Replaces servers of HAProxy and nginx under load, with confetd, confd and consul-template. */
 export async function reloads(bench: Bench): Promise<void> {
-  const all = [...programs(), waiting()];
+  const all = [...programs(), debouncedConsulTemplate()];
   const pace = bench.quick ? QUICK : FULL;
   for (const kind of SERVICES) {
     const rows: string[][] = [];
     for (const program of all) {
-      const outcome = await tried(bench, program, kind, () => changeServers(program, kind, pace));
-      rows.push([program.name, ...(outcome === undefined ? ['not measured'] : cellsOf(outcome))]);
+      const result = await attempt(bench, program, kind, () => changeServers(program, kind, pace));
+      rows.push([program.name, ...(result === undefined ? ['not measured'] : formatReloadResult(result))]);
     }
     const header = [
-      `${kind.name} ${versionOf(kind.program, '-v')}, ${pace.changes} changes`,
+      `${kind.name} ${programVersion(kind.program, '-v')}, ${pace.changes} changes`,
       'failed requests',
       'reloads',
       'worker processes at once',
@@ -36,19 +37,19 @@ export async function badChanges(bench: Bench): Promise<void> {
   const all = programs();
   const rows: string[][] = [];
   for (const kind of SERVICES) {
-    const outcomes: (readonly BadOutcome[] | undefined)[] = [];
+    const resultsByProgram: (readonly BadChangeResult[] | undefined)[] = [];
     for (const program of all)
-      outcomes.push(await tried(bench, program, kind, () => changeBadly(program, kind)));
-    for (const [at, change] of Object.keys(kind.bad(0)).entries())
+      resultsByProgram.push(await attempt(bench, program, kind, () => tryBadChanges(program, kind)));
+    for (const [at, change] of Object.keys(kind.badChanges(0)).entries())
       rows.push([
-        `${kind.name} ${versionOf(kind.program, '-v')}: ${change}`,
-        ...outcomes.map((one) => textOf(one?.[at])),
+        `${kind.name} ${programVersion(kind.program, '-v')}: ${change}`,
+        ...resultsByProgram.map((results) => formatBadChangeResult(results?.[at])),
       ]);
   }
   bench.report.addTable({ header: ['', ...all.map(({ name }) => name)], rows });
 }
 
-async function tried<T>(
+async function attempt<T>(
   bench: Bench,
   program: Program,
   kind: ServiceKind,
@@ -58,12 +59,12 @@ async function tried<T>(
   try {
     return await run();
   } catch (error) {
-    bench.report.failed(kind.name, program.name, error instanceof Error ? error.message : String(error));
+    bench.report.failed(kind.name, program.name, messageOf(error));
     return undefined;
   }
 }
 
-function cellsOf({ requests, failures, reloads, workers, p50Ms, p99Ms }: Outcome): string[] {
+function formatReloadResult({ requests, failures, reloads, workers, p50Ms, p99Ms }: ReloadResult): string[] {
   const kinds = new Map<string, number>();
   for (const failure of failures) {
     const kind = failure.replace(/ 127\.0\.0\.1.*|\s+$/g, '') || 'no response';
@@ -74,15 +75,15 @@ function cellsOf({ requests, failures, reloads, workers, p50Ms, p99Ms }: Outcome
   return [failed, String(reloads), String(workers), `${format(p50Ms)} ms`, `${format(p99Ms)} ms`];
 }
 
-/** Names only what is wrong. */
-function textOf(outcome: BadOutcome | undefined): string {
-  if (outcome === undefined) return 'not measured';
-  const { failedSeconds, restarts, reported, ended } = outcome;
-  const troubles = [
-    ...(failedSeconds > 0 ? [`refuses requests for ${failedSeconds.toFixed(1)} s`] : []),
+/** Lists only the problems, in bold. */
+function formatBadChangeResult(result: BadChangeResult | undefined): string {
+  if (result === undefined) return 'not measured';
+  const { failedSeconds, restarts, reported, exited } = result;
+  const problems = [
+    ...(failedSeconds > 0 ? [`requests fail for ${failedSeconds.toFixed(1)} s`] : []),
     ...(restarts ? [] : ['can’t start again']),
     ...(reported ? [] : ['no error logged']),
-    ...(ended ? ['the program ends'] : []),
+    ...(exited ? ['the program exits'] : []),
   ];
-  return troubles.length > 0 ? `**${troubles.join('; ')}**` : 'not affected, error logged';
+  return problems.length > 0 ? `**${problems.join('; ')}**` : 'not affected, error logged';
 }

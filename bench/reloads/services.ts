@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { peer } from '../../test/support/peers.js';
-import { makeDirectory, removeDirectory } from '../children.js';
+import { makeDirectory, removeDirectory } from '../cleanup.js';
 import { freePort } from '../servers.js';
 import { ProcessGroup } from './process-group.js';
 
@@ -21,11 +21,11 @@ export interface ServiceKind {
   readonly args: readonly string[];
   /** Checks FILE. */
   readonly check: string;
-  /** What `systemctl reload` runs with Debian's unit. */
+  /** The command that `systemctl reload` runs with Debian's unit. */
   readonly reload: string;
   text(port: number, syntax: Syntax): string;
   /** Lines for `more` that the service can't run with. */
-  bad(takenPort: number): Readonly<Record<string, string>>;
+  badChanges(takenPort: number): Readonly<Record<string, string>>;
 }
 
 const haproxy: ServiceKind = {
@@ -49,7 +49,7 @@ backend web
 ${servers('    server NAME ADDRESS')}
 ${more}
 `,
-  bad: (takenPort) => ({
+  badChanges: (takenPort) => ({
     'a syntax error': '    nonsense',
     'a missing file': '    errorfile 503 missing.http',
     'a taken port': `frontend g\n    bind 127.0.0.1:${takenPort}`,
@@ -80,7 +80,7 @@ ${servers('    server ADDRESS;')}
 ${more}
 }
 `,
-  bad: (takenPort) => ({
+  badChanges: (takenPort) => ({
     'a syntax error': 'nonsense;',
     'a missing file': 'include missing.conf;',
     'a taken port': `server { listen 127.0.0.1:${takenPort}; }`,
@@ -103,7 +103,7 @@ export class Service {
     this.#process = this.#run();
   }
 
-  /** Starts it with a file that contains these servers, by name. */
+  /** Starts the service with a file that contains these servers, by name. */
   static async start(kind: ServiceKind, servers: Readonly<Record<string, string>>): Promise<Service> {
     const directory = await makeDirectory(kind.program.replace(/.*\//, ''));
     const port = await freePort();
@@ -126,7 +126,7 @@ export class Service {
     return this.#process;
   }
 
-  /** As after a reboot: it starts with the file that is there. */
+  /** Restarts the service with the file on disk, as a reboot would. */
   async restart(): Promise<void> {
     await this.#process.stop();
     this.#process = this.#run();

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { peer } from '../../test/support/peers.js';
-import { makeDirectory, removeDirectory } from '../children.js';
+import { makeDirectory, removeDirectory } from '../cleanup.js';
 import { freePort } from '../servers.js';
 import { ProcessGroup } from './process-group.js';
 
@@ -20,7 +20,7 @@ export class Upstreams {
     this.#process = new ProcessGroup(peer('haproxy') ?? 'haproxy', ['-f', 'upstreams.cfg'], directory);
   }
 
-  /** At most 250. */
+  /** Starts `count` servers, at most 250. */
   static async start(count: number): Promise<Upstreams> {
     const directory = await makeDirectory('upstreams');
     const port = await freePort();
@@ -51,6 +51,6 @@ frontend f
 }
 
 /** The number of the server that has sent this response. */
-export function numberIn(answer: string): number {
-  return Number(/127\.0\.1\.(\d+)$/.exec(answer)?.[1] ?? 0);
+export function upstreamNumber(response: string): number {
+  return Number(/127\.0\.1\.(\d+)$/.exec(response)?.[1] ?? 0);
 }

@@ -3,27 +3,27 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { peer } from '../../test/support/peers.js';
-import type { Bench } from '../plan.js';
 import { below, type Figure, median } from '../report.js';
-import { type Kind, root, Server } from '../servers.js';
+import type { Bench } from '../runner.js';
+import { root, Server, type ServerKind } from '../servers.js';
 
 const runProgram = promisify(execFile);
 
-const LIMIT_MS = 30_000;
+const TIMEOUT_MS = 30_000;
 const NAME = 'put from the command line';
-const TIME: Figure = { name: NAME, unit: 'ms', better: 'lower', mark: below(100, 'ms'), isMain: true };
+const TIME: Figure = { name: NAME, unit: 'ms', better: 'lower', target: below(100, 'ms'), isMain: true };
 const CPU_TIME: Figure = { name: `${NAME}: processor time`, unit: 'ms', better: 'lower' };
 
 /** The command-line client of each server, which puts a key: a process that starts, connects, writes and exits. */
 export async function command(bench: Bench): Promise<void> {
-  const run = async ({ endpoint }: Server, kind: Kind): Promise<void> => {
-    const [program, ...args] = clientOf(kind);
+  const run = async ({ endpoint }: Server, kind: ServerKind): Promise<void> => {
+    const [program, ...args] = clientCommand(kind);
     const times: number[] = [];
     const cpuBefore = childrenCpuMs();
     for (let count = bench.quick ? 1 : 10; count > 0; count--) {
       const began = performance.now();
       await runProgram(program, [...args, '--endpoints', endpoint, 'put', 'key', 'value'], {
-        timeout: LIMIT_MS,
+        timeout: TIMEOUT_MS,
         env: { ...process.env, ETCDCTL_API: '3' },
       });
       times.push(performance.now() - began);
@@ -34,12 +34,12 @@ export async function command(bench: Bench): Promise<void> {
   await bench.paired(bench.kinds, (kind) => Server.start(kind), [{ figure: TIME, run }]);
 }
 
-function clientOf(kind: Kind): [string, ...string[]] {
+function clientCommand(kind: ServerKind): [string, ...string[]] {
   if (kind === 'etcd') return [peer('etcdctl') ?? 'etcdctl'];
   return [process.execPath, join(root, 'bin/confetctl.cjs')];
 }
 
-/** Processor time of all child processes that have ended, in milliseconds. */
+/** Processor time of all child processes that have exited, in milliseconds. */
 function childrenCpuMs(): number {
   const stat = readFileSync('/proc/self/stat', 'utf8');
   // After the name, which may contain spaces: cutime and cstime are the 14th and 15th field, in ticks of 10 ms.

@@ -1,8 +1,8 @@
 import { LoadClient } from '../grpc-load.js';
 import { compareAndPut, PATHS, put, range } from '../messages.js';
-import type { Bench } from '../plan.js';
 import { atLeast, type Figure } from '../report.js';
-import { type Kind, Server } from '../servers.js';
+import type { Bench } from '../runner.js';
+import { Server, type ServerKind } from '../servers.js';
 
 export const VALUE = Buffer.alloc(256, 'v');
 const KEYS = 10_000;
@@ -12,7 +12,7 @@ export function key(sequence: number): string {
 }
 
 /** A put of one of these keys. */
-export function putOf(sequence: number): Uint8Array {
+export function putMessage(sequence: number): Uint8Array {
   return put(key(sequence), VALUE);
 }
 
@@ -21,11 +21,11 @@ interface Scenario {
   readonly path: string;
   readonly clients: number;
   readonly message: (sequence: number) => Uint8Array;
-  readonly answerBytes?: number;
+  readonly responseBytes?: number;
 }
 
 function perSecond(name: string, ratio: number): Figure {
-  return { name, unit: '1/s', better: 'higher', mark: atLeast(ratio), isMain: true };
+  return { name, unit: '1/s', better: 'higher', target: atLeast(ratio), isMain: true };
 }
 
 const SCENARIOS: readonly Scenario[] = [
@@ -39,21 +39,21 @@ const SCENARIOS: readonly Scenario[] = [
     figure: perSecond(`puts, ${clients.toLocaleString('en')} client${clients === 1 ? '' : 's'}`, ratio),
     path: PATHS.put,
     clients,
-    message: putOf,
+    message: putMessage,
   })),
   ...[false, true].map((serializable) => ({
     figure: perSecond(`${serializable ? 'serializable' : 'linearizable'} ranges, 100 clients`, 2.5),
     path: PATHS.range,
     clients: 100,
     message: (sequence: number) => range(key(sequence), serializable),
-    answerBytes: VALUE.length,
+    responseBytes: VALUE.length,
   })),
   {
     figure: perSecond('txns, 100 clients', 1.8),
     path: PATHS.txn,
     clients: 100,
     message: (sequence) => compareAndPut(key(sequence), VALUE),
-    answerBytes: VALUE.length,
+    responseBytes: VALUE.length,
   },
 ];
 
@@ -61,16 +61,16 @@ const SCENARIOS: readonly Scenario[] = [
 export async function kv(bench: Bench): Promise<void> {
   const measurements = SCENARIOS.map((scenario) => ({
     figure: scenario.figure,
-    run: async ({ endpoint }: Server, kind: Kind) => {
+    run: async ({ endpoint }: Server, kind: ServerKind) => {
       const client = await LoadClient.connect(endpoint, Math.ceil(scenario.clients / 10));
       await bench.rate(scenario.figure, kind, { ...scenario, client });
     },
   }));
-  const start = async (kind: Kind): Promise<Server> => {
+  const start = async (kind: ServerKind): Promise<Server> => {
     const server = await Server.start(kind);
     const client = await LoadClient.connect(server.endpoint, 10);
     await client.loadAll(Array.from({ length: KEYS }, (_, index) => [key(index), VALUE] as const));
-    await bench.warmUp({ client, clients: 100, path: PATHS.put, message: putOf });
+    await bench.warmUp({ client, clients: 100, path: PATHS.put, message: putMessage });
     return server;
   };
   await bench.paired(bench.kinds, start, measurements);

@@ -2,14 +2,14 @@ import { connect, type Socket } from 'node:net';
 import { closedLoop } from '../closed-loop.js';
 import { LoadClient } from '../grpc-load.js';
 import { PATHS, put } from '../messages.js';
-import type { Bench } from '../plan.js';
 import { atMost, below } from '../report.js';
+import type { Bench } from '../runner.js';
 import { Server } from '../servers.js';
-import { sleep, within } from '../wait.js';
+import { sleep, withTimeout } from '../timeout.js';
 
 /** Connections that are opened at the same time. */
-const WIDTH = 100;
-const LIMIT_MS = 60_000;
+const CONNECT_BATCH = 100;
+const TIMEOUT_MS = 60_000;
 
 /**
  * Clients that wait for a change through etcd's v2 API: what each of them costs, and what they cost a put that concerns
@@ -47,17 +47,17 @@ async function run({ report, quick }: Bench, clients: number): Promise<void> {
     await measure();
     const alone = await measure();
     const before = server.anonymousBytes();
-    await within(LIMIT_MS, `${clients} waiting clients`, waitAll(server.endpoint, clients, sockets));
+    await withTimeout(TIMEOUT_MS, `${clients} waiting clients`, waitAll(server.endpoint, clients, sockets));
     const together = await measure();
     await sleep(1_000);
     const name = (what: string) => `${clients.toLocaleString('en')} waiting v2 clients: ${what}`;
     report.add(
-      { name: name('memory of each'), unit: 'KB', better: 'lower', mark: below(20, 'KB') },
+      { name: name('memory of each'), unit: 'KB', better: 'lower', target: below(20, 'KB') },
       'confetd',
       (server.anonymousBytes() - before) / clients / 1_000,
     );
     report.add(
-      { name: name('processor time of a put'), unit: '×', better: 'lower', mark: atMost(1.05, '×') },
+      { name: name('processor time of a put'), unit: '×', better: 'lower', target: atMost(1.05, '×') },
       'confetd',
       together / alone,
     );
@@ -84,8 +84,10 @@ async function waitAll(endpoint: string, clients: number, sockets: Socket[]): Pr
         `GET /v2/keys/waited/${index}?wait=true HTTP/1.1\r\nHost: ${endpoint}\r\nAccept: */*\r\n\r\n`,
       );
     });
-  for (let next = 0; next < clients; next += WIDTH) {
-    const batch = Array.from({ length: Math.min(WIDTH, clients - next) }, (_, index) => open(next + index));
+  for (let next = 0; next < clients; next += CONNECT_BATCH) {
+    const batch = Array.from({ length: Math.min(CONNECT_BATCH, clients - next) }, (_, index) =>
+      open(next + index),
+    );
     await Promise.all(batch);
   }
 }

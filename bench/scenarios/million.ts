@@ -2,14 +2,14 @@ import * as rpc from '../../src/proto/generated/etcd_rpc.js';
 import { closedLoop } from '../closed-loop.js';
 import { LoadClient } from '../grpc-load.js';
 import { countAll, PATHS, put } from '../messages.js';
-import type { Bench } from '../plan.js';
-import { below, betterThanPeer, type Figure, median } from '../report.js';
+import { below, betterThanEtcd, type Figure, median } from '../report.js';
+import type { Bench } from '../runner.js';
 import { Server } from '../servers.js';
-import { sleep, within } from '../wait.js';
+import { sleep, withTimeout } from '../timeout.js';
 
 const VALUE = Buffer.alloc(256, 'm');
-const LOAD_LIMIT_MS = 300_000;
-const COUNT_LIMIT_MS = 60_000;
+const LOAD_TIMEOUT_MS = 300_000;
+const COUNT_TIMEOUT_MS = 60_000;
 const MiB = 2 ** 20;
 
 function key(sequence: number): string {
@@ -31,13 +31,13 @@ export async function million(bench: Bench): Promise<void> {
     name: named(what),
     unit: 'MiB',
     better: 'lower',
-    mark: betterThanPeer(),
+    target: betterThanEtcd(),
   });
   const start = (what: string): Figure => ({
     name: named(what),
     unit: 'ms',
     better: 'lower',
-    mark: below(1000, 'ms'),
+    target: below(1000, 'ms'),
   });
   const figures: Figures = {
     loading: { name: named('loaded, 100 a txn'), unit: '1/s', better: 'higher' },
@@ -75,7 +75,7 @@ async function run(bench: Bench, kind: Server['kind'], keys: number, figures: Fi
     await sleep(bench.quick ? 500 : 5000);
     report.add(figures.memoryAfterStart, kind, server.anonymousBytes() / MiB);
 
-    await writeHard(server, keys, bench.quick ? 500 : 8000);
+    await killDuringWrites(server, keys, bench.quick ? 500 : 8000);
     await server.stop('SIGKILL');
     report.add(figures.afterCrash, kind, await server.run());
     await expectKeys(server, keys);
@@ -89,7 +89,7 @@ async function load(server: Server, keys: number): Promise<number> {
   const client = await LoadClient.connect(server.endpoint, 4);
   try {
     const began = performance.now();
-    await within(LOAD_LIMIT_MS, `${keys} keys`, client.loadAll(pairs(keys)));
+    await withTimeout(LOAD_TIMEOUT_MS, `${keys} keys`, client.loadAll(pairs(keys)));
     const seconds = (performance.now() - began) / 1000;
     await expectKeys(server, keys);
     return seconds;
@@ -99,7 +99,7 @@ async function load(server: Server, keys: number): Promise<number> {
 }
 
 /** Puts to the same keys until the server is killed in the middle of them. */
-async function writeHard(server: Server, keys: number, ms: number): Promise<void> {
+async function killDuringWrites(server: Server, keys: number, ms: number): Promise<void> {
   const client = await LoadClient.connect(server.endpoint, 10);
   const message = (sequence: number) => put(key((sequence * 7919) % keys), VALUE);
   const load = { client, clients: 100, path: PATHS.put, message };
@@ -117,8 +117,12 @@ async function writeHard(server: Server, keys: number, ms: number): Promise<void
 async function expectKeys(server: Server, keys: number): Promise<void> {
   const client = await LoadClient.connect(server.endpoint);
   try {
-    const answer = await within(COUNT_LIMIT_MS, 'counting all keys', client.call(PATHS.range, countAll()));
-    const { count } = rpc.RangeResponse.decode(answer);
+    const response = await withTimeout(
+      COUNT_TIMEOUT_MS,
+      'counting all keys',
+      client.call(PATHS.range, countAll()),
+    );
+    const { count } = rpc.RangeResponse.decode(response);
     if (count !== keys) throw new Error(`${server.kind} has ${count} keys, not ${keys}`);
   } finally {
     client.close();

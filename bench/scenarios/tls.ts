@@ -1,18 +1,18 @@
 import { join } from 'node:path';
 import { addHosts } from '../../src/cli/confetctl/certificates/directory.js';
-import { makeDirectory, removeDirectory } from '../children.js';
+import { makeDirectory, removeDirectory } from '../cleanup.js';
 import { LoadClient } from '../grpc-load.js';
 import { PATHS } from '../messages.js';
-import type { Bench } from '../plan.js';
 import type { Figure } from '../report.js';
-import { freePort, type Kind, Server } from '../servers.js';
-import { putOf } from './kv.js';
+import type { Bench } from '../runner.js';
+import { freePort, Server, type ServerKind } from '../servers.js';
+import { putMessage } from './kv.js';
 
 /** Puts with and without TLS to the same server: what TLS costs confetd and etcd. */
 export async function tls(bench: Bench): Promise<void> {
   const directory = await makeDirectory('certs');
   const securePorts = { confetd: await freePort(), etcd: await freePort() };
-  const start = async (kind: Kind): Promise<Server> => {
+  const start = async (kind: ServerKind): Promise<Server> => {
     const server: Server = await Server.prepare(kind, () => [
       `--listen-client-urls=http://${server.endpoint},https://127.0.0.1:${securePorts[kind]}`,
       `--cert-file=${join(directory, 'bench/server.crt')}`,
@@ -23,18 +23,18 @@ export async function tls(bench: Bench): Promise<void> {
     return server;
   };
   const measurements = [1, 100].flatMap((clients) =>
-    ['plain', 'TLS'].map((how) => {
-      const name = `puts, ${clients} client${clients === 1 ? '' : 's'}, ${how}`;
+    ['plain', 'TLS'].map((transport) => {
+      const name = `puts, ${clients} client${clients === 1 ? '' : 's'}, ${transport}`;
       const figure: Figure = { name, unit: '1/s', better: 'higher' };
-      const run = async (server: Server, kind: Kind): Promise<void> => {
-        const endpoint = how === 'TLS' ? `https://127.0.0.1:${securePorts[kind]}` : server.endpoint;
+      const run = async (server: Server, kind: ServerKind): Promise<void> => {
+        const endpoint = transport === 'TLS' ? `https://127.0.0.1:${securePorts[kind]}` : server.endpoint;
         const client = await LoadClient.connect(endpoint, Math.ceil(clients / 10));
         const cpuMs = server.cpuMs();
         const { calls } = await bench.rate(figure, kind, {
           client,
           clients,
           path: PATHS.put,
-          message: putOf,
+          message: putMessage,
         });
         // Unlike the rate, this hardly depends on what else the machine does.
         const cpu = { name: `${name}: processor time`, unit: 'µs', better: 'lower' } as const;

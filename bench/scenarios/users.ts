@@ -3,8 +3,8 @@ import { AuthService } from '../../src/proto/generated/etcd_rpc.js';
 import { closedLoop } from '../closed-loop.js';
 import { LoadClient } from '../grpc-load.js';
 import { PATHS, put } from '../messages.js';
-import type { Bench } from '../plan.js';
 import { atLeast, atMost, median } from '../report.js';
+import type { Bench } from '../runner.js';
 import { Server } from '../servers.js';
 
 const VALUE = Buffer.alloc(256, 'v');
@@ -14,7 +14,7 @@ const PAIRS = 11;
 /** Time between two log-ins with a wrong password, in milliseconds. */
 const ATTACK_EVERY_MS = 5;
 
-/** What authentication costs puts, and what wrong passwords cost them. */
+/** Measures the overhead of authentication for puts, and their throughput during a password-guessing attack. */
 export function users(bench: Bench): Promise<void> {
   return bench.interleaved('users', async (kind) => {
     const server = await Server.start(kind);
@@ -33,13 +33,13 @@ async function measure(bench: Bench, server: Server, clients: number): Promise<v
   const cpu = { open: 0, authorized: 0 };
   const ratios: number[] = [];
   for (let pair = 0; pair <= PAIRS; pair++) {
-    const turns = pair % 2 === 0 ? (['open', 'authorized'] as const) : (['authorized', 'open'] as const);
-    for (const turn of turns) {
-      const token = turn === 'open' ? undefined : await enable(server);
+    const modes = pair % 2 === 0 ? (['open', 'authorized'] as const) : (['authorized', 'open'] as const);
+    for (const mode of modes) {
+      const token = mode === 'open' ? undefined : await enable(server);
       const before = server.cpuMs();
       const { calls } = await puts(server, clients, windowMs, token);
-      cpu[turn] = (server.cpuMs() - before) / calls;
-      if (turn === 'authorized') await disable(server);
+      cpu[mode] = (server.cpuMs() - before) / calls;
+      if (mode === 'authorized') await disable(server);
     }
     // The first pair warms the server up.
     if (pair > 0) ratios.push(cpu.authorized / cpu.open);
@@ -49,21 +49,25 @@ async function measure(bench: Bench, server: Server, clients: number): Promise<v
     unit: '× open',
     better: 'lower',
   } as const;
-  bench.report.add({ ...cost, mark: atMost(1.05, '×') }, server.kind, median(ratios));
+  bench.report.add({ ...cost, target: atMost(1.05, '×') }, server.kind, median(ratios));
   // etcd's puts time out during the attack, and so does whatever follows it.
   if (server.kind === 'etcd') return;
 
   const token = await enable(server);
   const shares: number[] = [];
   for (let pair = 0; pair < PAIRS; pair++) {
-    const calm = await puts(server, clients, windowMs, token);
+    const baseline = await puts(server, clients, windowMs, token);
     const attacked = await duringAttack(server, () => puts(server, clients, windowMs, token));
-    shares.push(attacked.perSecond / calm.perSecond);
-    // Passwords that still wait for their check would slow down the next calm measurement.
+    shares.push(attacked.perSecond / baseline.perSecond);
+    // Passwords that still wait for their check would slow down the next baseline measurement.
     await puts(server, clients, windowMs, token);
   }
-  const left = { name: `puts during wrong log-ins, ${count}`, unit: '× without', better: 'higher' } as const;
-  bench.report.add({ ...left, mark: atLeast(0.9) }, server.kind, median(shares));
+  const throughput = {
+    name: `puts during wrong log-ins, ${count}`,
+    unit: '× without',
+    better: 'higher',
+  } as const;
+  bench.report.add({ ...throughput, target: atLeast(0.9) }, server.kind, median(shares));
   await disable(server);
 }
 
@@ -92,7 +96,7 @@ async function puts(server: Server, clients: number, measureMs: number, token: s
 
 function tryPassword(attacker: LoadClient, password: string): void {
   const { path, requestSerialize } = AuthService.authenticate;
-  // The refusal is what is expected.
+  // The call is expected to be denied.
   attacker.start(path, requestSerialize({ name: 'bench', password }), () => {});
 }
 

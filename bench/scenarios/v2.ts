@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { etcdWithV2 } from '../../test/support/peers.js';
-import type { Bench } from '../plan.js';
 import { atLeast, type Figure } from '../report.js';
-import { Server, versionOf } from '../servers.js';
+import type { Bench } from '../runner.js';
+import { programVersion, Server } from '../servers.js';
 import { key, VALUE } from './kv.js';
 
 const CLIENTS = 100;
@@ -37,15 +37,21 @@ export async function v2(bench: Bench): Promise<void> {
   const etcd = bench.kinds.includes('etcd') ? etcdWithV2() : undefined;
   const measurements = (['puts', 'gets'] as const).map((what) => {
     const name = `v2 ${what}, ${CLIENTS} clients`;
-    const figure: Figure = { name, unit: '1/s', better: 'higher', mark: atLeast(1), isMain: true };
+    const figure: Figure = { name, unit: '1/s', better: 'higher', target: atLeast(1), isMain: true };
     const run = async ({ endpoint }: Server, kind: string): Promise<void> => {
       const client = await HttpClients.connect(endpoint, CLIENTS);
-      const load = { client, clients: CLIENTS, path: '', message: REQUESTS[what], answerBytes: VALUE.length };
+      const load = {
+        client,
+        clients: CLIENTS,
+        path: '',
+        message: REQUESTS[what],
+        responseBytes: VALUE.length,
+      };
       await bench.rate(figure, kind, load);
     };
     return { figure, run };
   });
-  const kinds = ['confetd', ...(etcd === undefined ? [] : [`etcd ${versionOf(etcd)}`])];
+  const kinds = ['confetd', ...(etcd === undefined ? [] : [`etcd ${programVersion(etcd)}`])];
   const start = async (kind: string): Promise<Server> => {
     const server = await (kind === 'confetd'
       ? Server.start('confetd')
@@ -80,15 +86,15 @@ class HttpClients {
   start(_: string, message: Uint8Array, done: (error: Error | undefined, bytes: number) => void): void {
     const socket = this.#idle.pop();
     if (socket === undefined) throw new Error('no connection is idle');
-    let answer = '';
+    let response = '';
     const read = (chunk: Buffer): void => {
-      answer += chunk.toString('latin1');
+      response += chunk.toString('latin1');
       // The body is a line with a JSON object.
-      if (!answer.endsWith('}\n')) return;
+      if (!response.endsWith('}\n')) return;
       socket.off('data', read);
       this.#idle.push(socket);
-      const isGood = answer.startsWith('HTTP/1.1 20');
-      done(isGood ? undefined : new Error(answer.slice(0, 500)), answer.length);
+      const isOk = response.startsWith('HTTP/1.1 20');
+      done(isOk ? undefined : new Error(response.slice(0, 500)), response.length);
     };
     socket.on('data', read).write(message);
   }

@@ -1,8 +1,8 @@
 import { percentiles } from '../../closed-loop.js';
 import { PATHS, put } from '../../messages.js';
-import type { Bench } from '../../plan.js';
 import { below, type Figure } from '../../report.js';
-import { sleep } from '../../wait.js';
+import type { Bench } from '../../runner.js';
+import { sleep } from '../../timeout.js';
 import { Daemon } from './daemon.js';
 import { renderers } from './process.js';
 
@@ -15,10 +15,10 @@ const TEMPLATE = `upstream web {
 const SAMPLE = { name: 'upstream.conf', keys: ['/services'], template: TEMPLATE, engine: 'tmpl' } as const;
 const INSTANCES = 20;
 
-function figure(what: string, more?: Pick<Figure, 'mark' | 'isMain'>): Figure {
+function figure(what: string, more?: Pick<Figure, 'target' | 'isMain'>): Figure {
   return { name: `key change to file swapped: ${what}`, unit: 'ms', better: 'lower', ...more };
 }
-const MEDIAN = figure('median', { mark: below(1, 'ms'), isMain: true });
+const MEDIAN = figure('median', { target: below(1, 'ms'), isMain: true });
 
 /**
  * Changes one key and waits for a file with 20 servers. There are no commands, because their duration depends on the
@@ -28,26 +28,26 @@ export async function change(bench: Bench): Promise<void> {
   let sequence = 0;
   const run = async ({ client, destinations }: Daemon, program: string): Promise<void> => {
     const fromCall: number[] = [];
-    const fromAnswer: number[] = [];
+    const fromResponse: number[] = [];
     for (let count = bench.quick ? 20 : 100; count > 0; count--) {
       const value = `10.1.0.1:${++sequence}`;
       const called = performance.now();
-      const [swapped, answered] = await Promise.all([
-        destinations.holds(SAMPLE.name, `${value};`),
+      const [swapped, responded] = await Promise.all([
+        destinations.waitFor(SAMPLE.name, `${value};`),
         client
           .call(PATHS.put, put(`/services/web/${sequence % INSTANCES}`, value))
           .then(() => performance.now()),
       ]);
       await sleep(2);
       fromCall.push(swapped - called);
-      fromAnswer.push(swapped - answered);
+      fromResponse.push(swapped - responded);
     }
-    const whole = percentiles(fromCall);
-    const rest = percentiles(fromAnswer);
-    bench.report.add(MEDIAN, program, whole.p50Ms);
-    bench.report.add(figure('p99'), program, whole.p99Ms);
-    bench.report.add(figure('median, from the put’s answer'), program, rest.p50Ms);
-    bench.report.add(figure('p99, from the put’s answer'), program, rest.p99Ms);
+    const total = percentiles(fromCall);
+    const afterResponse = percentiles(fromResponse);
+    bench.report.add(MEDIAN, program, total.p50Ms);
+    bench.report.add(figure('p99'), program, total.p99Ms);
+    bench.report.add(figure('median, from the put’s response'), program, afterResponse.p50Ms);
+    bench.report.add(figure('p99, from the put’s response'), program, afterResponse.p99Ms);
   };
   const programs = renderers(bench);
   const start = async (program: string): Promise<Daemon> => {
@@ -55,7 +55,7 @@ export async function change(bench: Bench): Promise<void> {
     const { client, destinations } = daemon;
     for (let index = 0; index < INSTANCES; index++)
       await client.call(PATHS.put, put(`/services/web/${index}`, `10.0.0.${index}:80`));
-    await destinations.holds(SAMPLE.name, `10.0.0.${INSTANCES - 1}:80`);
+    await destinations.waitFor(SAMPLE.name, `10.0.0.${INSTANCES - 1}:80`);
     return daemon;
   };
   await bench.paired([...programs.keys()], start, [{ figure: MEDIAN, run }]);

@@ -1,13 +1,13 @@
+import { type FSWatcher, readFileSync, watch } from 'node:fs';
 import { join } from 'node:path';
 import { RenderStatusResponse } from '../../../src/proto/generated/render.js';
-import { makeDirectory, removeDirectory } from '../../children.js';
+import { makeDirectory, removeDirectory } from '../../cleanup.js';
 import { LoadClient } from '../../grpc-load.js';
 import { PATHS } from '../../messages.js';
 import { ProcessGroup } from '../../reloads/process-group.js';
 import { Server } from '../../servers.js';
-import { within } from '../../wait.js';
+import { withTimeout } from '../../timeout.js';
 import { type Sample, writeConfdir } from './confdir.js';
-import { Destinations } from './destination.js';
 
 /** A daemon that renders samples, with what is needed to observe it. */
 export class Daemon {
@@ -43,8 +43,10 @@ export class Daemon {
 
   /** Number of confetd's renders since its start, by destination. */
   async renders(): Promise<Map<string, number>> {
-    const answer = this.client.call(PATHS.renderStatus, Buffer.alloc(0));
-    const { resources } = RenderStatusResponse.decode(await within(10_000, 'the renderer’s status', answer));
+    const response = this.client.call(PATHS.renderStatus, Buffer.alloc(0));
+    const { resources } = RenderStatusResponse.decode(
+      await withTimeout(10_000, 'the renderer’s status', response),
+    );
     return new Map(resources.map(({ dest, renders }) => [dest, renders]));
   }
 
@@ -63,5 +65,57 @@ export async function withDaemon(
     await use(daemon);
   } finally {
     await daemon.remove();
+  }
+}
+
+interface Waiter {
+  readonly name: string;
+  readonly text: string;
+  readonly resolve: (at: number) => void;
+}
+
+/** Detects replaced files through the kernel's notification of the rename. */
+class Destinations {
+  readonly #directory: string;
+  readonly #watcher: FSWatcher;
+  #waiters: Waiter[] = [];
+
+  constructor(directory: string) {
+    this.#directory = directory;
+    this.#watcher = watch(directory, (_, name) => this.#check(performance.now(), name));
+  }
+
+  /**
+   * Resolves with the time at which `name` was replaced by a file that contains `text`, or with the current time if it
+   * already contains it.
+   */
+  waitFor(name: string, text: string, timeoutMs = 20_000): Promise<number> {
+    const seen = new Promise<number>((resolve) => {
+      this.#waiters.push({ name, text, resolve });
+      this.#check(performance.now(), name);
+    });
+    return withTimeout(timeoutMs, `${JSON.stringify(text)} in ${name}`, seen);
+  }
+
+  close(): void {
+    this.#watcher.close();
+  }
+
+  /** The time is taken before the file is read, because reading isn't part of the replacement. */
+  #check(at: number, name: string | null): void {
+    const waiting = this.#waiters.filter((waiter) => name === null || waiter.name === name);
+    for (const waiter of waiting) {
+      if (!this.#read(waiter.name).includes(waiter.text)) continue;
+      this.#waiters = this.#waiters.filter((other) => other !== waiter);
+      waiter.resolve(at);
+    }
+  }
+
+  #read(name: string): string {
+    try {
+      return readFileSync(join(this.#directory, name), 'utf8');
+    } catch {
+      return '';
+    }
   }
 }

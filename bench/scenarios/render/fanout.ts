@@ -1,7 +1,7 @@
 import { percentiles } from '../../closed-loop.js';
 import { PATHS, put } from '../../messages.js';
-import type { Bench } from '../../plan.js';
-import { sleep } from '../../wait.js';
+import type { Bench } from '../../runner.js';
+import { sleep } from '../../timeout.js';
 import { withDaemon } from './daemon.js';
 
 const TEMPLATES = 200;
@@ -19,7 +19,7 @@ export async function fanout(bench: Bench): Promise<void> {
   }));
   await withDaemon(samples, async (daemon) => {
     const { client, destinations } = daemon;
-    await Promise.all(samples.map((sample) => destinations.holds(sample.name, 'value = none')));
+    await Promise.all(samples.map((sample) => destinations.waitFor(sample.name, 'value = none')));
     const changes = bench.quick ? 5 : 20;
     const times: number[] = [];
     for (let index = 0; index < changes; index++) {
@@ -27,7 +27,7 @@ export async function fanout(bench: Bench): Promise<void> {
       const before = await daemon.renders();
       if (before.size !== TEMPLATES) throw new Error(`the daemon reports ${before.size} resources`);
       const called = performance.now();
-      const swapped = destinations.holds(changed, `value = new-${index}-`);
+      const swapped = destinations.waitFor(changed, `value = new-${index}-`);
       await client.call(PATHS.put, put(`/app/${changed}`, `new-${index}-`));
       times.push((await swapped) - called);
       // Wait for unnecessary renders, which would follow immediately.

@@ -6,14 +6,14 @@ import { MirrorView } from '../../../src/render/engine/keys/view.js';
 import { GoTemplateEngine } from '../../../src/render/template/engines/gotemplate/engine.js';
 import { HandlebarsEngine } from '../../../src/render/template/engines/handlebars/engine.js';
 import type { Template } from '../../../src/render/template/types.js';
-import { makeDirectory, removeDirectory } from '../../children.js';
-import type { Bench } from '../../plan.js';
+import { makeDirectory, removeDirectory } from '../../cleanup.js';
 import { below, median } from '../../report.js';
+import type { Bench } from '../../runner.js';
 
 const MATCHING = 100;
 const FEW = 10_000;
 const MANY = 10 * FEW;
-const RENDERS_A_BATCH = 50;
+const RENDERS_PER_BATCH = 50;
 const BATCHES = 60;
 const GLOB = '/svc/x/*';
 
@@ -27,8 +27,8 @@ const TEMPLATES = {
  * two.
  */
 export async function matching(bench: Bench): Promise<void> {
-  const few = mirrorOf(FEW);
-  const many = mirrorOf(MANY);
+  const few = createMirror(FEW);
+  const many = createMirror(MANY);
   const directory = await makeDirectory('matching');
   try {
     const disk = new NodeDisk();
@@ -42,16 +42,16 @@ export async function matching(bench: Bench): Promise<void> {
       for (let batch = 0; batch < batches; batch++) {
         const [first, second] = batch % 2 === 0 ? (['few', 'many'] as const) : (['many', 'few'] as const);
         for (const which of [first, second]) {
-          const took = batchOf(template, which === 'few' ? few : many);
+          const took = timeBatch(template, which === 'few' ? few : many);
           // The first third is for warming up the JIT compiler.
           if (batch >= batches / 3) times[which].push(took);
         }
       }
       const among = (count: number) =>
         `getvs of ${MATCHING} keys among ${count.toLocaleString('en')} others, .${language}`;
-      const add = (name: string, unit: string, value: number, mark?: ReturnType<typeof below>) => {
+      const add = (name: string, unit: string, value: number, target?: ReturnType<typeof below>) => {
         const figure = { name, unit, better: 'lower' } as const;
-        bench.report.add(mark === undefined ? figure : { ...figure, mark }, 'confetd', value);
+        bench.report.add(target === undefined ? figure : { ...figure, target }, 'confetd', value);
       };
       add(among(FEW), 'µs', median(times.few));
       add(among(MANY), 'µs', median(times.many));
@@ -67,7 +67,7 @@ export async function matching(bench: Bench): Promise<void> {
   }
 }
 
-function mirrorOf(others: number): Mirror {
+function createMirror(others: number): Mirror {
   const pair = (key: string) => ({ key, value: `value of ${key}`, modRevision: 2 });
   const pairs = Array.from({ length: MATCHING }, (_, index) => pair(`/svc/x/${index}`));
   for (let index = 0; index < others; index++) pairs.push(pair(`/svc/y${index % 100}/${index}`));
@@ -75,9 +75,9 @@ function mirrorOf(others: number): Mirror {
 }
 
 /** Returns microseconds per render. */
-function batchOf(template: Template, mirror: Mirror): number {
+function timeBatch(template: Template, mirror: Mirror): number {
   const began = performance.now();
-  for (let render = 0; render < RENDERS_A_BATCH; render++) {
+  for (let render = 0; render < RENDERS_PER_BATCH; render++) {
     const { text } = template.render({
       keys: new MirrorView(mirror, { prefix: '', subtrees: [''] }),
       env: {},
@@ -90,5 +90,5 @@ function batchOf(template: Template, mirror: Mirror): number {
     });
     if (text.length < MATCHING) throw new Error(`the output has only ${text.length} characters`);
   }
-  return ((performance.now() - began) * 1000) / RENDERS_A_BATCH;
+  return ((performance.now() - began) * 1000) / RENDERS_PER_BATCH;
 }

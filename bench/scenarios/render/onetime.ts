@@ -1,16 +1,16 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { makeDirectory, removeDirectory } from '../../children.js';
+import { makeDirectory, removeDirectory } from '../../cleanup.js';
 import { LoadClient } from '../../grpc-load.js';
-import type { Bench } from '../../plan.js';
 import { below, type Figure } from '../../report.js';
+import type { Bench } from '../../runner.js';
 import { Server } from '../../servers.js';
-import { within } from '../../wait.js';
+import { withTimeout } from '../../timeout.js';
 import { destination, writeConfdir } from './confdir.js';
-import { renderers, runToEnd } from './process.js';
+import { renderers, runToExit } from './process.js';
 
 const SERVERS = 100;
-const LIMIT_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 const FILE = 'upstreams.conf';
 
 /** One upstream per service and one line per server. Both languages produce the same file. */
@@ -42,7 +42,7 @@ function* pairs(upstreams: number): Generator<readonly [string, string]> {
   }
 }
 
-/** Runs `confetd --onetime` and confd as complete processes, from their start to their end. */
+/** Runs `confetd --onetime` and confd as complete processes, from start to exit. */
 export async function onetime(bench: Bench): Promise<void> {
   // confd's time grows with the square of this number.
   const upstreams = bench.quick ? 100 : 500;
@@ -54,7 +54,7 @@ export async function onetime(bench: Bench): Promise<void> {
   const programs = renderers(bench);
   const measured = (language: keyof typeof TEMPLATES, from: string, source?: string, isMain?: true) => {
     const name = `one-shot of ${keys}, .${language}, from ${from}`;
-    const more = isMain ? { isMain, ...(bench.quick ? {} : { mark: below(0.2, 's') }) } : {};
+    const more = isMain ? { isMain, ...(bench.quick ? {} : { target: below(0.2, 's') }) } : {};
     const figure: Figure = { name, unit: 's', better: 'lower', ...more };
     const run = async ({ endpoint }: Server, program: string): Promise<void> => {
       if (programs.get(program) !== undefined && language === 'hbs') return;
@@ -62,12 +62,12 @@ export async function onetime(bench: Bench): Promise<void> {
       const seconds = await render(language, flags.split(' '), programs.get(program), upstreams);
       bench.report.add(figure, program, seconds);
     };
-    return { figure, run, mostRounds: bench.quick ? 1 : 3 };
+    return { figure, run, maxRounds: bench.quick ? 1 : 3 };
   };
   const start = async (): Promise<Server> => {
     const server = await Server.start(store);
     const client = await LoadClient.connect(server.endpoint, 4);
-    await within(LIMIT_MS, keys, client.loadAll(pairs(upstreams))).finally(() => client.close());
+    await withTimeout(TIMEOUT_MS, keys, client.loadAll(pairs(upstreams))).finally(() => client.close());
     return server;
   };
   try {
@@ -106,8 +106,8 @@ async function render(
     const flags = ['--onetime', ...source, `--confdir=${directory}`];
     const own = [`--state-dir=${join(directory, 'state')}`, '--timeout=30s'];
     const seconds = await (confdPath === undefined
-      ? runToEnd(directory, [...flags, ...own])
-      : runToEnd(directory, flags, [confdPath]));
+      ? runToExit(directory, [...flags, ...own])
+      : runToExit(directory, flags, [confdPath]));
     const rendered = await readFile(destination(directory, FILE), 'utf8');
     const servers = rendered.match(/^ {2}server /gm)?.length ?? 0;
     if (servers !== upstreams * SERVERS) throw new Error(`the file has ${servers} servers`);

@@ -1,19 +1,22 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { benchPeer, confd } from '../../../test/support/peers.js';
-import { keepTrackOf } from '../../children.js';
-import type { Bench } from '../../plan.js';
-import { confetdCommand, versionOf } from '../../servers.js';
-import { within } from '../../wait.js';
+import { trackChild } from '../../cleanup.js';
+import type { Bench } from '../../runner.js';
+import { confetdCommand, programVersion } from '../../servers.js';
+import { withTimeout } from '../../timeout.js';
 
-const LIMIT_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
-/** The renderers to compare by name, with the path of all but confetd: the last release of confd, or the one that is installed. */
+/**
+ * The renderers to compare by name, with the path of all but confetd: the last release of confd, or the one that is
+ * installed.
+ */
 export function renderers({ kinds }: Bench): ReadonlyMap<string, string | undefined> {
   const path = kinds.includes('etcd') ? (benchPeer('confd-0.16', 'confd') ?? confd()) : undefined;
   return new Map([
     ['confetd', undefined],
-    ...(path === undefined ? [] : [[`confd ${versionOf(path)}`, path] as const]),
+    ...(path === undefined ? [] : [[`confd ${programVersion(path)}`, path] as const]),
   ]);
 }
 
@@ -23,7 +26,7 @@ const CONFETD = [process.execPath, confetdCommand] as const;
  * Runs confetd, or another program, in a directory until it exits, and returns the duration of the whole process in
  * seconds. Fails if the process fails.
  */
-export async function runToEnd(
+export async function runToExit(
   directory: string,
   flags: readonly string[],
   [command, ...args]: readonly [string, ...string[]] = CONFETD,
@@ -34,17 +37,19 @@ export async function runToEnd(
     stdio: ['ignore', 'pipe', 'pipe'],
     cwd: directory,
   });
-  keepTrackOf(child);
+  trackChild(child);
   for (const stream of [child.stdout, child.stderr]) {
     stream.on('data', (chunk: Buffer) => {
       output = (output + chunk.toString()).slice(-2048);
     });
   }
-  const [code] = await within(LIMIT_MS, 'the one-shot', once(child, 'exit')).catch((error: unknown) => {
-    child.kill('SIGKILL');
-    throw error;
-  });
+  const [code] = await withTimeout(TIMEOUT_MS, 'the one-shot', once(child, 'exit')).catch(
+    (error: unknown) => {
+      child.kill('SIGKILL');
+      throw error;
+    },
+  );
   const seconds = (performance.now() - began) / 1000;
-  if (code !== 0) throw new Error(`the one-shot ended with ${code}: ${output}`);
+  if (code !== 0) throw new Error(`the one-shot exited with ${code}: ${output}`);
   return seconds;
 }

@@ -1,4 +1,4 @@
-import type { Bench } from '../../plan.js';
+import type { Bench } from '../../runner.js';
 import { change } from './change.js';
 import { fanout } from './fanout.js';
 import { matching } from './matching.js';
@@ -6,7 +6,7 @@ import { onetime } from './onetime.js';
 import { slow } from './slow.js';
 
 /** Nothing to compare with: confd has no store, and no counters of its renders. */
-const ALONE = { fanout, slow, matching };
+const CONFETD_ONLY = { fanout, slow, matching };
 
 /** confetd's renderer, compared with confd where it is installed. */
 export async function render(bench: Bench): Promise<void> {
@@ -15,7 +15,7 @@ export async function render(bench: Bench): Promise<void> {
   await onetime(bench);
   for (let round = 1; round <= bench.longRounds; round++) {
     bench.report.round = round;
-    for (const [name, run] of Object.entries(ALONE)) {
+    for (const [name, run] of Object.entries(CONFETD_ONLY)) {
       await bench.attempt(`render: ${name}`, 'confetd', () => run(bench));
     }
   }

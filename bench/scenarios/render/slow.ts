@@ -1,12 +1,12 @@
 import { percentiles } from '../../closed-loop.js';
 import type { LoadClient } from '../../grpc-load.js';
 import { PATHS, put, putAll } from '../../messages.js';
-import type { Bench } from '../../plan.js';
-import { sleep, within } from '../../wait.js';
+import type { Bench } from '../../runner.js';
+import { sleep, withTimeout } from '../../timeout.js';
 import { type Daemon, withDaemon } from './daemon.js';
 
 const NAME = 'slow.conf';
-const WANTED_MS = 2000;
+const RENDER_MS = 2000;
 const VALUE = Buffer.alloc(256, 'v');
 /**
  * 20 clients with a put every 20 ms each: a load that leaves the machine mostly idle, so that the effect of the render
@@ -23,9 +23,9 @@ const TEMPLATE = `loops = {{getv "/slow/loops" "0"}} {{getv "/slow/run" "none"}}
 /** Makes puts while the same daemon renders a template for two seconds. */
 export async function slow(bench: Bench): Promise<void> {
   await withDaemon([{ name: NAME, keys: ['/slow'], template: TEMPLATE }], async (daemon) => {
-    await daemon.destinations.holds(NAME, 'none');
+    await daemon.destinations.waitFor(NAME, 'none');
     const loops = await calibrate(daemon);
-    const idle = await paced(daemon.client, sleep(WANTED_MS));
+    const idle = await paced(daemon.client, sleep(RENDER_MS));
     let took = 0;
     const busy = await paced(
       daemon.client,
@@ -33,14 +33,14 @@ export async function slow(bench: Bench): Promise<void> {
         took = ms;
       }),
     );
-    if (took < WANTED_MS / 2)
-      throw new Error(`the render took ${Math.round(took)} ms, not about ${WANTED_MS}`);
+    if (took < RENDER_MS / 2)
+      throw new Error(`the render took ${Math.round(took)} ms, not about ${RENDER_MS}`);
     const add = (name: string, unit: string, value: number) =>
       bench.report.add({ name: `a 2-second render: ${name}`, unit, better: 'lower' }, 'confetd', value);
     add('it took', 's', took / 1000);
     add('puts’ p99 without it', 'ms', idle.p99Ms);
     add('puts’ p99 during it', 'ms', busy.p99Ms);
-    add('longest pause between answers', 'ms', busy.longestPauseMs);
+    add('longest pause between responses', 'ms', busy.longestPauseMs);
   });
 }
 
@@ -49,7 +49,7 @@ async function calibrate(daemon: Daemon): Promise<number> {
   let loops = 50;
   for (let attempt = 0; attempt < 8; attempt++) {
     const ms = await renderOnce(daemon, loops, `calibration-${attempt}`);
-    const next = Math.max(1, Math.round((loops * WANTED_MS) / ms));
+    const next = Math.max(1, Math.round((loops * RENDER_MS) / ms));
     if (ms > 400) return next;
     loops = Math.min(next, loops * 8);
   }
@@ -59,7 +59,7 @@ async function calibrate(daemon: Daemon): Promise<number> {
 /** Milliseconds from a change until the file is replaced. */
 async function renderOnce({ client, destinations }: Daemon, loops: number, run: string): Promise<number> {
   const began = performance.now();
-  const swapped = destinations.holds(NAME, `loops = ${loops} ${run}`);
+  const swapped = destinations.waitFor(NAME, `loops = ${loops} ${run}`);
   const pairs = [
     ['/slow/loops', String(loops)],
     ['/slow/run', run],
@@ -75,27 +75,27 @@ interface Paced {
 
 async function paced(client: LoadClient, until: Promise<void>): Promise<Paced> {
   const latencies: number[] = [];
-  let lastAnswer = performance.now();
+  let lastResponse = performance.now();
   let longestPauseMs = 0;
-  let over = false;
+  let isDone = false;
   const ended = until.finally(() => {
-    over = true;
+    isDone = true;
   });
   const loop = async (index: number) => {
     let due = performance.now() + index;
-    while (!over) {
+    while (!isDone) {
       await sleep(Math.max(0, due - performance.now()));
       due += EVERY_MS;
       const sent = performance.now();
       await client.call(PATHS.put, put(`/load/${index}`, VALUE));
       const now = performance.now();
       latencies.push(now - sent);
-      const pause = now - lastAnswer;
+      const pause = now - lastResponse;
       longestPauseMs = Math.max(longestPauseMs, pause);
-      lastAnswer = now;
+      lastResponse = now;
     }
   };
   const loops = Promise.all(Array.from({ length: CLIENTS }, (_, index) => loop(index)));
-  await within(60_000, 'puts beside a render', Promise.all([loops, ended]));
+  await withTimeout(60_000, 'puts beside a render', Promise.all([loops, ended]));
   return { p99Ms: percentiles(latencies).p99Ms, longestPauseMs };
 }

@@ -41,7 +41,7 @@ async function stream(
   target: Endpoint,
   message: Message,
   chunks: AsyncIterable<Buffer>,
-  done: (succeeded: boolean) => void,
+  report: (succeeded: boolean) => void,
 ): Promise<void> {
   const { network, process } = from;
   const bytes = Buffer.from(Message.encode(message).finish());
@@ -51,11 +51,11 @@ async function stream(
     network.send(from, target, deliver, {
       stream: order,
       reliable: true,
-      undeliverable: () => done(false),
+      undeliverable: () => report(false),
     });
   send(() => {
     void receive(from, target, bytes, parts).then((succeeded) =>
-      network.send(target, from, () => done(succeeded), { reliable: true }),
+      network.send(target, from, () => report(succeeded), { reliable: true }),
     );
   });
   const hash = createHash('sha256');
@@ -75,7 +75,7 @@ async function stream(
       if (prng.chance(network.conditions.snapshotInterruption)) {
         network.trace.add(from.machine, `the transfer of a snapshot to ${target.machine} is interrupted`);
         send(() => parts.fail(unavailable('the connection broke')));
-        done(false);
+        report(false);
         return;
       }
       send(() => parts.push(part));

@@ -28,7 +28,7 @@ function resultsOf(report: Report): Results {
 
 function measured(confetd: number, etcd: number, more: Partial<Figure> = {}): Results {
   const report = new Report();
-  const figure = { name: 'puts', unit: '1/s', better: 'higher', mark: atLeast(0.7), ...more } as const;
+  const figure = { name: 'puts', unit: '1/s', better: 'higher', target: atLeast(0.7), ...more } as const;
   report.add(figure, 'confetd', confetd);
   report.add(figure, 'etcd', etcd);
   return resultsOf(report);
@@ -56,8 +56,8 @@ test('begins with the main figures of all sections', () => {
 test('says what could not be measured, and where and how the rest was', () => {
   const report = new Report();
   report.add({ name: 'puts', unit: '1/s', better: 'higher' }, 'confetd', 7);
-  report.failed('txns', 'etcd', 'it ended');
+  report.failed('txns', 'etcd', 'it exited');
   const page = withSection('', 'kv', resultsOf(report));
-  expect(page).toContain('Not measured: txns (etcd): it ended.');
+  expect(page).toContain('Not measured: txns (etcd): it exited.');
   expect(page).toContain('Measured on 1 December 2026 in 1 round: confetd 1.0.0, etcd 3.6.0, Node.js 20.0.0');
 });

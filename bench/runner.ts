@@ -1,8 +1,9 @@
+import { messageOf } from '../src/lib/errors.js';
 import { closedLoop, type Load, type LoadResult } from './closed-loop.js';
 import { type Failure, type Figure, Report, type Row, type TextTable } from './report.js';
-import type { Kind } from './servers.js';
+import type { ServerKind } from './servers.js';
 
-const WARM_UP = { calls: 12_000, stepMs: 500, mostSteps: 20 };
+const WARM_UP = { calls: 12_000, stepMs: 500, maxSteps: 20 };
 
 export interface BenchResults {
   readonly quick: boolean;
@@ -15,10 +16,10 @@ export interface BenchResults {
 
 export interface Options {
   /** Servers to measure, if they are installed. */
-  readonly kinds: readonly Kind[];
+  readonly kinds: readonly ServerKind[];
   /** Pairs of short measurements. */
   readonly rounds: number;
-  /** Repetitions of what takes minutes. */
+  /** Repetitions of measurements that take minutes. */
   readonly longRounds: number;
   /** Uses smaller loads: less exact, but much faster. */
   readonly quick: boolean;
@@ -34,14 +35,14 @@ type Requests = Omit<Load, 'warmUpMs' | 'measureMs'> & { readonly client: { clos
 export interface Measurement<K, S> {
   readonly figure: Figure;
   readonly run: (subject: S, kind: K) => Promise<void>;
-  /** For what takes seconds: the most rounds, none of which only warms up. */
-  readonly mostRounds?: number;
+  /** For slow measurements: limits the number of rounds, and skips the warm-up round. */
+  readonly maxRounds?: number;
 }
 
 /** The options of a run, and the report that its scenarios write to. */
 export class Bench {
   readonly report = new Report();
-  readonly kinds: readonly Kind[];
+  readonly kinds: readonly ServerKind[];
   readonly quick: boolean;
   readonly longRounds: number;
   readonly wants: (figure: Figure) => boolean;
@@ -65,7 +66,7 @@ export class Bench {
   }
 
   /**
-   * Starts all programs, and then measures them in short turns, so that whatever else the machine does affects them
+   * Starts all programs, and then alternates between short measurements of each, so that background noise affects them
    * alike. The first round isn't counted: it warms them up.
    */
   async paired<K extends string, S extends { remove(): Promise<void> }>(
@@ -78,10 +79,10 @@ export class Bench {
     try {
       const add = (kind: K) => async () => void subjects.push([kind, await start(kind)]);
       if (wanted.length > 0) await Promise.all(kinds.map((kind) => this.attempt('start', kind, add(kind))));
-      for (const { figure, run, mostRounds } of wanted) {
+      for (const { figure, run, maxRounds } of wanted) {
         const began = performance.now();
-        const rounds = Math.min(this.#rounds, mostRounds ?? this.#rounds);
-        for (let round = mostRounds === undefined ? 0 : 1; round <= rounds; round++) {
+        const rounds = Math.min(this.#rounds, maxRounds ?? this.#rounds);
+        for (let round = maxRounds === undefined ? 0 : 1; round <= rounds; round++) {
           this.report.round = round;
           for (const [kind, subject] of subjects.reverse())
             await this.attempt(figure.name, kind, () => run(subject, kind));
@@ -93,8 +94,8 @@ export class Bench {
     }
   }
 
-  /** Runs what takes minutes, one server after the other. */
-  async interleaved(part: string, run: (kind: Kind) => Promise<void>): Promise<void> {
+  /** Runs a measurement that takes minutes on one server after the other. */
+  async interleaved(part: string, run: (kind: ServerKind) => Promise<void>): Promise<void> {
     for (let round = 1; round <= this.longRounds; round++) {
       this.report.round = round;
       for (const kind of round % 2 === 1 ? this.kinds : [...this.kinds].reverse()) {
@@ -106,7 +107,7 @@ export class Bench {
     }
   }
 
-  /** Adds the requests per second that are answered under this load, and the 99th percentile of their times. */
+  /** Reports the throughput under this load in requests per second, and the 99th percentile of the latency. */
   async rate(figure: Figure, kind: string, load: Requests): Promise<LoadResult> {
     // With 1,000 clients, a single request may take 200 ms.
     const measureMs = this.quick ? Math.max(120, 0.25 * load.clients) : 1000;
@@ -118,10 +119,10 @@ export class Bench {
     return result;
   }
 
-  /** Lets V8 compile what matters. That takes a number of requests, for which a slower machine needs more time. */
+  /** Lets V8 optimize the hot paths. That takes a number of requests rather than a fixed time. */
   async warmUp(load: Requests): Promise<void> {
     try {
-      for (let calls = 0, step = 0; calls < this.#warmUpCalls && step < WARM_UP.mostSteps; step++)
+      for (let calls = 0, step = 0; calls < this.#warmUpCalls && step < WARM_UP.maxSteps; step++)
         calls += (await closedLoop({ ...load, warmUpMs: 0, measureMs: WARM_UP.stepMs })).calls;
     } finally {
       load.client.close();
@@ -139,7 +140,7 @@ export class Bench {
     try {
       await run();
     } catch (error) {
-      this.report.failed(name, kind, error instanceof Error ? error.message : String(error));
+      this.report.failed(name, kind, messageOf(error));
     }
   }
 }

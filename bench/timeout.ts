@@ -1,5 +1,5 @@
 /** Rejects after `ms` with a message that names what was awaited. The operation itself isn't cancelled. */
-export function within<T>(ms: number, what: string, promise: Promise<T>): Promise<T> {
+export function withTimeout<T>(ms: number, what: string, promise: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const limit = new Promise<never>((_, reject) => {
     timer = setTimeout(() => reject(new Error(`${what}: not within ${ms} ms`)), ms);

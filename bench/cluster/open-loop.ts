@@ -1,22 +1,22 @@
 import { percentiles } from '../closed-loop.js';
 import type { LoadClient } from '../grpc-load.js';
 import { PATHS, put } from '../messages.js';
-import { sleep } from '../wait.js';
+import { sleep } from '../timeout.js';
 
 const VALUE = Buffer.alloc(256, 'p');
 const KEYS = 1_000;
-const TURN_MS = 2;
-const PATIENCE_MS = 15_000;
+const TICK_MS = 2;
+const DRAIN_TIMEOUT_MS = 15_000;
 
 /**
- * Puts at a fixed rate that doesn't saturate the machine, so that latencies before and during an event can be compared.
- * A closed loop would use all remaining capacity and show its own queue.
+ * An open-loop load: puts at a fixed rate that doesn't saturate the machine, so that latencies before and during an
+ * event can be compared. A closed loop would use all remaining capacity and show its own queue.
  */
 export class PacedPuts {
   readonly #client: LoadClient;
   readonly #perSecond: number;
   #latencies: number[] = [];
-  #underWay = 0;
+  #inFlight = 0;
   #stopped = false;
   #failure: Error | undefined;
   readonly #running: Promise<void>;
@@ -27,7 +27,7 @@ export class PacedPuts {
     this.#running = this.#run();
   }
 
-  /** The 99th percentile in milliseconds of the calls answered since the last call of this method. */
+  /** The 99th percentile in milliseconds of the puts completed since the last call of this method. */
   p99(): number {
     if (this.#failure !== undefined) throw this.#failure;
     const { p99Ms } = percentiles(this.#latencies);
@@ -39,8 +39,8 @@ export class PacedPuts {
   async stop(): Promise<void> {
     this.#stopped = true;
     await this.#running;
-    const until = performance.now() + PATIENCE_MS;
-    while (this.#underWay > 0 && performance.now() < until) await sleep(TURN_MS);
+    const deadline = performance.now() + DRAIN_TIMEOUT_MS;
+    while (this.#inFlight > 0 && performance.now() < deadline) await sleep(TICK_MS);
   }
 
   async #run(): Promise<void> {
@@ -49,15 +49,15 @@ export class PacedPuts {
       const due = ((performance.now() - began) / 1000) * this.#perSecond;
       // After a stall of this process, don't make up for all missed calls at once.
       for (let burst = 0; sequence < due; sequence++) if (burst++ < 20) this.#put(sequence);
-      await sleep(TURN_MS);
+      await sleep(TICK_MS);
     }
   }
 
   #put(sequence: number): void {
     const sent = performance.now();
-    this.#underWay++;
+    this.#inFlight++;
     this.#client.start(PATHS.put, put(`paced/${sequence % KEYS}`, VALUE), (error) => {
-      this.#underWay--;
+      this.#inFlight--;
       if (error === undefined) this.#latencies.push(performance.now() - sent);
       else if (!this.#stopped) this.#failure ??= error;
     });

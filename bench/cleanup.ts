@@ -9,14 +9,14 @@ const children = new Map<ChildProcess, () => void>();
 const directories = new Set<string>();
 
 process.on('exit', () => {
-  for (const end of children.values()) end();
+  for (const kill of children.values()) kill();
   for (const directory of directories) rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
 });
 process.once('SIGINT', () => process.exit(130));
 process.once('SIGTERM', () => process.exit(143));
 
-export function keepTrackOf(child: ChildProcess, end: () => void = () => child.kill('SIGKILL')): void {
-  children.set(child, end);
+export function trackChild(child: ChildProcess, kill: () => void = () => child.kill('SIGKILL')): void {
+  children.set(child, kill);
   child.once('exit', () => children.delete(child));
 }
 
