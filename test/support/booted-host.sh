@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # booted-host.sh TREE NAME CGROUP [NSPAWN-OPTION...]: boots an overlay of TREE, for test/support/booted-host.ts, which starts this
 # script in new mount and network namespaces. The first line on standard input starts the boot. When standard input is
-# closed, also because the tests were killed, the host is killed and its cgroup removed. Everything else of the host
+# closed, also because the tests were killed, the host is killed and its cgroup removed. The rest of the host
 # exists only in the namespaces.
 set -euo pipefail
 tree=$1 name=$2 cgroup=$3

@@ -212,10 +212,10 @@ function ownsSocket(pid: number, socket: string): boolean {
       try {
         return readlinkSync(`/proc/${pid}/fd/${fd}`) === socket;
       } catch {
-        return false; // Closed meanwhile.
+        return false; // The descriptor was closed in the meantime.
       }
     });
   } catch {
-    return false; // Ended meanwhile.
+    return false; // The process has exited in the meantime.
   }
 }

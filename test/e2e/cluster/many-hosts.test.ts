@@ -159,7 +159,7 @@ test(`when one of ${HOSTS} hosts rejects a change, at most ${PARALLEL} others ap
   await Promise.all(
     rigs.map(async (rig) => {
       await rig.renderer.idle();
-      // Whoever waits for a rollout slot asks again when its clock says so.
+      // A host that waits for a rollout slot retries only when its virtual clock advances.
       await eventually(
         async () => {
           await rig.advance(2_000);

@@ -235,31 +235,31 @@ async function perform(
   switch (action.kind) {
     case 'put': {
       const { value } = action;
-      const answered = await unary(channel, KVService.put, put(key, value), timeoutMs);
-      return map(answered, ({ header }) => ({
+      const result = await unary(channel, KVService.put, put(key, value), timeoutMs);
+      return map(result, ({ header }) => ({
         answer: { kind: 'done' },
         written: { key, value, revision: header?.revision ?? 0 },
       }));
     }
     case 'get': {
-      const answered = await unary(channel, KVService.range, range(key), timeoutMs);
-      return map(answered, ({ kvs }) => ({
+      const result = await unary(channel, KVService.range, range(key), timeoutMs);
+      return map(result, ({ kvs }) => ({
         answer: { kind: 'found', value: kvs[0]?.value.toString('latin1') ?? null },
         written: undefined,
       }));
     }
     case 'delete': {
       const request = { key: bytes(key), rangeEnd: Buffer.alloc(0), prevKv: false };
-      const answered = await unary(channel, KVService.deleteRange, request, timeoutMs);
-      return map(answered, ({ header, deleted }) => ({
+      const result = await unary(channel, KVService.deleteRange, request, timeoutMs);
+      return map(result, ({ header, deleted }) => ({
         answer: { kind: 'changed', changed: deleted > 0 },
         written: deleted > 0 ? { key, value: null, revision: header?.revision ?? 0 } : undefined,
       }));
     }
     case 'compareAndSwap': {
       const { value } = action;
-      const answered = await unary(channel, KVService.txn, swap(key, action.expected, value), timeoutMs);
-      return map(answered, ({ header, succeeded }) => ({
+      const result = await unary(channel, KVService.txn, swap(key, action.expected, value), timeoutMs);
+      return map(result, ({ header, succeeded }) => ({
         answer: { kind: 'changed', changed: succeeded },
         written: succeeded ? { key, value, revision: header?.revision ?? 0 } : undefined,
       }));
@@ -284,8 +284,8 @@ function swap(key: string, expected: Value, value: string): TxnRequest {
   });
 }
 
-function map<A, B>(answered: UnaryResult<A>, to: (response: A) => B): UnaryResult<B> {
-  return 'response' in answered ? { response: to(answered.response) } : answered;
+function map<A, B>(result: UnaryResult<A>, to: (response: A) => B): UnaryResult<B> {
+  return 'response' in result ? { response: to(result.response) } : result;
 }
 
 function sleep(ms: number): Promise<void> {

@@ -43,7 +43,7 @@ describe('a daemon fails to start with', () => {
     expect((await suggested.end('SIGTERM')).code).toBe(0);
   });
 
-  test('a peer port in use, and leaves nothing listening', async () => {
+  test('a peer port in use, and leaves no port open', async () => {
     const second = await Daemon.spawn({
       args: ['--no-render', '--listen-peer-urls', `http://127.0.0.1:${first.peerPort}`],
     });

@@ -144,7 +144,7 @@ test(
     const child = spawnConfetctl(['--endpoints', endpoints, 'register', '/a', 'b', '--ttl', '3s']);
     const request = RangeRequest.fromPartial({ key: Buffer.from('/a') });
     const read = async () => (await second.call(KVService.range, request)).kvs[0];
-    const waitForTtl = (): Promise<void> => new Promise((wake) => setTimeout(wake, 4_000));
+    const waitForTtl = (): Promise<void> => new Promise((done) => setTimeout(done, 4_000));
     const lastLine = (): string => child.stderr.trimEnd().split('\n').at(-1) ?? '';
     await child.printed('/a: registered');
     const before = await read();

@@ -79,7 +79,7 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: members', { timeout: LA
     const add = replacing.block('on a').replace(/^(ID=.*|.*member remove.*)\n/gm, '');
     await replace('c', add);
     await lan.run('c', 'systemctl start confetd');
-    // The cluster is forced only once: the next start keeps the members that were added since.
+    // The script has removed ETCD_FORCE_NEW_CLUSTER again, so a restart keeps the members that were added since.
     await lan.run('a', 'systemctl restart confetd');
     await lan.expectOutput(
       'a',

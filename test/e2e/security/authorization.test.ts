@@ -3,9 +3,9 @@ import { PATHS } from '../../../src/server/json-gateway/paths.js';
 import { Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
 
 /*
- * A user who may only read and write below /web/, another one without any role, and somebody who hasn't logged in try
- * everything that the server offers. Whatever belongs to others has the word `vault` in its name or value, so no response
- * may contain it; and afterwards everything outside of /web/ must be as before.
+ * Three callers try every endpoint of the server: a user with access to /web/ only, a user without roles, and an
+ * anonymous client. All data that belongs to others has the word `vault` in its key or value, so no response may contain
+ * that word. Afterwards, everything outside /web/ must be unchanged.
  */
 const SECRET = 'vault';
 const FOREIGN_LEASE = '7001';
