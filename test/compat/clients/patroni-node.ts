@@ -7,7 +7,7 @@ import { peer } from '../../support/peers.js';
 
 const isRoot = process.getuid?.() === 0;
 
-/** PostgreSQL refuses to run as root. Debian's package makes this user. */
+/** PostgreSQL doesn't run as root. Debian's package creates this user. */
 const USER = 'postgres';
 const AS_USER = isRoot ? ['setpriv', '--reuid', USER, '--regid', USER, '--clear-groups'] : ['env'];
 

@@ -31,7 +31,7 @@ interface Group {
 /** The other groups run only nightly, because each command starts a process. */
 const QUICK_GROUPS = ['v2-basic', 'v2-cas', 'v2-exec-watch'];
 
-/** What etcdctl 3.4.23 prints against etcd 3.4.23. IDs, ports and indexes are masked, and listings are sorted. */
+/** The output of etcdctl 3.4.23 against etcd 3.4.23. IDs, ports and indexes are masked, and listings are sorted. */
 const GROUPS = readFileSync(join(import.meta.dirname, '../../support/fixtures/etcdctl/api-2.jsonl'), 'utf8')
   .trimEnd()
   .split('\n')

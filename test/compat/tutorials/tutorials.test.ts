@@ -44,7 +44,7 @@ describe.skipIf(!canEnterMachine()).each(CLIENTS)('the tutorials’ commands wit
       printed = await runSession(session, etcdctl);
     });
 
-    test.each(session.items)('$number. $title', ({ commands }) => {
+    test.each(session.items)('$number $title', ({ commands }) => {
       expect(commands).not.toEqual([]);
       for (const command of [...session.before, ...commands]) {
         const output = printed.get(command) ?? '';
