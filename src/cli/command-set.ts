@@ -69,17 +69,17 @@ export async function parseCommand(
   name: string,
   command: Help,
   argv: readonly string[],
-  ports: { stdout(text: string): Promise<void>; stderr(text: string): Promise<void> },
+  deps: { stdout(text: string): Promise<void>; stderr(text: string): Promise<void> },
 ): Promise<GivenFlags | undefined> {
   let given: GivenFlags;
   try {
     given = parseFlags({ ...set.flags, ...command.flags }, argv, { interspersed: true });
   } catch (error) {
-    await ports.stderr(commandUsage(set, name, command));
+    await deps.stderr(commandUsage(set, name, command));
     throw error;
   }
   if (!given.help) return given;
-  await ports.stdout(commandUsage(set, name, command));
+  await deps.stdout(commandUsage(set, name, command));
   return undefined;
 }
 

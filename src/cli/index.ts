@@ -2,7 +2,7 @@
  * confetctl: the commands of etcdctl's API 3 and API 2, and confetd's own for rendered files, hosts and services.
  *
  * - Commands that etcdctl has keep its flags, output and exit codes, so that scripts work with both programs.
- * - Terminal, clock and signals are passed in as `Ports`, so tests run commands in their own process.
+ * - Terminal, clock and signals are passed in as `CliDeps`, so tests run commands in their own process.
  * - Control characters in messages are replaced before they reach a terminal; keys and values are printed as they are.
  * - A command's module is loaded only when the command runs.
  *
@@ -10,7 +10,7 @@
  * and output/ the formats of --write-out. The daemon uses only the status line (progress.ts) and the versions.
  */
 
-export type { CommandExit, MemberIdentity, Ports, ServicePorts, SnapshotFiles } from './confetctl/ports.js';
+export type { CliDeps, CommandExit, MemberIdentity, RegisterDeps, SnapshotFiles } from './confetctl/deps.js';
 export { runConfetctl } from './confetctl/run.js';
 export type { Output } from './output/printer.js';
 export type { StatusStream } from './progress.js';

@@ -28,7 +28,7 @@ export interface CallOptions {
 }
 
 /** Credentials of an etcd user. */
-export interface Login {
+export interface UserCredentials {
   readonly username: string;
   readonly password: string;
 }
@@ -40,7 +40,7 @@ export interface ConnectionOptions {
   readonly maxReceiveBytes?: number | undefined;
   readonly tls?: TlsOptions | undefined;
   readonly clock: Clock;
-  readonly login?: Login | undefined;
+  readonly credentials?: UserCredentials | undefined;
 }
 
 /** A channel to one endpoint, which connects and logs in on first use. */
@@ -50,7 +50,7 @@ export class Connection {
   readonly #grpc: Grpc;
   readonly #client: GrpcClient;
   readonly #clock: Clock;
-  readonly #login: Login | undefined;
+  readonly #credentials: UserCredentials | undefined;
   /** The token from the login; empty if the server requires none, undefined before the login. */
   #token: string | undefined;
   #loggingIn: Promise<void> | undefined;
@@ -59,7 +59,7 @@ export class Connection {
     const {
       tls,
       clock,
-      login,
+      credentials,
       maxSendBytes = MAX_MESSAGE_BYTES,
       maxReceiveBytes = MAX_MESSAGE_BYTES,
     } = options;
@@ -67,7 +67,7 @@ export class Connection {
     this.tls = tls;
     this.#grpc = grpc;
     this.#clock = clock;
-    this.#login = login;
+    this.#credentials = credentials;
     this.#client = new grpc.Client(endpoint.target, channelCredentials(grpc, endpoint, tls), {
       ...CHANNEL_OPTIONS,
       'grpc.max_receive_message_length': maxReceiveBytes,
@@ -82,15 +82,17 @@ export class Connection {
    */
   async ready(timeoutMs: number, signal?: AbortSignal): Promise<void> {
     await this.#connect(timeoutMs, signal);
-    if (this.#login === undefined || this.#token !== undefined) return;
+    if (this.#credentials === undefined || this.#token !== undefined) return;
     // Concurrent calls share one login, because it costs the server a slow hash.
-    this.#loggingIn ??= this.#logIn(this.#login, Math.max(timeoutMs, MIN_LOGIN_TIMEOUT_MS)).finally(() => {
-      this.#loggingIn = undefined;
-    });
+    this.#loggingIn ??= this.#logIn(this.#credentials, Math.max(timeoutMs, MIN_LOGIN_TIMEOUT_MS)).finally(
+      () => {
+        this.#loggingIn = undefined;
+      },
+    );
     await this.#loggingIn;
   }
 
-  async #logIn({ username, password }: Login, timeoutMs: number): Promise<void> {
+  async #logIn({ username, password }: UserCredentials, timeoutMs: number): Promise<void> {
     try {
       const request = { name: username, password };
       const { token } = await this.#call(AuthService.authenticate, request, { timeoutMs });

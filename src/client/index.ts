@@ -11,7 +11,7 @@
  */
 
 export { Client } from './client.js';
-export type { Login, Method } from './connection.js';
+export type { Method, UserCredentials } from './connection.js';
 export type { CallKind, ClientOptions } from './pool.js';
 export { diagnoseTlsFailure } from './tls-diagnosis.js';
 export { type TlsOptions, tlsOptions } from './tls-options.js';

@@ -5,8 +5,8 @@ import {
   Connection,
   type ConnectionOptions,
   type Grpc,
-  type Login,
   type Method,
+  type UserCredentials,
 } from './connection.js';
 import { type Endpoint, parseEndpoint } from './endpoint.js';
 import { callError } from './errors.js';
@@ -24,7 +24,7 @@ export interface ClientOptions extends Pick<ConnectionOptions, 'maxSendBytes' | 
   /** Called before each call. A different object means that the certificates were renewed. */
   readonly tls?: () => Promise<TlsOptions>;
   /** Credentials for etcd's authentication, used to log in on each connection. */
-  readonly login?: Login;
+  readonly credentials?: UserCredentials;
 }
 
 /** Whether a call may be retried: a `write` whose outcome is unknown is never sent again. */

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { isatty } from 'node:tty';
-import type { CommandExit, Output, Ports } from '../cli/index.js';
+import type { CliDeps, CommandExit, Output } from '../cli/index.js';
 import { runConfetctl } from '../cli/index.js';
 import { systemCode } from '../lib/index.js';
 import { NodeClock, NodeRandom, nodeDns } from '../lib/node/index.js';
@@ -10,7 +10,7 @@ import { statusStream } from './adapters/status-stream.js';
 
 const clock = new NodeClock();
 
-const ports: Ports = {
+const deps: CliDeps = {
   program: basename(process.argv[1] ?? '') === 'etcdctl' ? 'etcdctl' : 'confetctl',
   clock,
   random: new NodeRandom(),
@@ -38,7 +38,7 @@ process.stdout.on('error', (error) => {
 });
 
 export async function main(): Promise<void> {
-  const exitCode = await runConfetctl(process.argv.slice(2), ports);
+  const exitCode = await runConfetctl(process.argv.slice(2), deps);
   // Exit explicitly: a terminal that was read from would keep the event loop alive.
   process.stdout.write('', () => process.exit(exitCode));
 }

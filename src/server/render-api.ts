@@ -27,7 +27,7 @@ export interface RenderApiOptions {
   readonly stores?: readonly string[];
   readonly browsers?: BrowserPolicy | undefined;
   /** Whether this daemon needs credentials for its keys; see {@link localRenderAuthorizer}. */
-  readonly logsIn: boolean;
+  readonly hasStoreCredentials: boolean;
   /** Without it, every account of this host is served. */
   readonly adminGroup?: AdminGroup | undefined;
   readonly clock: Clock;
@@ -38,15 +38,24 @@ export interface RenderApiOptions {
 
 /** The API of a daemon without a member: the state of its renderer. */
 export class RenderApi extends Listener {
-  constructor({ render, stores = [], browsers, logsIn, adminGroup, clock, log, tls }: RenderApiOptions) {
-    const handlers = { ...renderMethods(render, localRenderAuthorizer(logsIn)) };
+  constructor({
+    render,
+    stores = [],
+    browsers,
+    hasStoreCredentials,
+    adminGroup,
+    clock,
+    log,
+    tls,
+  }: RenderApiOptions) {
+    const handlers = { ...renderMethods(render, localRenderAuthorizer(hasStoreCredentials)) };
     const service = { definition: RenderService, handlers };
     const gate = new AdminGroupGate(adminGroup);
     const serve = gate.grpc(grpcServer([service], { clock, log, maxReceiveBytes: MAX_BODY_BYTES }));
     const registry = new Registry();
     collectDefaultMetrics({ register: registry });
     registerRenderMetrics(registry, render, clock);
-    const paths = renderPaths(render, registry, clock, logsIn || adminGroup !== undefined);
+    const paths = renderPaths(render, registry, clock, hasStoreCredentials || adminGroup !== undefined);
     const routes = [...pathRoutes(paths, PATH_FORMATTERS), ...noPageRoutes(() => webPageHint(stores))];
     super({
       grpc: new Http2Server({

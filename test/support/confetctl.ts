@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import type { CommandExit, Ports } from '../../src/cli/confetctl/ports.js';
+import type { CliDeps, CommandExit } from '../../src/cli/confetctl/deps.js';
 import { runConfetctl } from '../../src/cli/confetctl/run.js';
 import { NodeClock } from '../../src/lib/node/clock.js';
 import { nodeDns } from '../../src/lib/node/dns.js';
@@ -26,9 +26,9 @@ export class RunningCommand {
   constructor(
     argv: readonly string[],
     env: Readonly<Record<string, string>> = {},
-    more: Partial<Ports> = {},
+    more: Partial<CliDeps> = {},
   ) {
-    this.result = runConfetctl(argv, { ...this.#ports(env), ...more }).then((exitCode) => {
+    this.result = runConfetctl(argv, { ...this.#deps(env), ...more }).then((exitCode) => {
       const run = { exitCode, stdout: this.stdout, stderr: this.stderr };
       this.#closed = true;
       this.#wake();
@@ -81,7 +81,7 @@ export class RunningCommand {
     for (const waiter of this.#waiting.filter(({ condition }) => condition())) waiter.resolve();
   }
 
-  #ports(env: Readonly<Record<string, string>>): Ports {
+  #deps(env: Readonly<Record<string, string>>): CliDeps {
     const onOutput = (chunk: Buffer): void => {
       this.#stdout.push(chunk);
       this.#wake();

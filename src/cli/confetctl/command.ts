@@ -1,11 +1,11 @@
-import type { CallKind, Client, Login, Method } from '../../client/index.js';
+import type { CallKind, Client, Method, UserCredentials } from '../../client/index.js';
 import { commandsFor } from '../command-set.js';
 import { EXIT, ExitError } from '../exit-error.js';
 import type { Output, Printer } from '../output/printer.js';
 import { Progress } from '../progress.js';
+import type { CliDeps } from './deps.js';
 import { type Globals, loadTlsOptions, withHostCertificate } from './globals.js';
 import { lineReader } from './lines.js';
-import type { Ports } from './ports.js';
 
 /** One run of one command. */
 export class Invocation {
@@ -13,20 +13,25 @@ export class Invocation {
   /** Number of arguments that precede `--`; undefined if there is no `--`. */
   readonly argsBeforeDashes: number | undefined;
   readonly globals: Globals;
-  readonly ports: Ports;
+  readonly deps: CliDeps;
   /** Reads the next line of standard input. */
   readonly readLine: () => Promise<string>;
   #client: Client | undefined;
   /** Every client that was created, so that `close` can close them. */
   readonly #clients: Client[] = [];
-  #login: Promise<Login | undefined> | undefined;
+  #credentials: Promise<UserCredentials | undefined> | undefined;
 
-  constructor(args: readonly string[], argsBeforeDashes: number | undefined, globals: Globals, ports: Ports) {
+  constructor(
+    args: readonly string[],
+    argsBeforeDashes: number | undefined,
+    globals: Globals,
+    deps: CliDeps,
+  ) {
     this.args = args;
     this.argsBeforeDashes = argsBeforeDashes;
     this.globals = globals;
-    this.ports = ports;
-    this.readLine = lineReader(ports.stdin);
+    this.deps = deps;
+    this.readLine = lineReader(deps.stdin);
   }
 
   /** Returns the client for all endpoints, which is created on first use. */
@@ -46,17 +51,17 @@ export class Invocation {
     requestTimeoutMs = this.globals['command-timeout'],
   ): Promise<Client> {
     const tls = await loadTlsOptions(
-      await withHostCertificate(this.globals, endpoints, this.ports),
-      this.ports,
+      await withHostCertificate(this.globals, endpoints, this.deps),
+      this.deps,
     );
     // A command may have several clients, but prompts for the password only once.
     if (this.globals.user !== '') {
-      this.#login ??= import('./access/password.js').then(({ resolveLogin }) =>
-        resolveLogin(this.globals, this),
+      this.#credentials ??= import('./access/password.js').then(({ resolveCredentials }) =>
+        resolveCredentials(this.globals, this),
       );
     }
-    const login = await this.#login;
-    const { clock, random } = this.ports;
+    const credentials = await this.#credentials;
+    const { clock, random } = this.deps;
     if (endpoints.every((text) => text.trim() === '')) {
       throw new ExitError(EXIT.badConnection, 'no endpoint given: use --endpoints host:port');
     }
@@ -72,7 +77,7 @@ export class Invocation {
       tls: async () => tls,
       maxSendBytes: this.globals['max-request-bytes'] || undefined,
       maxReceiveBytes: this.globals['max-recv-bytes'] || undefined,
-      ...(login === undefined ? {} : { login }),
+      ...(credentials === undefined ? {} : { credentials }),
     });
     this.#clients.push(client);
     return client;
@@ -97,12 +102,12 @@ export class Invocation {
 
   /** Creates the status line of a command that waits. Callers must call `done` before they print. */
   progress(): Progress {
-    const { clock, env, status } = this.ports;
+    const { clock, env, status } = this.deps;
     return new Progress({ stream: status ?? NULL_STREAM, clock, env });
   }
 
   print(output: Output): Promise<void> {
-    return this.ports.stdout(output);
+    return this.deps.stdout(output);
   }
 
   /** Closes all clients, when the command ends. */

@@ -53,11 +53,11 @@ export const completion = command({
     '  bash  echo "source <(confetctl completion bash)" >> ~/.bashrc\n' +
     '  zsh   echo "source <(confetctl completion zsh)" >> ~/.zshrc     (after compinit)\n' +
     '  fish  confetctl completion fish > ~/.config/fish/completions/confetctl.fish',
-  async run({ args: [shell = '', ...more], ports }) {
+  async run({ args: [shell = '', ...more], deps }) {
     const script = Object.hasOwn(SCRIPTS, shell) ? SCRIPTS[shell] : undefined;
     if (script === undefined || more.length > 0)
       throw failure(`completion needs the name of a shell: ${Object.keys(SCRIPTS).join(', ')}`);
-    await ports.stdout(script(ports.program));
+    await deps.stdout(script(deps.program));
   },
 });
 

@@ -4,7 +4,7 @@ import { messageOf, systemCode } from '../../lib/index.js';
 import type { Dns } from '../../lib/io/index.js';
 import { EXIT, ExitError } from '../exit-error.js';
 import { srvEndpoints } from '../srv-discovery.js';
-import type { Ports } from './ports.js';
+import type { CliDeps } from './deps.js';
 
 /** Flags of every command; in the environment they are CONFETCTL_X or ETCDCTL_X. */
 export const GLOBAL_FLAGS = {
@@ -70,7 +70,7 @@ const HOST_CERTIFICATES = '/etc/confetd/certs';
 export async function withHostCertificate(
   globals: Globals,
   endpoints: readonly string[],
-  ports: Pick<Ports, 'readFile'>,
+  deps: Pick<CliDeps, 'readFile'>,
 ): Promise<TlsFlags> {
   const { cacert, cert, key } = globals;
   const isDefault =
@@ -81,7 +81,7 @@ export async function withHostCertificate(
     cert: `${HOST_CERTIFICATES}/client.crt`,
     key: `${HOST_CERTIFICATES}/client.key`,
   };
-  return await ports.readFile(hostFiles.key).then(
+  return await deps.readFile(hostFiles.key).then(
     () => ({ ...globals, ...hostFiles }),
     () => globals,
   );
@@ -92,7 +92,7 @@ const TLS_FLAGS = { cacert: 'cacert', cert: 'cert', key: 'key' };
 /** Reads and checks the TLS files. `flags` are the names of their flags. */
 export async function loadTlsOptions(
   globals: TlsFlags,
-  ports: Ports,
+  deps: CliDeps,
   flags = TLS_FLAGS,
 ): Promise<TlsOptions> {
   const { cacert, cert, key } = globals;
@@ -101,7 +101,7 @@ export async function loadTlsOptions(
   const read = async (flag: string, path: string) => {
     if (path === '') return undefined;
     try {
-      return { name: `--${flag} ${path}`, pem: await ports.readFile(path) };
+      return { name: `--${flag} ${path}`, pem: await deps.readFile(path) };
     } catch (error) {
       const reason = systemCode(error) === 'ENOENT' ? 'no such file or directory' : messageOf(error);
       throw new ExitError(EXIT.badArguments, `open ${path}: ${reason}`);

@@ -13,8 +13,8 @@ import {
 import { API_2 } from '../etcdctl-v2/registry.js';
 import { EXIT, ExitError } from '../exit-error.js';
 import { Invocation } from './command.js';
+import type { CliDeps } from './deps.js';
 import { GLOBAL_FLAGS, resolveEndpoints } from './globals.js';
-import type { Ports } from './ports.js';
 import { COMMANDS } from './registry.js';
 
 const API_3 = { flags: GLOBAL_FLAGS, commands: COMMANDS } satisfies CommandSet;
@@ -39,58 +39,58 @@ const ETCDCTL_ONLY = new Map([
 ]);
 
 /** Runs a command line and resolves with the exit code that etcdctl would have. Never rejects. */
-export async function runConfetctl(argv: readonly string[], unfiltered: Ports): Promise<number> {
-  const ports = withPrintableMessages(unfiltered);
+export async function runConfetctl(argv: readonly string[], unfiltered: CliDeps): Promise<number> {
+  const deps = withPrintableMessages(unfiltered);
   try {
-    if (isForApi2(argv, ports.env)) return await (await import('../etcdctl-v2/run.js')).runApi2(argv, ports);
-    await run(argv, ports);
+    if (isForApi2(argv, deps.env)) return await (await import('../etcdctl-v2/run.js')).runApi2(argv, deps);
+    await run(argv, deps);
     return EXIT.ok;
   } catch (error) {
     const message = messageOf(error);
-    if (message !== '') await ports.stderr(`Error: ${message}\n`);
+    if (message !== '') await deps.stderr(`Error: ${message}\n`);
     if (error instanceof ExitError) return error.exitCode;
     // etcdctl logs in when it connects, so a wrong password counts as a connection failure.
     return isRemoteEtcdError(error, 'authFailed') ? EXIT.badConnection : EXIT.error;
   }
 }
 
-/** Commands get only these ports, so none of them can forget to filter a message. */
-function withPrintableMessages(ports: Ports): Ports {
+/** Commands get only these deps, so none of them can forget to filter a message. */
+function withPrintableMessages(deps: CliDeps): CliDeps {
   return {
-    ...ports,
-    stdout: (output) => ports.stdout(typeof output === 'string' ? printable(output) : output),
-    stderr: (text) => ports.stderr(printable(text)),
+    ...deps,
+    stdout: (output) => deps.stdout(typeof output === 'string' ? printable(output) : output),
+    stderr: (text) => deps.stderr(printable(text)),
   };
 }
 
 /** ETCDCTL_API=2 selects etcd's API 2 for the commands that both APIs have, such as `get`. */
-function isForApi2(argv: readonly string[], env: Ports['env']): boolean {
+function isForApi2(argv: readonly string[], env: CliDeps['env']): boolean {
   const [first] = leadingWords(argv, { ...API_3.flags, ...API_2.flags });
   const isSelected = (env.CONFETCTL_API ?? env.ETCDCTL_API) === '2';
   if (first === undefined || (isSelected && hasCommandOrGroup(API_2, first.text))) return isSelected;
   return !hasCommandOrGroup(API_3, first.text) && (isSelected || hasCommandOrGroup(API_2, first.text));
 }
 
-async function run(argv: readonly string[], ports: Ports): Promise<void> {
+async function run(argv: readonly string[], deps: CliDeps): Promise<void> {
   if (argv[0] === COMPLETE) {
     const { complete } = await import('./completion.js');
-    return ports.stdout(await complete(API_3, argv.slice(1)));
+    return deps.stdout(await complete(API_3, argv.slice(1)));
   }
   const { name, words, rest } = findCommand(API_3, argv);
   const command = name === undefined ? undefined : await COMMANDS[name]?.load();
-  if (name === undefined || command === undefined) return ports.stdout(await help(words, rest, ports));
-  const given = await parseCommand(API_3, name, command, rest, ports);
+  if (name === undefined || command === undefined) return deps.stdout(await help(words, rest, deps));
+  const given = await parseCommand(API_3, name, command, rest, deps);
   if (given === undefined) return;
   const { values: globals, warnings } = resolveSettings(GLOBAL_FLAGS, given, {
-    env: ports.env,
+    env: deps.env,
     envPrefixes: ['CONFETCTL_', 'ETCDCTL_'],
     knownVariables: KNOWN_VARIABLES,
   });
-  for (const warning of warnings) await ports.stderr(`warning: ${warning}\n`);
+  for (const warning of warnings) await deps.stderr(`warning: ${warning}\n`);
   // Checked before the command runs, so that it doesn't change a key and then fail to print the response.
   if (globals['write-out'] === 'protobuf') throw onlyInEtcdctl('`-w protobuf`');
-  const endpoints = await resolveEndpoints(globals, ports.dns);
-  const invocation = new Invocation(given.rest, given.restBeforeDashes, { ...globals, endpoints }, ports);
+  const endpoints = await resolveEndpoints(globals, deps.dns);
+  const invocation = new Invocation(given.rest, given.restBeforeDashes, { ...globals, endpoints }, deps);
   try {
     await command.start(invocation, given);
   } finally {
@@ -99,13 +99,13 @@ async function run(argv: readonly string[], ports: Ports): Promise<void> {
 }
 
 /** Returns the help for `confetctl`, `confetctl help` or a group such as `confetctl lease`. Fails for unknown commands. */
-async function help(words: readonly string[], argv: readonly string[], ports: Ports): Promise<string> {
+async function help(words: readonly string[], argv: readonly string[], deps: CliDeps): Promise<string> {
   const [first, second] = words;
   if (first === undefined) {
     try {
       parseFlags(GLOBAL_FLAGS, argv, { interspersed: true });
     } catch (error) {
-      await ports.stderr(usage(undefined));
+      await deps.stderr(usage(undefined));
       throw error;
     }
   } else if (first !== 'help') {

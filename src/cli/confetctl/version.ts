@@ -3,6 +3,6 @@ import { command } from './command.js';
 
 export const version = command({
   async run(invocation) {
-    await invocation.print(versionText(invocation.ports.program, API_VERSION));
+    await invocation.print(versionText(invocation.deps.program, API_VERSION));
   },
 });

@@ -32,7 +32,7 @@ export interface V2ClientOptions {
   readonly totalTimeoutMs: number;
   readonly tls: TlsOptions | undefined;
   /** Credentials for basic authentication, as `user:password`. */
-  readonly login: string | undefined;
+  readonly credentials: string | undefined;
   /** Receives each request as a curl command. */
   readonly trace: ((line: string) => Promise<void>) | undefined;
 }
@@ -102,12 +102,14 @@ export class V2Client {
 
   /** Sends a request to one endpoint and follows its redirects. */
   async #sendTo(endpoint: V2Endpoint, request: ApiRequest, deadlineMs: number): Promise<HttpResponse> {
-    const { clock, tls, trace, timeoutMs, totalTimeoutMs, login } = this.#options;
+    const { clock, tls, trace, timeoutMs, totalTimeoutMs, credentials } = this.#options;
     const { method, signal } = request;
     const { type, body } = requestBody(request);
     const headers = {
       ...(type === undefined ? {} : { 'Content-Type': type }),
-      ...(login === undefined ? {} : { Authorization: `Basic ${Buffer.from(login).toString('base64')}` }),
+      ...(credentials === undefined
+        ? {}
+        : { Authorization: `Basic ${Buffer.from(credentials).toString('base64')}` }),
     };
     let url = requestUrl(endpoint.url, request);
     for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {

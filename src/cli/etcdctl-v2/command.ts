@@ -1,9 +1,9 @@
 import { messageOf } from '../../lib/index.js';
 import { type Command as CommandFor, commandsFor } from '../command-set.js';
 import { promptPassword } from '../confetctl/access/password.js';
+import type { CliDeps } from '../confetctl/deps.js';
 import { loadTlsOptions } from '../confetctl/globals.js';
 import { lineReader } from '../confetctl/lines.js';
-import type { Ports } from '../confetctl/ports.js';
 import { failure } from '../exit-error.js';
 import { srvEndpoints } from '../srv-discovery.js';
 import { V2Client } from './client.js';
@@ -17,16 +17,16 @@ import { formatResponse } from './output.js';
 export class Invocation {
   readonly args: readonly string[];
   readonly globals: Globals;
-  readonly ports: Ports;
+  readonly deps: CliDeps;
   /** Reads the next line of standard input. */
   readonly readLine: () => Promise<string>;
-  #login: Promise<string | undefined> | undefined;
+  #credentials: Promise<string | undefined> | undefined;
 
-  constructor(args: readonly string[], globals: Globals, ports: Ports) {
+  constructor(args: readonly string[], globals: Globals, deps: CliDeps) {
     this.args = args;
     this.globals = globals;
-    this.ports = ports;
-    this.readLine = lineReader(ports.stdin);
+    this.deps = deps;
+    this.readLine = lineReader(deps.stdin);
   }
 
   /** Creates the client. Unless --no-sync is set, it also learns the endpoints that the members publish. */
@@ -50,27 +50,27 @@ export class Invocation {
   }
 
   async clientWithoutSync(): Promise<V2Client> {
-    const { globals, ports } = this;
+    const { globals, deps } = this;
     const { 'ca-file': cacert, 'cert-file': cert, 'key-file': key, 'discovery-srv': domain } = globals;
-    this.#login ??= this.#readCredentials();
+    this.#credentials ??= this.#readCredentials();
     const tlsFlags = { cacert: 'ca-file', cert: 'cert-file', key: 'key-file' };
     const fail = (error: unknown): never => {
       throw failure(messageOf(error));
     };
     return new V2Client({
-      endpoints: domain === '' ? globals.endpoints : await srvEndpoints(globals, ports.dns).catch(fail),
-      clock: ports.clock,
+      endpoints: domain === '' ? globals.endpoints : await srvEndpoints(globals, deps.dns).catch(fail),
+      clock: deps.clock,
       timeoutMs: globals.timeout,
       totalTimeoutMs: globals['total-timeout'],
-      tls: await loadTlsOptions({ cacert, cert, key }, ports, tlsFlags).catch(fail),
-      login: await this.#login,
+      tls: await loadTlsOptions({ cacert, cert, key }, deps, tlsFlags).catch(fail),
+      credentials: await this.#credentials,
       trace: this.#trace,
     });
   }
 
   /** Prints a response in the format of --output. */
   print(response: KeysResponse): Promise<void> {
-    return this.ports.stdout(Buffer.from(formatResponse(response, this.globals.output)));
+    return this.deps.stdout(Buffer.from(formatResponse(response, this.globals.output)));
   }
 
   /** Returns `user:password` from --username, and prompts for the password if it is missing. */
@@ -81,7 +81,7 @@ export class Invocation {
   }
 
   get #trace() {
-    return this.globals.debug ? (line: string) => this.ports.stderr(line) : undefined;
+    return this.globals.debug ? (line: string) => this.deps.stderr(line) : undefined;
   }
 }
 

@@ -1,6 +1,6 @@
 import { flag, flagLines, parseFlags, resolveSettings } from '../../lib/flags/index.js';
 import { commandUsage, findCommand, hasCommandOrGroup, parseCommand, summaryLines } from '../command-set.js';
-import type { Ports } from '../confetctl/ports.js';
+import type { CliDeps } from '../confetctl/deps.js';
 import { ExitError, failure } from '../exit-error.js';
 import { versionText } from '../version.js';
 import { Invocation } from './command.js';
@@ -14,17 +14,17 @@ const VERSION_FLAG = {
 };
 
 /** Runs a command line of etcd's API 2 and resolves with etcdctl's exit code. */
-export async function runApi2(argv: readonly string[], ports: Ports): Promise<number> {
+export async function runApi2(argv: readonly string[], deps: CliDeps): Promise<number> {
   const { name, words, rest } = findCommand(API_2, argv);
   try {
-    if (name === undefined) await ports.stdout(await help(words, rest, ports));
-    else await run(name, rest, ports);
+    if (name === undefined) await deps.stdout(await help(words, rest, deps));
+    else await run(name, rest, deps);
     return EXIT.ok;
   } catch (error) {
     const exitError = error instanceof RequestError ? requestExitError(error, name) : error;
     if (!(exitError instanceof ExitError)) throw exitError;
     // etcdctl prefixes only some of its messages with `Error:`, so any prefix is part of the message.
-    if (exitError.message !== '') await ports.stderr(`${exitError.message}\n`);
+    if (exitError.message !== '') await deps.stderr(`${exitError.message}\n`);
     return exitError.exitCode;
   }
 }
@@ -34,21 +34,25 @@ function requestExitError(error: RequestError, name = ''): ExitError {
   return name.includes(' ') ? failure(error.message) : error.toExitError(EXIT.serverError);
 }
 
-async function run(name: string, argv: readonly string[], ports: Ports): Promise<void> {
+async function run(name: string, argv: readonly string[], deps: CliDeps): Promise<void> {
   const command = await API_2.commands[name]?.load();
   if (command === undefined) return;
-  const given = await parseCommand(API_2, name, command, argv, ports);
+  const given = await parseCommand(API_2, name, command, argv, deps);
   if (given === undefined) return;
   // No warnings about unknown variables: the environment may be set up for API 3.
   const { values: globals } = resolveSettings(GLOBAL_FLAGS, given, {
-    env: ports.env,
+    env: deps.env,
     envPrefixes: ['CONFETCTL_', 'ETCDCTL_'],
   });
-  await command.start(new Invocation(given.rest, globals, ports), given);
+  await command.start(new Invocation(given.rest, globals, deps), given);
 }
 
 /** Returns the output for a command line without a command: the help, the version, or the commands of a group. */
-async function help(words: readonly string[], argv: readonly string[], { program }: Ports): Promise<string> {
+async function help(
+  words: readonly string[],
+  argv: readonly string[],
+  { program }: CliDeps,
+): Promise<string> {
   const [topic, unknown] = words[0] === 'help' ? words.slice(1) : words;
   if (topic === undefined) {
     const flags = { ...GLOBAL_FLAGS, ...VERSION_FLAG };

@@ -79,13 +79,13 @@ export class FleetStore {
     let lastMessage = '';
     for (let failures = 0; !signal.aborted; failures++) {
       try {
-        const { endpoints, login, tls } = source;
+        const { endpoints, credentials, tls } = source;
         this.#client = new Client({
           endpoints,
           clock,
           random: this.#random,
           requestTimeoutMs: REQUEST_TIMEOUT_MS,
-          ...(login === undefined ? {} : { login }),
+          ...(credentials === undefined ? {} : { credentials }),
           ...(tls === undefined ? {} : { tls: await openTls(tls, { clock, log }) }),
         });
         return slotPorts(clientKeys(this.#client, clock), clock);

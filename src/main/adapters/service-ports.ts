@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ServicePorts } from '../../cli/index.js';
+import type { RegisterDeps } from '../../cli/index.js';
 import { currentProcess, probeCheckFactory } from '../../fleet/index.js';
 import { NodeClock } from '../../lib/node/index.js';
 import type { ProcessInfo } from '../../render/service/index.js';
@@ -11,7 +11,7 @@ const clock = new NodeClock();
 const start = childStarter(clock);
 
 /** The ports with which confetctl runs and checks a service on this machine. */
-export const servicePorts: ServicePorts = {
+export const servicePorts: RegisterDeps = {
   start(command) {
     const child = start(command);
     // The command runs in its own process group, so it would outlive this process. Only SIGKILL bypasses this.

@@ -58,7 +58,7 @@ async function serveMetrics(
 ): Promise<void> {
   const [address, urls] = [flags['metrics-addr'], metricsUrls(flags)];
   if (address === '' && urls.length === 0) return;
-  const access = { logsIn: logsIn(flags), hasAdminGroup: flags['admin-group'] !== '' };
+  const access = { hasStoreCredentials: logsIn(flags), hasAdminGroup: flags['admin-group'] !== '' };
   const options = { render: renderer, member, registry, clock, log, ...access };
   for (const listener of await openMetricsListeners(address, urls, options, tls)) lifecycle.add(listener);
 }

@@ -110,7 +110,7 @@ export async function startProxyServer(
         peers: { peerUrls: configured, ...saved, initial: configured },
         readOnly: flags.proxy === 'readonly',
         browsers: browsers.clients,
-        logsIn: logsIn(flags),
+        hasStoreCredentials: logsIn(flags),
         adminGroup,
         failureWaitMs: flags['proxy-failure-wait'],
         refreshMs: flags['proxy-refresh-interval'],

@@ -38,7 +38,7 @@ export async function createRenderOnlyServer(
         render,
         stores: etcdUrls(flags),
         browsers: browsers.clients,
-        logsIn: logsIn(flags),
+        hasStoreCredentials: logsIn(flags),
         adminGroup,
         clock,
         log,

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import type { Login } from '../../client/index.js';
+import type { UserCredentials } from '../../client/index.js';
 import { ConfetdError } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import type {
@@ -73,12 +73,12 @@ function backendSpec(flags: DaemonFlags, env: NodeJS.ProcessEnv): SourceSpec {
   switch (backend) {
     case 'etcd':
     case 'etcdv3': {
-      const login = backendLogin(flags);
+      const credentials = backendLogin(flags);
       const v2 = backend === 'etcd' && flags.forkSyntax !== true && { v2: relistOptions(flags) };
       return {
         type: 'etcdv3',
         endpoints: v2 ? nodes.map(withPort) : nodes,
-        ...(login && { login }),
+        ...(credentials && { credentials }),
         ...tls,
         ...v2,
       };
@@ -193,7 +193,11 @@ function backendNodes(
 }
 
 /** confd requires --basic-auth for a login; here --username is enough. */
-function backendLogin({ username, password, 'basic-auth': isRequired }: DaemonFlags): Login | undefined {
+function backendLogin({
+  username,
+  password,
+  'basic-auth': isRequired,
+}: DaemonFlags): UserCredentials | undefined {
   if (isRequired && username === '') throw missingFlagError('basic-auth', 'username');
   return username === '' ? undefined : { username, password };
 }

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import type { Login } from '../../client/index.js';
+import type { UserCredentials } from '../../client/index.js';
 import { ConfetdError, parseDuration } from '../../lib/index.js';
 import { isRecord, parseBool, parseJson } from '../../lib/text/index.js';
 import type { SourceTiming } from './source.js';
@@ -122,7 +122,7 @@ function readAddress(env: Environment, name: string): string | undefined {
 }
 
 /** Parses `USER` or `USER:PASSWORD`. */
-function parseLogin(text: string | undefined): Login | undefined {
+function parseLogin(text: string | undefined): UserCredentials | undefined {
   if (!text) return undefined;
   const [username = '', ...rest] = text.split(':');
   return { username, password: rest.join(':') };

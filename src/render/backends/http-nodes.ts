@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { diagnoseTlsFailure, type Login } from '../../client/index.js';
+import { diagnoseTlsFailure, type UserCredentials } from '../../client/index.js';
 import { messageOf, systemCode } from '../../lib/index.js';
 import type { Clock, HttpResponse } from '../../lib/io/index.js';
 import { HttpTransport } from '../../lib/node/index.js';
@@ -136,7 +136,7 @@ function describeNetworkError(error: unknown): string {
 }
 
 /** Returns the header for HTTP basic authentication, or no header without a login. */
-export function basicAuthorization(login: Login | undefined): Readonly<Record<string, string>> {
+export function basicAuthorization(login: UserCredentials | undefined): Readonly<Record<string, string>> {
   if (login === undefined) return {};
   return { authorization: `Basic ${Buffer.from(`${login.username}:${login.password}`).toString('base64')}` };
 }

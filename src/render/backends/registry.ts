@@ -75,7 +75,7 @@ async function openBackend(
         random,
         ...otherTiming,
         ...(readTimeoutMs === undefined ? {} : { requestTimeoutMs: readTimeoutMs }),
-        ...(spec.login === undefined ? {} : { login: spec.login }),
+        ...(spec.credentials === undefined ? {} : { credentials: spec.credentials }),
         ...(tls === undefined ? {} : { tls }),
       });
       if (pollMs !== undefined) v3 = (await import('./polling.js')).withPolling(v3, pollMs, ports, timing);

@@ -56,18 +56,18 @@ const LOCAL: Principal = { ...ANONYMOUS };
 
 /**
  * Authorizes by the origin of the connection, because a daemon without a member has no users. Only its own host may
- * control it, and anyone who can connect sees its files. If the daemon `logsIn` to its store, errors and diffs could
+ * control it, and anyone who can connect sees its files. If the daemon `hasStoreCredentials` to its store, errors and diffs could
  * reveal protected keys, so both are limited to root and the daemon's account, which can read its credentials anyway.
  */
-export function localRenderAuthorizer(logsIn: boolean): RenderAuthorizer {
+export function localRenderAuthorizer(hasStoreCredentials: boolean): RenderAuthorizer {
   const identify = async (caller: Caller): Promise<Principal> => {
     // A proxy admits restricted callers if its cluster has users, but the renderer doesn't know those users.
     denyIfRestricted(caller);
     if (!isLoopback(caller.address)) return ANONYMOUS;
-    if (!logsIn) return LOCAL;
+    if (!hasStoreCredentials) return LOCAL;
     return (await isRootOrOwnAccount(caller)) ? LOCAL : ANONYMOUS;
   };
-  const who = logsIn ? 'root or its own account on its host' : 'its own host';
+  const who = hasStoreCredentials ? 'root or its own account on its host' : 'its own host';
   return {
     method: (spec) =>
       method({
@@ -76,13 +76,13 @@ export function localRenderAuthorizer(logsIn: boolean): RenderAuthorizer {
       }),
     allows(principal, _subtrees, access) {
       if (principal === LOCAL) return true;
-      if (access === 'read') return !logsIn;
+      if (access === 'read') return !hasStoreCredentials;
       throw new ConfetdError(
         'permission_denied',
         `confetd: this daemon has no users, so only ${who} may change what it does: run the command there`,
       );
     },
-    // Without `logsIn`, any account on this host is served, also one that may not read the files.
+    // Without `hasStoreCredentials`, any account on this host is served, also one that may not read the files.
     authenticatesCallers: () => false,
   };
 }

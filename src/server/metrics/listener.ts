@@ -36,7 +36,7 @@ export interface MetricsListenerOptions {
   readonly registry: Registry | undefined;
   readonly member?: MemberService | undefined;
   /** Whether a daemon without a member needs credentials for its keys. */
-  readonly logsIn: boolean;
+  readonly hasStoreCredentials: boolean;
   /** Whether --admin-group denies some local accounts access to the keys. */
   readonly hasAdminGroup?: boolean;
   readonly clock: Clock;
@@ -215,13 +215,13 @@ function createMethods({
   registry,
   clock,
   member,
-  logsIn,
+  hasStoreCredentials,
   hasAdminGroup,
 }: MetricsListenerOptions): PathMethods<MetricsPathResults> {
   const always = { '/metrics': metrics(registry ?? createRegistry(render, clock)), '/health': livez };
   if (render === undefined)
     return { ...always, '/ready': method({ permission: 'none', run: async () => undefined }) };
-  const redactsErrors = () => hasAdminGroup === true || (member?.authRules.isEnabled ?? logsIn);
+  const redactsErrors = () => hasAdminGroup === true || (member?.authRules.isEnabled ?? hasStoreCredentials);
   const health = method({
     permission: 'none',
     run: () => checkBackend(publicStatus(render, redactsErrors), clock),

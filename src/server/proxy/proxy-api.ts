@@ -35,7 +35,7 @@ export interface ProxyApiOptions {
   readonly http: RequestListener;
   readonly browsers?: BrowserPolicy | undefined;
   /** Whether this daemon needs credentials for its keys; see {@link localRenderAuthorizer}. */
-  readonly logsIn: boolean;
+  readonly hasStoreCredentials: boolean;
   /** Without it, every account of this host is served. */
   readonly adminGroup?: AdminGroup | undefined;
   /** Whether the cluster has authentication enabled. */
@@ -59,12 +59,24 @@ export const SELF_PATH = '/v2/config/local/proxy';
 /** The client ports of a proxy. Requests that concern this host are handled here, and all others are forwarded. */
 export class ProxyApi extends Listener {
   constructor(options: ProxyApiOptions) {
-    const { render, registry, grpc, http, browsers, logsIn, webPageUrls, self, clock, log, tls } = options;
+    const {
+      render,
+      registry,
+      grpc,
+      http,
+      browsers,
+      hasStoreCredentials,
+      webPageUrls,
+      self,
+      clock,
+      log,
+      tls,
+    } = options;
     const { adminGroup, authentication } = options;
     const gate = new AdminGroupGate(adminGroup, authentication);
     let serve: ServeStream = (stream) => grpc.serve(stream);
     if (render !== undefined) {
-      const handlers = { ...renderMethods(render, localRenderAuthorizer(logsIn)) };
+      const handlers = { ...renderMethods(render, localRenderAuthorizer(hasStoreCredentials)) };
       const deps = { clock, log, maxReceiveBytes: MAX_BODY_BYTES };
       const local = grpcServer([{ definition: RenderService, handlers }], deps);
       serve = (stream) =>

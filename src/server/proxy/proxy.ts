@@ -26,7 +26,7 @@ export interface ProxyOptions {
   readonly readOnly: boolean;
   readonly browsers?: BrowserPolicy | undefined;
   /** Whether the renderer needs credentials for its keys. */
-  readonly logsIn: boolean;
+  readonly hasStoreCredentials: boolean;
   /** Without it, every account of this host is served. */
   readonly adminGroup?: AdminGroup | undefined;
   /** How long a member that failed isn't used. */
@@ -111,7 +111,7 @@ export class ClusterProxy {
       grpc: this.#grpc,
       http: this.#http.serve,
       browsers: this.#options.browsers,
-      logsIn: this.#options.logsIn,
+      hasStoreCredentials: this.#options.hasStoreCredentials,
       adminGroup: this.#options.adminGroup,
       authentication: new ClusterAuthentication({ connections: this.#connections, hops: this.#hops, clock }),
       webPageUrls: this.#options.readOnly ? () => this.#endpoints.available : undefined,

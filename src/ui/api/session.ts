@@ -31,14 +31,14 @@ export interface Session {
 /** The login's key in sessionStorage, which the browser clears when the tab is closed. */
 const STORAGE_KEY = 'confetd';
 
-interface Login {
+interface UserCredentials {
   readonly user: string;
   readonly token: string;
 }
 
-function storedLogin(): Login | undefined {
+function storedLogin(): UserCredentials | undefined {
   const text = sessionStorage.getItem(STORAGE_KEY);
-  return text === null ? undefined : (JSON.parse(text) as Login);
+  return text === null ? undefined : (JSON.parse(text) as UserCredentials);
 }
 
 export function signOut(): void {
@@ -49,7 +49,7 @@ export function signOut(): void {
 /** @throws {RpcError} If the user name or the password is wrong. */
 export async function signIn(user: string, password: string): Promise<void> {
   const { token = '' } = await call<AuthenticateResponse>('/auth/authenticate', { name: user, password });
-  sessionStorage.setItem(STORAGE_KEY, JSON.stringify({ user, token } satisfies Login));
+  sessionStorage.setItem(STORAGE_KEY, JSON.stringify({ user, token } satisfies UserCredentials));
 }
 
 /** Determines as which user the page's requests are authenticated, and that user's permissions. */

@@ -27,8 +27,8 @@ test('a login may take longer than a connection', async () => {
     ],
   ]);
   closeLater(server);
-  const login = { username: 'root', password: 'pw' };
-  const client = createClient([server.endpoint], { dialTimeoutMs: 1_000, login });
+  const credentials = { username: 'root', password: 'pw' };
+  const client = createClient([server.endpoint], { dialTimeoutMs: 1_000, credentials });
   await expect(client.put({ key: KEY })).resolves.toMatchObject({ prevKv: undefined });
 });
 
@@ -58,7 +58,7 @@ test('a lease is renewed with a new login if the server rejects the token', asyn
     ],
   ]);
   closeLater(server);
-  const client = createClient([server.endpoint], { login: { username: 'root', password: 'pw' } });
+  const client = createClient([server.endpoint], { credentials: { username: 'root', password: 'pw' } });
   const { signal } = new AbortController();
   const renew = () => client.keepAlive({ id: 1n, once: true, signal });
   await expect(renew()).resolves.toBe('renewed');
@@ -75,7 +75,7 @@ test('an error of etcd keeps its reason, by which callers can tell a wrong passw
     callback({ code: grpcStatus.INVALID_ARGUMENT, details });
   const server = await serve([[AuthService, { authenticate }]]);
   closeLater(server);
-  const client = createClient([server.endpoint], { login: { username: 'root', password: 'wrong' } });
+  const client = createClient([server.endpoint], { credentials: { username: 'root', password: 'wrong' } });
   await expect(client.put({ key: KEY })).rejects.toMatchObject({
     code: 'invalid_argument',
     reason: 'authFailed',
@@ -96,7 +96,7 @@ test('a call that had no time left after the login names its whole time limit', 
     [KVService, { put: () => undefined }],
   ]);
   closeLater(server);
-  const login = { username: 'root', password: 'pw' };
-  const client = createClient([server.endpoint], { requestTimeoutMs: 1_500, login });
+  const credentials = { username: 'root', password: 'pw' };
+  const client = createClient([server.endpoint], { requestTimeoutMs: 1_500, credentials });
   await expect(client.put({ key: KEY })).rejects.toThrow(`${server.endpoint} did not respond within 1.5s`);
 });

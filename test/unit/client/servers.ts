@@ -53,7 +53,7 @@ export function closeLater(opened: { close?(): void; stop?(): void }): void {
 
 export function createClient(
   endpoints: readonly string[],
-  options: Pick<ClientOptions, 'requestTimeoutMs' | 'dialTimeoutMs' | 'login'> = {},
+  options: Pick<ClientOptions, 'requestTimeoutMs' | 'dialTimeoutMs' | 'credentials'> = {},
 ): Client {
   const client = new Client({ clock: new NodeClock(), random: new NodeRandom(), endpoints, ...options });
   closeLater(client);

@@ -11,7 +11,7 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
   let sourceError = '';
   const commands: string[] = [];
   const api = new RenderApi({
-    logsIn: false,
+    hasStoreCredentials: false,
     render: {
       status: () =>
         Promise.resolve({

@@ -1,18 +1,18 @@
-import type { Login } from '../../../client/index.js';
+import type { UserCredentials } from '../../../client/index.js';
 import { EXIT, ExitError } from '../../exit-error.js';
-import type { Ports } from '../ports.js';
+import type { CliDeps } from '../deps.js';
 
 /** The parts of an invocation from which a password can be read. */
 interface PasswordInput {
-  readonly ports: Pick<Ports, 'askSecret'>;
+  readonly deps: Pick<CliDeps, 'askSecret'>;
   readonly readLine: () => Promise<string>;
 }
 
 /** Returns the credentials from --user and --password; prompts for the password if neither contains it. */
-export async function resolveLogin(
+export async function resolveCredentials(
   flags: { readonly user: string; readonly password: string },
   input: PasswordInput,
-): Promise<Login | undefined> {
+): Promise<UserCredentials | undefined> {
   const { user, password } = flags;
   if (user === '') return undefined;
   if (password !== '') return { username: user, password };
@@ -42,6 +42,6 @@ export function requireNonEmpty(password: string): string {
 }
 
 /** Prompts for a password. Without a terminal, reads the next line of standard input instead. */
-export function promptPassword({ ports, readLine }: PasswordInput, prompt: string): Promise<string> {
-  return ports.askSecret?.(prompt) ?? readLine();
+export function promptPassword({ deps, readLine }: PasswordInput, prompt: string): Promise<string> {
+  return deps.askSecret?.(prompt) ?? readLine();
 }

@@ -25,8 +25,8 @@ export const certsInit = command({
       ({ name }, index) => hosts.findIndex((other) => other.name === name) !== index,
     );
     if (duplicate !== undefined) throw badArguments(`${duplicate.name} is given twice`);
-    const { ports } = invocation;
-    const { added, joins, validToMs } = await addHosts(dir, hosts, ports.clock.wallMs());
+    const { deps } = invocation;
+    const { added, joins, validToMs } = await addHosts(dir, hosts, deps.clock.wallMs());
     if (added.length === 0) {
       await invocation.print(`${dir} has certificates for these hosts already; nothing was changed\n`);
       return;
@@ -73,8 +73,8 @@ export const certsUser = command({
       throw badArguments('expected the name of a user, as in `certs user alice`');
     }
     rejectReservedName('user', name);
-    const { ports } = invocation;
-    const { validToMs } = await addUser(dir, name, ports.clock.wallMs());
+    const { deps } = invocation;
+    const { validToMs } = await addUser(dir, name, deps.clock.wallMs());
     await invocation.print(
       `Created ${dir}/${name}, valid until ${formatDate(validToMs)}. Copy it to where ${name} works. There, confetctl and etcdctl use it after:\n` +
         `  cd ${name} && . ./env\n`,
@@ -89,8 +89,8 @@ export const certsRenew = command({
   flags: DIR_FLAG,
   async run(invocation, { dir }) {
     if (invocation.args.length > 0) throw badArguments('too many arguments');
-    const { ports } = invocation;
-    const { names, validToMs } = await renewCertificates(dir, ports.clock.wallMs());
+    const { deps } = invocation;
+    const { names, validToMs } = await renewCertificates(dir, deps.clock.wallMs());
     await invocation.print(
       `Renewed the certificates of ${names.join(', ')} in ${dir}, valid until ${formatDate(validToMs)}.\n` +
         'Copy the .crt files to their hosts. confetd uses them for new connections, without a restart.\n',
@@ -120,8 +120,8 @@ function rejectReservedName(kind: string, name: string): void {
 }
 
 /** If npx has started confetctl, as in a checkout, the suggested commands need it too. */
-function npxPrefix({ ports }: Invocation): string {
-  return ports.env.npm_command === undefined ? '' : 'npx ';
+function npxPrefix({ deps }: Invocation): string {
+  return deps.env.npm_command === undefined ? '' : 'npx ';
 }
 
 function formatDate(ms: number): string {

@@ -10,7 +10,7 @@ export const defrag = command({
   async run(invocation, flags) {
     const endpoints = await targetEndpoints(invocation, flags.cluster);
     const client = await invocation.createClient(endpoints);
-    const { clock } = invocation.ports;
+    const { clock } = invocation.deps;
     let failed = false;
     for (const endpoint of endpoints) {
       const startMs = clock.monotonicMs();
@@ -21,7 +21,7 @@ export const defrag = command({
       } catch (error) {
         failed = true;
         const reason = messageOf(error);
-        await invocation.ports.stderr(
+        await invocation.deps.stderr(
           `Failed to defragment etcd member[${endpoint}]. took ${took()}. (${reason})\n`,
         );
       }

@@ -32,7 +32,7 @@ export const endpointStatus = command({
         statuses.push({ endpoint, status: await client.status(endpoint) });
       } catch (error) {
         failed = true;
-        await invocation.ports.stderr(
+        await invocation.deps.stderr(
           `Failed to get the status of endpoint ${endpoint} (${messageOf(error)})\n`,
         );
       }
@@ -55,7 +55,7 @@ export const endpointHashKv = command({
         hashes.push({ endpoint, hash: await client.hashKv(endpoint, flags.rev) });
       } catch (error) {
         const reason = messageOf(error);
-        await invocation.ports.stderr(`Failed to get the hash of endpoint ${endpoint} (${reason})\n`);
+        await invocation.deps.stderr(`Failed to get the hash of endpoint ${endpoint} (${reason})\n`);
         throw failure(reason);
       }
     }
@@ -77,7 +77,7 @@ export const endpointHealth = command({
     if (invocation.globals['write-out'] === 'simple') {
       await invocation.print(printer.endpointHealth(healths.filter(({ healthy }) => healthy)));
       const unhealthy = healths.filter(({ healthy }) => !healthy);
-      if (unhealthy.length > 0) await invocation.ports.stderr(String(printer.endpointHealth(unhealthy)));
+      if (unhealthy.length > 0) await invocation.deps.stderr(String(printer.endpointHealth(unhealthy)));
     } else await invocation.print(printer.endpointHealth(healths));
     if (healths.some(({ healthy }) => !healthy)) throw failure('unhealthy cluster');
   },
@@ -85,7 +85,7 @@ export const endpointHealth = command({
 
 /** An endpoint is healthy if it responds to a linearizable read, even with permission denied. */
 async function checkHealth(invocation: Invocation, endpoint: string): Promise<EndpointHealth> {
-  const { clock } = invocation.ports;
+  const { clock } = invocation.deps;
   const client = await invocation.createClient([endpoint]);
   const startMs = clock.monotonicMs();
   const error = await client.range({ key: Buffer.from('health') }).then(

@@ -5,7 +5,7 @@ import { EXIT, ExitError } from '../../exit-error.js';
 import { jsonLine } from '../../output/json-line.js';
 import { table } from '../../output/table.js';
 import { badArguments, command, type Invocation } from '../command.js';
-import type { MemberIdentity, SnapshotFiles, SnapshotStatus } from '../ports.js';
+import type { MemberIdentity, SnapshotFiles, SnapshotStatus } from '../deps.js';
 
 export const snapshotSave = command({
   synopsis: 'FILE',
@@ -20,9 +20,9 @@ export const snapshotSave = command({
       );
     }
     const client = await invocation.client();
-    const files = await invocation.ports.snapshots();
+    const files = await invocation.deps.snapshots();
     let version = '';
-    const responses = client.snapshot(endpoint, invocation.ports.interruption());
+    const responses = client.snapshot(endpoint, invocation.deps.interruption());
     const blobs = async function* (): AsyncGenerator<Buffer, void> {
       for await (const response of responses) {
         version ||= response.version;
@@ -43,7 +43,7 @@ export const snapshotStatus = command({
   description:
     'Verifies the whole file, including its SHA-256. Prints one line, with commas between the values; -w table shows the same values with their names.',
   async run(invocation) {
-    const files = await invocation.ports.snapshots();
+    const files = await invocation.deps.snapshots();
     const status = await files.status(fileArgument(invocation));
     await invocation.print(formatStatus(status, invocation.globals['write-out']));
   },
@@ -87,7 +87,7 @@ export const snapshotRestore = command({
     if (bumpRevision > 0 !== flags['mark-compacted']) {
       throw badArguments('--bump-revision and --mark-compacted must be given together');
     }
-    const files = await invocation.ports.snapshots();
+    const files = await invocation.deps.snapshots();
     const identity = resolveIdentity(flags, files);
     const { directory, revision } = await files.restore(path, {
       ...identity,

@@ -40,7 +40,7 @@ export async function awaitRender(
   timeoutMs: number,
   key: Buffer = Buffer.alloc(0),
 ): Promise<RenderWaitResponse> {
-  const { clock } = invocation.ports;
+  const { clock } = invocation.deps;
   const client = await invocation.client();
   const progress = invocation.progress();
   const done = new AbortController();

@@ -23,8 +23,8 @@ export const renderStatus = command({
     'Shows whether each file, or each DEST, is in sync with the keys, and if not, why, on every host in --endpoints. DEST\n' +
     'is the path of a file, or the name of its resource. -w table shows more columns.',
   async run(invocation) {
-    const { clock } = invocation.ports;
-    const marks = marksFor(invocation.ports);
+    const { clock } = invocation.deps;
+    const marks = marksFor(invocation.deps);
     const format = selectFormat(invocation.globals['write-out'], marks);
     const { endpoints } = invocation.globals;
     if (endpoints.length > 1) {

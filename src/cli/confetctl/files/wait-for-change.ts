@@ -24,10 +24,10 @@ export async function waitForRender(
       ? formatJson(response)
       : formatText(response, key.toString('utf8')),
   );
-  for (const error of response.errors) await invocation.ports.stderr(`${shortenPathsIn(error)}\n`);
+  for (const error of response.errors) await invocation.deps.stderr(`${shortenPathsIn(error)}\n`);
   // These may concern other keys; the change itself succeeded.
   for (const warning of response.warnings)
-    await invocation.ports.stderr(`warning: ${shortenPathsIn(warning)}\n`);
+    await invocation.deps.stderr(`warning: ${shortenPathsIn(warning)}\n`);
   if (response.timedOut) {
     const within = `within ${formatDuration(timeoutMs)}`;
     throw failure(`revision ${revision} was not rendered ${within}: see confetctl render status`);

@@ -35,7 +35,7 @@ export const renderWait = command({
     const response = await callRenderer(awaitRender(invocation, revision, timeout));
     const result = summarize(revision, response, before, await callRenderer(client.renderStatus()));
     await invocation.print(format(result));
-    for (const error of result.errors) await invocation.ports.stderr(`${shortenPathsIn(error)}\n`);
+    for (const error of result.errors) await invocation.deps.stderr(`${shortenPathsIn(error)}\n`);
     if (result.timedOut) throw failure(timeoutMessage(result, timeout));
     if (result.errors.length > 0) {
       if (result.stuck === 0) throw failure('conf.d or a template has errors: see confetctl render status');

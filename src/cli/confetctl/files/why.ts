@@ -36,7 +36,7 @@ export const renderWhy = command({
     const request = { dest: resolve(name), resource: name, limit, reveal };
     const response = await callRenderer(invocation.call(RenderService.why, request, 'read'));
     await invocation.print(
-      format({ ...response, diff: reveal ? response.diff : '' }, invocation.ports.clock.wallMs()),
+      format({ ...response, diff: reveal ? response.diff : '' }, invocation.deps.clock.wallMs()),
     );
   },
 });

@@ -23,7 +23,7 @@ export const fleetStatus = command({
     'the list until it is removed with `fleet forget`.',
   async run(invocation) {
     if (invocation.args.length > 0) throw badArguments('fleet status takes no arguments');
-    const marks = marksFor(invocation.ports);
+    const marks = marksFor(invocation.deps);
     const format = textOrJson(
       invocation.globals['write-out'],
       (hosts: readonly HostStatus[]) => formatText(hosts, marks),
@@ -48,7 +48,7 @@ async function withWantedRevisions(
       if (report === undefined) return host;
       // The reports are shown in any case: the user may lack the permission for these keys, and etcd has no such history.
       const search = changes.in(report.subtrees).catch(() => undefined);
-      const wanted = await withTimeout(invocation.ports.clock, SEARCH_TIMEOUT_MS, search);
+      const wanted = await withTimeout(invocation.deps.clock, SEARCH_TIMEOUT_MS, search);
       if (wanted === undefined) return host;
       if (wanted > report.revision) return { ...host, wanted };
       // A host doesn't report revisions that change none of its keys, so it counts as being at the newest reported revision.

@@ -45,7 +45,7 @@ export async function awaitHosts(
   { revision, since }: { readonly revision: number; readonly since?: number },
   timeoutMs: number,
 ): Promise<boolean> {
-  const { clock } = invocation.ports;
+  const { clock } = invocation.deps;
   const client = await invocation.client();
   const changes = new NewestChanges(client, revision, since);
   const startMs = clock.monotonicMs();

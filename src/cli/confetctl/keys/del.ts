@@ -32,14 +32,14 @@ export const del = command({
     ...WAIT_FLAGS,
   },
   async run(invocation, flags) {
-    const { args, ports } = invocation;
+    const { args, deps } = invocation;
     validateWaitFlags(flags);
     const request = delRequest(args.map(utf8), flags);
     if (args.length > 1 && !flags.range) {
-      await ports.stderr(
+      await deps.stderr(
         `Warning: Keys between ${goQuote(args[0] ?? '')} and ${goQuote(args[1] ?? '')} will be deleted. Please interrupt the command within next 2 seconds to cancel. You can provide \`--range\` flag to avoid the delay.\n`,
       );
-      await sleep(ports.clock, RANGE_DELETE_DELAY_MS);
+      await sleep(deps.clock, RANGE_DELETE_DELAY_MS);
     }
     const printer = await invocation.printer();
     const client = await invocation.client();

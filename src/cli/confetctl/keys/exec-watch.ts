@@ -25,14 +25,14 @@ export const execWatch = command({
     timeout: flag.seconds('time limit for each run; 0 means no limit'),
   },
   async run(invocation, flags) {
-    const { args, argsBeforeDashes = 1, ports } = invocation;
+    const { args, argsBeforeDashes = 1, deps } = invocation;
     const [key, ...others] = args.slice(0, argsBeforeDashes);
     const exec = args.slice(argsBeforeDashes);
     if (key === undefined || others.length > 0 || exec.length === 0) {
       throw badArguments('exec-watch needs one key and a command: exec-watch [--prefix] KEY -- cmd args…');
     }
-    const { clock } = ports;
-    const interrupted = ports.interruption();
+    const { clock } = deps;
+    const interrupted = deps.interruption();
     const client = await invocation.client();
     // Keeps messages and the output of the command in order.
     const output = new Mutex();
@@ -42,12 +42,12 @@ export const execWatch = command({
       timeoutMs: flags.timeout > 0 ? Math.min(flags.timeout, MAX_TIMER_MS) : MAX_TIMER_MS,
       run: commandRunner(clock),
       clock,
-      log: { ...silentLog, warn: (_fields, message) => void output.run(() => ports.stderr(`${message}\n`)) },
+      log: { ...silentLog, warn: (_fields, message) => void output.run(() => deps.stderr(`${message}\n`)) },
       retry: 'never',
-      onOutput: (chunk) => void output.run(() => ports.stdout(chunk)),
+      onOutput: (chunk) => void output.run(() => deps.stdout(chunk)),
       onResult: ({ ok, outcome }, { revision }) => {
         if (!ok && !interrupted.aborted) {
-          void output.run(() => ports.stderr(`${exec[0]} failed for revision ${revision}: ${outcome}\n`));
+          void output.run(() => deps.stderr(`${exec[0]} failed for revision ${revision}: ${outcome}\n`));
         }
       },
     });
@@ -62,7 +62,7 @@ export const execWatch = command({
         runner.push(toBatch(response, matches));
         return false;
       },
-      (reason) => void output.run(() => ports.stderr(`watch interrupted, retrying: ${reason}\n`)),
+      (reason) => void output.run(() => deps.stderr(`watch interrupted, retrying: ${reason}\n`)),
     );
     // When interrupted, the running command is killed; otherwise pending changes are still delivered.
     if (end === undefined) await runner.close();

@@ -54,7 +54,7 @@ export const put = command({
   },
   async run(invocation, flags) {
     validateWaitFlags(flags);
-    const request = await putRequest(invocation.args.map(utf8), flags, () => buffer(invocation.ports.stdin));
+    const request = await putRequest(invocation.args.map(utf8), flags, () => buffer(invocation.deps.stdin));
     const printer = await invocation.printer();
     const client = await invocation.client();
     const response = await client.put(request);

@@ -35,7 +35,7 @@ export const rollback = command({
     const earlier = await readRange(client, range, flags.revision);
     const { changes, leased } = planRollback(earlier, latest);
     for (const key of leased)
-      await invocation.ports.stderr(
+      await invocation.deps.stderr(
         `${key.toString('utf8')} was attached to a lease that is gone: it is not restored\n`,
       );
     if (flags['dry-run']) {

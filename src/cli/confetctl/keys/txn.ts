@@ -29,7 +29,7 @@ export const txn = command({
     if (invocation.args.length !== 0) throw badArguments('txn command does not accept argument');
     validateWaitFlags(flags);
     const printer = await invocation.printer();
-    const lines = readLines(invocation.ports.stdin);
+    const lines = readLines(invocation.deps.stdin);
     const prompt = (text: string): Promise<void> =>
       flags.interactive ? invocation.print(`${text}\n`) : Promise.resolve();
     await prompt('compares:');

@@ -8,8 +8,8 @@ import type { Printer } from '../../output/printer.js';
 import { goQuote } from '../../output/text.js';
 import { keyRange, utf8 } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
+import type { CliDeps, CommandExit } from '../deps.js';
 import { readLines } from '../lines.js';
-import type { CommandExit, Ports } from '../ports.js';
 import { parseTokens, tokenize } from '../tokenize.js';
 
 const WATCH_FLAGS = {
@@ -39,8 +39,8 @@ export const watch = command({
       await runInteractive(invocation, printer);
       return;
     }
-    const { args, argsBeforeDashes, ports } = invocation;
-    const { env } = ports;
+    const { args, argsBeforeDashes, deps } = invocation;
+    const { env } = deps;
     const fromEnv = (name: string): string =>
       env[`CONFETCTL_WATCH_${name}`] ?? env[`ETCDCTL_WATCH_${name}`] ?? '';
     const keys = args.slice(0, argsBeforeDashes);
@@ -50,8 +50,8 @@ export const watch = command({
       throw badArguments('bad number of arguments (found separator --, but no commands)');
     }
     const spec = parseWatchSpec(keys.length > 0 ? keys.map(utf8) : variables.map(utf8), exec, flags);
-    const end = await startWatch(await invocation.client(), spec, printer, ports).ended;
-    await printEnd(end, printer, ports);
+    const end = await startWatch(await invocation.client(), spec, printer, deps).ended;
+    await printEnd(end, printer, deps);
     throw new ExitError(EXIT.interrupted, 'watch is canceled by the server');
   },
 });
@@ -81,7 +81,7 @@ interface ActiveWatch {
 }
 
 /** Prints the events of a watch in order and runs its command. Rejects if printing or the command fails. */
-function startWatch(client: Client, spec: WatchSpec, printer: Printer, ports: Ports): ActiveWatch {
+function startWatch(client: Client, spec: WatchSpec, printer: Printer, deps: CliDeps): ActiveWatch {
   const output = new Mutex();
   let hasFailed = false;
   let handle!: WatchHandle;
@@ -96,10 +96,10 @@ function startWatch(client: Client, spec: WatchSpec, printer: Printer, ports: Po
         }
       });
     handle = client.watch(spec, {
-      events: (response) => enqueue(() => handleEvents(response, spec.exec, printer, ports)),
+      events: (response) => enqueue(() => handleEvents(response, spec.exec, printer, deps)),
       progress: (response) =>
-        void enqueue(() => ports.stdout(`progress notify: ${response.header?.revision ?? 0}\n`)),
-      lost: (reason) => void enqueue(() => ports.stderr(`watch interrupted, retrying: ${reason}\n`)),
+        void enqueue(() => deps.stdout(`progress notify: ${response.header?.revision ?? 0}\n`)),
+      lost: (reason) => void enqueue(() => deps.stderr(`watch interrupted, retrying: ${reason}\n`)),
       ended: (end) => void enqueue(async () => resolve(end)),
     });
   });
@@ -113,14 +113,14 @@ async function handleEvents(
   response: WatchResponse,
   exec: readonly string[],
   printer: Printer,
-  ports: Ports,
+  deps: CliDeps,
 ): Promise<void> {
-  await ports.stdout(printer.watch(response));
+  await deps.stdout(printer.watch(response));
   if (exec.length === 0) return;
   for (const event of response.events) {
-    const exit = await ports.execute(exec, eventVariables(event, response.header?.revision ?? 0));
+    const exit = await deps.execute(exec, eventVariables(event, response.header?.revision ?? 0));
     if ('exitCode' in exit && exit.exitCode === 0) continue;
-    await ports.stderr(
+    await deps.stderr(
       `command [${exec.map((word) => goQuote(word)).join(' ')}] error (${describeExit(exit)})\n`,
     );
     throw failure();
@@ -143,37 +143,37 @@ export function describeExit(exit: CommandExit): string {
   return 'signal' in exit ? `signal: ${exit.signal}` : `exit status ${exit.exitCode}`;
 }
 
-async function printEnd(end: WatchEnd, printer: Printer, ports: Ports): Promise<void> {
-  if (end.kind !== 'replaced') await ports.stdout(printer.watch(end.response));
-  await ports.stderr(`watch was canceled (${end.reason})\n`);
+async function printEnd(end: WatchEnd, printer: Printer, deps: CliDeps): Promise<void> {
+  if (end.kind !== 'replaced') await deps.stdout(printer.watch(end.response));
+  await deps.stderr(`watch was canceled (${end.reason})\n`);
 }
 
 /** Reads `watch …` and `progress` commands until standard input ends. */
 async function runInteractive(invocation: Invocation, printer: Printer): Promise<void> {
-  const { ports } = invocation;
+  const { deps } = invocation;
   const client = await invocation.client();
   const watches: ActiveWatch[] = [];
   const failed = new AbortController();
-  for await (const line of readLines(ports.stdin)) {
+  for await (const line of readLines(deps.stdin)) {
     if (failed.signal.aborted) break;
     const [first, ...words] = tokenize(line);
     const verb = first?.toString('utf8');
     if (verb === 'progress' && words.length === 0) {
       for (const active of watches) active.handle.requestProgress();
     } else if (verb === undefined) {
-      await ports.stderr(`Invalid command: ${line} (watch and progress supported)\n`);
+      await deps.stderr(`Invalid command: ${line} (watch and progress supported)\n`);
     } else if (verb !== 'watch') {
-      await ports.stderr(`Invalid command ${line} (only support watch)\n`);
+      await deps.stderr(`Invalid command ${line} (only support watch)\n`);
     } else if (words.length === 0) {
-      await ports.stderr(`Invalid command ${line} (command type or key is not provided)\n`);
+      await deps.stderr(`Invalid command ${line} (command type or key is not provided)\n`);
     } else {
       const { flags, args, argsBeforeDashes } = parseTokens(WATCH_FLAGS, words);
       const keys = args.slice(0, argsBeforeDashes);
       const exec = args.slice(keys.length).map((word) => word.toString('utf8'));
-      const active = startWatch(client, parseWatchSpec(keys, exec, flags), printer, ports);
+      const active = startWatch(client, parseWatchSpec(keys, exec, flags), printer, deps);
       watches.push(active);
       active.ended.then(
-        (end) => printEnd(end, printer, ports),
+        (end) => printEnd(end, printer, deps),
         () => failed.abort(),
       );
     }

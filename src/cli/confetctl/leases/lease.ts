@@ -67,7 +67,7 @@ export const leaseKeepAlive = command({
   async run(invocation, flags) {
     const text = onlyArgument(invocation, 'lease keep-alive command needs lease ID as argument');
     const id = parseLeaseId(text);
-    const { ports } = invocation;
+    const { deps } = invocation;
     const client = await invocation.client();
     const printer = await invocation.printer();
     const stop = new AbortController();
@@ -84,7 +84,7 @@ export const leaseKeepAlive = command({
       once: flags.once,
       signal: stop.signal,
       renewed: (response) => void output.run(() => print(response)),
-      lost: (reason) => void ports.stderr(`keep-alive interrupted, retrying: ${reason}\n`),
+      lost: (reason) => void deps.stderr(`keep-alive interrupted, retrying: ${reason}\n`),
     });
     await output.idle();
     stop.signal.throwIfAborted();

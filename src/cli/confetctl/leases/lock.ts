@@ -15,7 +15,7 @@ export const lock = command({
     const [name, ...exec] = invocation.args;
     if (name === undefined)
       throw badArguments('lock takes a lock name argument and an optional command to execute');
-    const { ports } = invocation;
+    const { deps } = invocation;
     const session = {
       name,
       value: '',
@@ -25,7 +25,7 @@ export const lock = command({
     };
     await withLock(invocation, session, async ({ key, revision, hold }) => {
       if (exec.length === 0) return await hold();
-      const exit = await ports.execute(exec, {
+      const exit = await deps.execute(exec, {
         ETCD_LOCK_KEY: key.toString('utf8'),
         ETCD_LOCK_REV: String(revision),
       });

@@ -51,7 +51,7 @@ export async function withLock(
 ): Promise<void> {
   const printer = await invocation.printer();
   const client = await invocation.client();
-  const interrupted = invocation.ports.interruption();
+  const interrupted = invocation.deps.interruption();
   const { ID: lease } = await client.leaseGrant({ TTL: ttl });
   const session = new AbortController();
   // Rejects if the lease expires; resolves only when the session is closed.

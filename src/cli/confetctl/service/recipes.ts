@@ -44,8 +44,8 @@ export const serviceShow = command({
     const recipes = await loadRecipes(confdir, invocation);
     const recipe = recipes.find(name);
     if ('error' in recipe) throw badArguments(recipe.error);
-    const { ports } = invocation;
-    const texts = recipe.files.map(async (file) => `# ${file}\n${String(await ports.readFile(file))}`);
+    const { deps } = invocation;
+    const texts = recipe.files.map(async (file) => `# ${file}\n${String(await deps.readFile(file))}`);
     await invocation.print((await Promise.all(texts)).join('\n'));
   },
 });
@@ -58,11 +58,11 @@ export function serviceNameArgument({ args }: Invocation): string {
 }
 
 /** Loads the built-in recipes and those in the configuration directory, and warns about invalid ones. */
-export async function loadRecipes(confdir: string, { ports }: Invocation): Promise<Recipes> {
+export async function loadRecipes(confdir: string, { deps }: Invocation): Promise<Recipes> {
   const { directory, warnings } = confdir === '' ? defaultDirectory() : { directory: confdir, warnings: [] };
   const { recipes, problems } = await readCustomRecipes(directory, []);
   for (const warning of [...warnings, ...problems.map(formatProblem)])
-    await ports.stderr(`warning: ${warning}\n`);
+    await deps.stderr(`warning: ${warning}\n`);
   return recipes;
 }
 

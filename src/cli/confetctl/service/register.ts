@@ -11,7 +11,7 @@ import { type Clock, sleep } from '../../../lib/io/index.js';
 import { type ChildExit, PROBE_ADDRESSES, type Probe, shellExitCode } from '../../../render/service/index.js';
 import { ExitError } from '../../exit-error.js';
 import { badArguments, command, type Invocation } from '../command.js';
-import type { Ports, ServicePorts } from '../ports.js';
+import type { CliDeps, RegisterDeps } from '../deps.js';
 
 const FLAGS = {
   ttl: flag.seconds('time after which the key disappears if this host fails', 10),
@@ -40,7 +40,7 @@ export const register = command({
     'command; a second one ends the wait. Other signals reach it at once. The exit code is that of the command.',
   flags: FLAGS,
   async run(invocation, flags) {
-    const { args, argsBeforeDashes = args.length, ports, globals } = invocation;
+    const { args, argsBeforeDashes = args.length, deps, globals } = invocation;
     const [key, value, ...others] = args.slice(0, argsBeforeDashes);
     const exec = args.slice(argsBeforeDashes);
     if (key === undefined || key === '' || value === undefined || others.length > 0)
@@ -51,16 +51,16 @@ export const register = command({
       Math.max(MIN_REQUEST_TIMEOUT_MS, (ttl * 1_000) / REQUESTS_PER_TTL),
     );
     const client = await invocation.client(requestTimeoutMs);
-    const services = await ports.services();
-    const requests = new StopRequests(ports, services, (signal) => child?.signal(signal));
+    const services = await deps.services();
+    const requests = new StopRequests(deps, services, (signal) => child?.signal(signal));
     const child = exec.length === 0 ? undefined : services.start(exec);
     if (child !== undefined && child.pid === undefined) {
       const exit = await child.exited;
       throw new ExitError(shellExitCode(exit), exit.failure ?? '');
     }
 
-    const report = (text: string): void => void ports.stderr(`${key}: ${text}\n`);
-    const { clock, random } = ports;
+    const report = (text: string): void => void deps.stderr(`${key}: ${text}\n`);
+    const { clock, random } = deps;
     const registration = new Registration(
       { key, value, ttl, check: probe && services.check(probe), checkIntervalMs: flags['probe-interval'] },
       {
@@ -139,7 +139,7 @@ async function waitUntilDrained(
 ): Promise<void> {
   const { endpoints } = invocation.globals;
   await Promise.all([
-    sleep(invocation.ports.clock, minDrainMs),
+    sleep(invocation.deps.clock, minDrainMs),
     ...(revision === undefined ? [] : endpoints.map((endpoint) => waitUntilRendered(endpoint, revision))),
   ]);
 
@@ -171,8 +171,8 @@ export class StopRequests {
   #last: { readonly signal: NodeJS.Signals; readonly atMs: number } | undefined;
 
   constructor(
-    { clock, isTerminal }: Pick<Ports, 'clock' | 'isTerminal'>,
-    { onSignal }: Pick<ServicePorts, 'onSignal'>,
+    { clock, isTerminal }: Pick<CliDeps, 'clock' | 'isTerminal'>,
+    { onSignal }: Pick<RegisterDeps, 'onSignal'>,
     forward: (signal: NodeJS.Signals) => void,
   ) {
     this.#clock = clock;

@@ -24,7 +24,7 @@ import { jsonLine } from '../../output/json-line.js';
 import { marksFor } from '../../output/layout.js';
 import { textOrJson } from '../../output/printer.js';
 import { badArguments, command } from '../command.js';
-import type { Ports } from '../ports.js';
+import type { CliDeps } from '../deps.js';
 import { CONFDIR_FLAG, loadRecipes, serviceNameArgument } from './recipes.js';
 
 const COMMAND_TIMEOUT_MS = 30_000;
@@ -40,11 +40,11 @@ export const serviceTry = command({
     set: flag.list('a setting of the service, such as config=/srv/nginx.conf'),
   },
   async run(invocation, { confdir, set }) {
-    const { ports, globals } = invocation;
+    const { deps, globals } = invocation;
     const line = serviceLine(serviceNameArgument(invocation), set);
-    const recipe = parseServiceLine(line, await loadRecipes(confdir, invocation), ports.env);
-    const findings = await runChecks(recipe, await ports.serviceHost());
-    const marks = marksFor(ports);
+    const recipe = parseServiceLine(line, await loadRecipes(confdir, invocation), deps.env);
+    const findings = await runChecks(recipe, await deps.serviceHost());
+    const marks = marksFor(deps);
     const lines = findings.map(
       ({ about, ok, text }) => `${ok ? marks.ok : marks.failed} ${about.padEnd(LABEL_WIDTH)}  ${text}\n`,
     );
@@ -72,7 +72,7 @@ function serviceLine(name: string, set: readonly string[]): string {
 }
 
 /** Parses the line with the parser of conf.d, so that the user gets the same errors. */
-function parseServiceLine(line: string, recipes: Recipes, env: Ports['env']): FilledRecipe {
+function parseServiceLine(line: string, recipes: Recipes, env: CliDeps['env']): FilledRecipe {
   const problems: Problem[] = [];
   const root = openDocument(Buffer.from(line), '', problems)?.root;
   const recipe = root && readService(root, { recipes, cwd: resolve('.'), env });

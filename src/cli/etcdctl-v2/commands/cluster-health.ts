@@ -14,14 +14,14 @@ export const clusterHealth = command({
     forever: flag.boolean('repeat until interrupted, with pauses of 10s', { short: 'f' }),
   },
   async run(invocation, { forever }) {
-    const { ports } = invocation;
-    const print = (text: string): Promise<void> => ports.stdout(text);
+    const { deps } = invocation;
+    const print = (text: string): Promise<void> => deps.stdout(text);
     const client = await invocation.clientWithoutSync();
     const members = await listMembers(client).catch(async (error: unknown) => {
       await print('cluster may be unhealthy: failed to list members\n');
       throw error;
     });
-    const interrupted = forever ? ports.interruption() : undefined;
+    const interrupted = forever ? deps.interruption() : undefined;
     for (;;) {
       let healthy = 0;
       for (const member of members) {
@@ -34,7 +34,7 @@ export const clusterHealth = command({
         throw new ExitError(EXIT.unhealthy, '');
       }
       await print('\nnext check after 10 second...\n\n');
-      await sleep(ports.clock, 10_000, interrupted);
+      await sleep(deps.clock, 10_000, interrupted);
       if (interrupted.aborted) return;
     }
   },

@@ -10,7 +10,7 @@ export const memberList = command({
     const client = await invocation.client();
     const members = await listMembers(client);
     const leader = await getLeader(client);
-    await invocation.ports.stdout(members.map((member) => `${formatMember(member, leader)}\n`).join(''));
+    await invocation.deps.stdout(members.map((member) => `${formatMember(member, leader)}\n`).join(''));
   },
 });
 
@@ -30,14 +30,14 @@ export const memberAdd = command({
     const peerUrls = parsePeerUrls(url);
     const client = await invocation.client();
     const added = await addMember(client, peerUrls);
-    const { ports } = invocation;
-    await ports.stdout(`Added member named ${name} with ID ${added.id} to cluster\n`);
+    const { deps } = invocation;
+    await deps.stdout(`Added member named ${name} with ID ${added.id} to cluster\n`);
     const cluster = (await listMembers(client)).flatMap((member) =>
       member.peerURLs.map((peerUrl) => `${member.id === added.id ? name : member.name}=${peerUrl}`),
     );
-    await ports.stdout(`\nETCD_NAME=${goQuote(name)}\n`);
-    await ports.stdout(`ETCD_INITIAL_CLUSTER=${goQuote(cluster.join(','))}\n`);
-    await ports.stdout('ETCD_INITIAL_CLUSTER_STATE="existing"\n');
+    await deps.stdout(`\nETCD_NAME=${goQuote(name)}\n`);
+    await deps.stdout(`ETCD_INITIAL_CLUSTER=${goQuote(cluster.join(','))}\n`);
+    await deps.stdout('ETCD_INITIAL_CLUSTER_STATE="existing"\n');
   },
 });
 
@@ -49,9 +49,9 @@ export const memberRemove = command({
     const client = await invocation.client();
     const members = await listMembers(client);
     for (const member of members.filter(({ name }) => name === id)) {
-      await invocation.ports.stderr(
+      await invocation.deps.stderr(
         `Found a member named ${id}; if this is correct, please use its ID, eg:\n` +
-          `\t${invocation.ports.program} member remove ${member.id}\n\n`,
+          `\t${invocation.deps.program} member remove ${member.id}\n\n`,
       );
     }
     if (!members.some((member) => member.id === id))
@@ -60,7 +60,7 @@ export const memberRemove = command({
     // 410 Gone means that the member was already removed.
     if (status !== 204 && status !== 410)
       throw failure(`Received an error trying to remove member ${id}: unexpected status code ${status}`);
-    await invocation.ports.stdout(`Removed member ${id} from cluster\n`);
+    await invocation.deps.stdout(`Removed member ${id} from cluster\n`);
   },
 });
 
@@ -77,6 +77,6 @@ export const memberUpdate = command({
     const peerUrls = parsePeerUrls(urls);
     const client = await invocation.client();
     await updateMember(client, id, peerUrls);
-    await invocation.ports.stdout(`Updated member with ID ${id} in cluster\n`);
+    await invocation.deps.stdout(`Updated member with ID ${id} in cluster\n`);
   },
 });

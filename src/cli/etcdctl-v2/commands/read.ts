@@ -29,7 +29,7 @@ export const ls = command({
     if (invocation.globals.output !== 'simple') return invocation.print(response);
     const { node } = response;
     const listed = node.dir === true ? (node.nodes ?? []) : [node];
-    await invocation.ports.stdout(
+    await invocation.deps.stdout(
       Buffer.from(listed.flatMap((child) => listingLines(child, flags.p)).join('')),
     );
   },

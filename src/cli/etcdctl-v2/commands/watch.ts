@@ -1,5 +1,5 @@
 import { flag } from '../../../lib/flags/index.js';
-import type { CommandExit } from '../../confetctl/ports.js';
+import type { CommandExit } from '../../confetctl/deps.js';
 import { failure } from '../../exit-error.js';
 import { command, keyArgument } from '../command.js';
 import { badArguments } from '../errors.js';
@@ -21,10 +21,10 @@ export const watch = command({
   async run(invocation, { recursive, forever, 'after-index': afterIndex }) {
     const key = keyArgument(invocation);
     const client = await invocation.client();
-    const { ports } = invocation;
-    for await (const change of watchKey(client, { key, recursive, afterIndex }, ports.interruption())) {
+    const { deps } = invocation;
+    for await (const change of watchKey(client, { key, recursive, afterIndex }, deps.interruption())) {
       if (change.node.dir === true) continue;
-      if (recursive) await ports.stdout(Buffer.from(`[${change.action}] ${change.node.key ?? ''}\n`));
+      if (recursive) await deps.stdout(Buffer.from(`[${change.action}] ${change.node.key ?? ''}\n`));
       await invocation.print(change);
       if (!forever) return;
     }
@@ -41,20 +41,20 @@ export const execWatch = command({
     'ETCD_WATCH_ACTION, ETCD_WATCH_KEY, ETCD_WATCH_VALUE and ETCD_WATCH_MODIFIED_INDEX.',
   flags: WATCH_FLAGS,
   async run(invocation, { recursive, 'after-index': afterIndex }) {
-    const { args, ports } = invocation;
+    const { args, deps } = invocation;
     const [key, separator] = args;
     const exec = args.slice(separator === '--' ? 2 : 1);
     if (key === undefined || exec.length === 0) throw badArguments('key and command to exec required');
     const client = await invocation.client();
     const running = new Set<Promise<CommandExit>>();
     const failed = new AbortController();
-    const signal = AbortSignal.any([ports.interruption(), failed.signal]);
+    const signal = AbortSignal.any([deps.interruption(), failed.signal]);
     for await (const { action, node } of watchKey(client, { key, recursive, afterIndex }, signal)) {
       if (node.dir === true) {
-        await ports.stderr(`Ignored dir ${node.key ?? ''} change\n`);
+        await deps.stderr(`Ignored dir ${node.key ?? ''} change\n`);
         continue;
       }
-      const child = ports.execute(exec, {
+      const child = deps.execute(exec, {
         ETCD_WATCH_ACTION: action,
         ETCD_WATCH_MODIFIED_INDEX: String(node.modifiedIndex ?? 0),
         ETCD_WATCH_KEY: node.key ?? '',

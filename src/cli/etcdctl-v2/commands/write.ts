@@ -46,7 +46,7 @@ export const update = command({
 async function store(invocation: Invocation, ttl: number, request: Partial<KeysRequest>): Promise<void> {
   const key = keyArgument(invocation);
   const [, argument] = invocation.args;
-  const value = argument ?? (await buffer(invocation.ports.stdin));
+  const value = argument ?? (await buffer(invocation.deps.stdin));
   if (argument === undefined && value.length === 0) throw badArguments('value required');
   const form = { value, ttl: ttlField(ttl) };
   const client = await invocation.client();

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import * as v from 'valibot';
-import type { Login } from '../../../client/index.js';
+import type { UserCredentials } from '../../../client/index.js';
 import { ConfetdError, messageOf } from '../../../lib/index.js';
 import { type Clock, withDeadline } from '../../../lib/io/index.js';
 import { byteText, withoutUserinfo } from '../../../lib/text/index.js';
@@ -29,7 +29,7 @@ export interface ConsulSpec extends RelistOptions {
   /** Only Consul Enterprise has namespaces and partitions. */
   readonly namespace?: string;
   readonly partition?: string;
-  readonly basicAuth?: Login;
+  readonly basicAuth?: UserCredentials;
   readonly tls?: TlsFiles;
   readonly timing?: SourceTiming;
 }

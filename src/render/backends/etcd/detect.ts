@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import type { Login } from '../../../client/index.js';
+import type { UserCredentials } from '../../../client/index.js';
 import { messageOf, SHARED_KEYS_HEADER } from '../../../lib/index.js';
 import { withDeadline } from '../../../lib/io/index.js';
 import { basicAuthorization, HttpNodes, type HttpNodesOptions, parseBody } from '../http-nodes.js';
@@ -29,7 +29,7 @@ const PROBE_TIMEOUT_MS = 5_000;
 export async function detectKeyspaces(
   nodes: readonly string[],
   options: HttpNodesOptions,
-  login: Login | undefined,
+  credentials: UserCredentials | undefined,
   signal: AbortSignal,
 ): Promise<Keyspaces> {
   const socket = nodes.find((node) => /^unixs?:/i.test(node));
@@ -38,7 +38,7 @@ export async function detectKeyspaces(
   const done = new AbortController();
   const probes = clients.map(({ node, http }) =>
     withDeadline(options.clock, PROBE_TIMEOUT_MS, AbortSignal.any([signal, done.signal]), (deadline) =>
-      probe(http, login, deadline).catch((error: unknown) => {
+      probe(http, credentials, deadline).catch((error: unknown) => {
         throw deadline.aborted ? new Error(`${node}: ${messageOf(error)}`, { cause: error }) : error;
       }),
     ),
@@ -64,8 +64,12 @@ export async function detectKeyspaces(
   }
 }
 
-async function probe(http: HttpNodes, login: Login | undefined, signal: AbortSignal): Promise<Keyspaces> {
-  const headers = basicAuthorization(login);
+async function probe(
+  http: HttpNodes,
+  credentials: UserCredentials | undefined,
+  signal: AbortSignal,
+): Promise<Keyspaces> {
+  const headers = basicAuthorization(credentials);
   const version = await http.send({ path: '/version', headers }, signal);
   if (version.headers[SHARED_KEYS_HEADER] !== undefined) return 'shared';
   const [major = 0, minor = 0] =

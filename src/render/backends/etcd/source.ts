@@ -1,4 +1,4 @@
-import type { Login } from '../../../client/index.js';
+import type { UserCredentials } from '../../../client/index.js';
 import { ConfetdError, messageOf, RESERVED_DIRECTORY } from '../../../lib/index.js';
 import { type Log, sleep, unlessAborted, withDeadline } from '../../../lib/io/index.js';
 import { withoutUserinfo } from '../../../lib/text/index.js';
@@ -27,7 +27,7 @@ const V3_CHECK_TIMEOUT_MS = 3_000;
 export interface EtcdSpec {
   readonly type: 'etcdv3';
   readonly endpoints: readonly string[];
-  readonly login?: Login;
+  readonly credentials?: UserCredentials;
   readonly tls?: TlsFiles;
   readonly timing?: SourceTiming;
   /** If set, a server that has a separate v2 keyspace is read through the v2 API, with these options. */
@@ -144,9 +144,9 @@ export class EtcdSource implements Source {
 
   async #detect(signal: AbortSignal): Promise<Keyspaces> {
     if (this.#keyspaces !== undefined) return this.#keyspaces;
-    const { endpoints, login } = this.#spec;
+    const { endpoints, credentials } = this.#spec;
     try {
-      const keyspaces = await detectKeyspaces(endpoints, this.#http, login, signal);
+      const keyspaces = await detectKeyspaces(endpoints, this.#http, credentials, signal);
       // `v2 disabled` isn't cached: after the error that v3 has no keys, the operator may restart etcd with
       // --enable-v2.
       if (keyspaces !== 'v2 disabled') this.#keyspaces ??= keyspaces;
@@ -157,17 +157,17 @@ export class EtcdSource implements Source {
   }
 
   #openV2(checkMissing: (subtrees: readonly Subtree[], signal: AbortSignal) => Promise<void>): Source {
-    const { endpoints, login, timing, v2 } = this.#spec;
+    const { endpoints, credentials, timing, v2 } = this.#spec;
     const { clock, random } = this.#ports;
     const http = new HttpNodes(endpoints, this.#http);
-    const store = new EtcdV2Store({ http, nodes: this.#nodes, login, clock, checkMissing });
+    const store = new EtcdV2Store({ http, nodes: this.#nodes, credentials, clock, checkMissing });
     return new RelistingSource(store, { ...v2, clock, random, timing });
   }
 
   /** Throws if the v3 API has keys in subtrees that the v2 API lacks: then the wrong backend was chosen. */
   async #checkNoV3Keys(missing: readonly Subtree[], signal: AbortSignal): Promise<void> {
     if (this.#keyspaces !== 'both') return;
-    // The v3 API has its own users, so it may reject this login.
+    // The v3 API has its own users, so it may reject these credentials.
     const snapshot = await withDeadline(this.#ports.clock, V3_CHECK_TIMEOUT_MS, signal, (deadline) =>
       this.#v3.load(missing, deadline),
     ).catch(() => undefined);

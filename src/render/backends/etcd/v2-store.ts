@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import type { Login } from '../../../client/index.js';
+import type { UserCredentials } from '../../../client/index.js';
 import { type Clock, withDeadline } from '../../../lib/io/index.js';
 import {
   basicAuthorization,
@@ -42,7 +42,7 @@ export interface EtcdV2Options {
   readonly http: HttpNodes;
   /** The nodes, for messages. */
   readonly nodes: string;
-  readonly login: Login | undefined;
+  readonly credentials: UserCredentials | undefined;
   readonly clock: Clock;
   /** Called with the subtrees that this process has never seen. If it rejects, the listing fails. */
   readonly checkMissing: (subtrees: readonly Subtree[], signal: AbortSignal) => Promise<void>;
@@ -124,24 +124,24 @@ export class EtcdV2Store implements KeyStore {
   }
 
   #get(subtree: Subtree, query: string, signal: AbortSignal): Promise<NodeResponse> {
-    const { http, login } = this.#options;
+    const { http, credentials } = this.#options;
     const path = `/v2/keys${encodePath(subtree) || '/'}?${query}`;
     // Each member has its own --enable-v2, and one without a quorum responds with 500.
     const failoverReason = (response: NodeResponse): string | undefined => {
       if (lacksV2(response)) return 'it has no v2 API: start etcd with --enable-v2';
       return response.status >= 500 ? describeResponse(response) : undefined;
     };
-    return http.send({ path, headers: basicAuthorization(login), failoverReason }, signal);
+    return http.send({ path, headers: basicAuthorization(credentials), failoverReason }, signal);
   }
 
   #failure(subtree: Subtree, response: NodeResponse): Error {
-    const { login } = this.#options;
+    const { credentials } = this.#options;
     const message = `${response.node} can't read ${subtree || '/'} (${describeResponse(response)})`;
     if (response.status !== 401 && response.status !== 403) return new Error(message);
     return new Error(
-      login === undefined
+      credentials === undefined
         ? `${message}: set --username and --password`
-        : `${message}: check --username and --password, and that a v2 role of ${login.username} may read it`,
+        : `${message}: check --username and --password, and that a v2 role of ${credentials.username} may read it`,
     );
   }
 }

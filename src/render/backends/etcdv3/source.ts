@@ -1,7 +1,7 @@
 import {
   Client,
   type ClientOptions,
-  type Login,
+  type UserCredentials,
   type WatchEnd,
   type WatchHandle,
 } from '../../../client/index.js';
@@ -75,7 +75,7 @@ export class EtcdV3Source implements Source {
       return (await readNewest(this.#cluster, subtrees, signal)).snapshot;
     } catch (error) {
       const message = messageOf(error);
-      throw this.#failure(explainAuthError(message, subtrees, this.#cluster.login) ?? message, error);
+      throw this.#failure(explainAuthError(message, subtrees, this.#cluster.credentials) ?? message, error);
     }
   }
 
@@ -223,13 +223,13 @@ async function listAndWatch(
   onWatch: (position: WatchPosition | undefined) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const { client, clock, random, login } = cluster;
+  const { client, clock, random, credentials } = cluster;
   const backoff = configuredBackoff(cluster, WATCH_BACKOFF);
   /** The reason that was reported for the current outage; undefined while the source is connected. */
   let outage: string | undefined;
 
   function reportOutage(message: string): void {
-    const authError = explainAuthError(message, subtrees, login);
+    const authError = explainAuthError(message, subtrees, credentials);
     const reason = authError ?? message;
     // An outage is reported once, unless it turns into an authorization error, which needs an operator.
     if (reason === outage || (outage !== undefined && authError === undefined)) return;
@@ -325,14 +325,14 @@ async function catchUp(
 function explainAuthError(
   reason: string,
   subtrees: readonly Subtree[],
-  login: Login | undefined,
+  credentials: UserCredentials | undefined,
 ): string | undefined {
   if (/user name is empty/.test(reason))
     return `the cluster requires a user: set --username and --password (${reason})`;
-  if (/authentication failed|invalid auth token/.test(reason) && login !== undefined)
-    return `the cluster rejected the user ${login.username}: check --username and --password (${reason})`;
+  if (/authentication failed|invalid auth token/.test(reason) && credentials !== undefined)
+    return `the cluster rejected the user ${credentials.username}: check --username and --password (${reason})`;
   if (!/permission denied/.test(reason)) return undefined;
-  const user = login === undefined ? 'the user of this daemon' : `the user ${login.username}`;
+  const user = credentials === undefined ? 'the user of this daemon' : `the user ${credentials.username}`;
   return `${user} needs a role with read access to ${describeAccess(subtrees)} (${reason})`;
 }
 

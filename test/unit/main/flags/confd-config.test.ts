@@ -188,8 +188,10 @@ describe('the source', () => {
   });
 
   test('etcd credentials; --basic-auth without a name is rejected', () => {
-    const login = { username: 'ann', password: 'x' };
-    expect(spec('-backend=etcdv3', '-basic-auth', '-username=ann', '-password=x')).toMatchObject({ login });
+    const credentials = { username: 'ann', password: 'x' };
+    expect(spec('-backend=etcdv3', '-basic-auth', '-username=ann', '-password=x')).toMatchObject({
+      credentials,
+    });
     expect(() => spec('-backend=etcdv3', '-basic-auth')).toThrow('--basic-auth needs --username');
   });
 

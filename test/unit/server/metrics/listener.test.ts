@@ -32,8 +32,14 @@ function renderer(status: () => Promise<Partial<RenderStatusResponse>>): RenderC
   };
 }
 
-async function open(render: RenderControl | undefined, registry?: Registry, logsIn = false) {
-  listener = await openMetricsListener('127.0.0.1:0', { render, registry, clock, log: silentLog, logsIn });
+async function open(render: RenderControl | undefined, registry?: Registry, hasStoreCredentials = false) {
+  listener = await openMetricsListener('127.0.0.1:0', {
+    render,
+    registry,
+    clock,
+    log: silentLog,
+    hasStoreCredentials,
+  });
   const url = `http://${listener.address}`;
   return async (path: string) => {
     const response = await fetch(url + path);
@@ -122,7 +128,13 @@ describe('--metrics-addr', () => {
       other.listen(0, '127.0.0.1', resolve);
     });
     const { port } = other.address() as { port: number };
-    const options = { render: undefined, registry: undefined, clock, log: silentLog, logsIn: false };
+    const options = {
+      render: undefined,
+      registry: undefined,
+      clock,
+      log: silentLog,
+      hasStoreCredentials: false,
+    };
     await expect(openMetricsListener(`127.0.0.1:${port}`, options)).rejects.toMatchObject({
       code: 'port_in_use',
       message: `--metrics-addr 127.0.0.1:${port}: the port is in use: choose another port, or stop the process that uses it`,
@@ -141,7 +153,7 @@ describe('--metrics-addr', () => {
       member,
       clock,
       log: silentLog,
-      logsIn: false,
+      hasStoreCredentials: false,
     });
     const ready = async () => (await fetch(`http://${listener?.address}/readyz/render`)).text();
     expect(await ready()).toBe('/a\tfailed\tsee confetctl render status\n');
@@ -157,7 +169,7 @@ describe('--metrics-addr', () => {
       member,
       clock,
       log: silentLog,
-      logsIn: false,
+      hasStoreCredentials: false,
     };
     const [fork, etcd] = await openMetricsListeners('127.0.0.1:0', ['http://127.0.0.1:0'], options);
     const health = async (of: MetricsListener | undefined) =>
@@ -172,7 +184,13 @@ describe('--metrics-addr', () => {
   });
 
   it('also listens on --listen-metrics-urls, or on none of the addresses', async () => {
-    const options = { render: undefined, registry: new Registry(), clock, log: silentLog, logsIn: false };
+    const options = {
+      render: undefined,
+      registry: new Registry(),
+      clock,
+      log: silentLog,
+      hasStoreCredentials: false,
+    };
     const opened = await openMetricsListeners('127.0.0.1:0', ['http://127.0.0.1:0'], options);
     for (const { address } of opened) expect((await fetch(`http://${address}/health`)).status).toBe(200);
     const [free = '', taken = ''] = opened.map(({ address }) => address);

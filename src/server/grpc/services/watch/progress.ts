@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '../../../../lib/io/index.js';
-import type { WatchChannel } from './channel.js';
+import type { WatchSubscription } from './subscription.js';
 
 /** etcd's interval of progress notifications to idle watchers that requested them. */
 export const PROGRESS_INTERVAL_MS = 10 * 60 * 1000;
@@ -7,9 +7,9 @@ export const PROGRESS_INTERVAL_MS = 10 * 60 * 1000;
 const RETRY_MS = 50;
 
 export interface ProgressOwner {
-  channels(): Iterable<WatchChannel>;
+  subscriptions(): Iterable<WatchSubscription>;
   /** Undefined means the whole stream (watch_id -1). */
-  send(channel: WatchChannel | undefined): void;
+  send(subscription: WatchSubscription | undefined): void;
 }
 
 /** Reports the progress of a stream. A revision is reported only after all events up to it have been sent. */
@@ -32,11 +32,11 @@ export class WatchProgress {
     this.#interval ??= this.#clock.schedule(this.#intervalMs, () => {
       this.#interval = undefined;
       let hasSubscribers = false;
-      for (const channel of this.#owner.channels()) {
-        if (!channel.spec.progressNotify) continue;
+      for (const subscription of this.#owner.subscriptions()) {
+        if (!subscription.spec.progressNotify) continue;
         hasSubscribers = true;
-        if (channel.isIdle && channel.synced) this.#owner.send(channel);
-        channel.isIdle = true;
+        if (subscription.isIdle && subscription.synced) this.#owner.send(subscription);
+        subscription.isIdle = true;
       }
       if (hasSubscribers) this.startNotifications();
     });
@@ -58,8 +58,8 @@ export class WatchProgress {
 
   #respondIfSynced(): void {
     if (!this.#isRequested) return;
-    for (const channel of this.#owner.channels()) {
-      if (channel.synced) continue;
+    for (const subscription of this.#owner.subscriptions()) {
+      if (subscription.synced) continue;
       this.#retry ??= this.#clock.schedule(RETRY_MS, () => {
         this.#retry = undefined;
         this.#respondIfSynced();

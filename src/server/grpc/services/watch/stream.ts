@@ -13,9 +13,9 @@ import { maxReceiveBytes } from '../../../methods/limits.js';
 import type { Streams } from '../../../methods/method.js';
 import type { OpenStream, StreamCall, StreamContext, StreamHandler } from '../../call.js';
 import { codeName, toGrpcStatus } from '../../status.js';
-import { type ChannelOwner, WatchChannel, WatchOutput } from './channel.js';
 import { EventCache } from './encoding.js';
 import { PROGRESS_INTERVAL_MS, WatchProgress } from './progress.js';
+import { type SubscriptionOwner, WatchOutput, WatchSubscription } from './subscription.js';
 
 /** The watch_id of responses that belong to no watcher. */
 const NO_WATCHER = -1n;
@@ -63,16 +63,16 @@ export function watchHandler(
 }
 
 /** One Watch call: handles its requests in order, owns its watchers, and bounds its unsent responses. */
-class WatchStream implements ChannelOwner, StreamHandler<WatchRequest> {
+class WatchStream implements SubscriptionOwner, StreamHandler<WatchRequest> {
   readonly output: WatchOutput;
   readonly events: EventCache;
   readonly #context: StreamContext;
   readonly #call: StreamCall<Buffer>;
   readonly #progress: WatchProgress;
-  readonly #channels = new Map<bigint, WatchChannel>();
-  /** Channels that are paused by backpressure, the longest-waiting first. */
-  readonly #stalled = new Set<WatchChannel>();
-  #dirty: WatchChannel[] = [];
+  readonly #subscriptions = new Map<bigint, WatchSubscription>();
+  /** Subscriptions that are paused by backpressure, the longest-waiting first. */
+  readonly #stalled = new Set<WatchSubscription>();
+  #dirty: WatchSubscription[] = [];
   #nextId = 0n;
   #ended = false;
   readonly #authorized: Authorized | undefined;
@@ -84,8 +84,8 @@ class WatchStream implements ChannelOwner, StreamHandler<WatchRequest> {
     this.events = shared.events;
     this.output = new WatchOutput(call, context.limits.watchBufferBytes);
     this.#progress = new WatchProgress(context.clock, shared.progressIntervalMs, {
-      channels: () => this.#channels.values(),
-      send: (channel) => this.#respond({ watchId: channel?.spec.id ?? NO_WATCHER }),
+      subscriptions: () => this.#subscriptions.values(),
+      send: (subscription) => this.#respond({ watchId: subscription?.spec.id ?? NO_WATCHER }),
     });
     try {
       this.#authorized = method(call.caller, {
@@ -125,21 +125,21 @@ class WatchStream implements ChannelOwner, StreamHandler<WatchRequest> {
     this.#authorized?.close();
     this.#progress.stop();
     this.#stalled.clear();
-    for (const channel of this.#channels.values()) {
-      channel.discard();
-      channel.watcher?.cancel();
+    for (const subscription of this.#subscriptions.values()) {
+      subscription.discard();
+      subscription.watcher?.cancel();
     }
-    this.#channels.clear();
+    this.#subscriptions.clear();
   }
 
   /** Cancels the watchers that the client isn't permitted to have any more. */
   *#reauthorize(slice: SliceBudget): Sliced<void> {
-    for (const channel of this.#channels.values()) {
-      const denial = this.#authorized?.denial(channel.spec.watch);
+    for (const subscription of this.#subscriptions.values()) {
+      const denial = this.#authorized?.denial(subscription.spec.watch);
       if (denial !== undefined) {
-        channel.flush();
-        this.#remove(channel);
-        this.#respond({ watchId: channel.spec.id, canceled: true, cancelReason: cancelReason(denial) });
+        subscription.flush();
+        this.#remove(subscription);
+        this.#respond({ watchId: subscription.spec.id, canceled: true, cancelReason: cancelReason(denial) });
       }
       if (slice.consume(1)) yield;
     }
@@ -149,27 +149,27 @@ class WatchStream implements ChannelOwner, StreamHandler<WatchRequest> {
     return this.#context.headers.encoded(revision);
   }
 
-  scheduleFlush(channel: WatchChannel): void {
-    this.#dirty.push(channel);
+  scheduleFlush(subscription: WatchSubscription): void {
+    this.#dirty.push(subscription);
     if (this.#dirty.length > 1) return;
     queueMicrotask(() => {
-      const channels = this.#dirty;
+      const subscriptions = this.#dirty;
       this.#dirty = [];
-      for (const pending of channels) pending.flush();
-      // If everything was sent without queuing, no other event would resume the channels that found the output full.
+      for (const pending of subscriptions) pending.flush();
+      // If everything was sent without queuing, no other event would resume the subscriptions that found the output full.
       this.onReady();
     });
   }
 
-  onStalled(channel: WatchChannel): void {
-    this.#stalled.add(channel);
+  onStalled(subscription: WatchSubscription): void {
+    this.#stalled.add(subscription);
   }
 
-  onCompacted(channel: WatchChannel, compactRevision: number): void {
-    if (this.#channels.get(channel.spec.id) !== channel) return;
-    this.#remove(channel);
+  onCompacted(subscription: WatchSubscription, compactRevision: number): void {
+    if (this.#subscriptions.get(subscription.spec.id) !== subscription) return;
+    this.#remove(subscription);
     this.#respond({
-      watchId: channel.spec.id,
+      watchId: subscription.spec.id,
       canceled: true,
       compactRevision,
       cancelReason: WATCH_COMPACTED,
@@ -227,7 +227,7 @@ class WatchStream implements ChannelOwner, StreamHandler<WatchRequest> {
       return;
     }
     const id = request.watchId === 0n ? this.#allocateId() : request.watchId;
-    const channel = new WatchChannel(
+    const subscription = new WatchSubscription(
       {
         id,
         watch: spec,
@@ -237,40 +237,40 @@ class WatchStream implements ChannelOwner, StreamHandler<WatchRequest> {
       },
       this,
     );
-    this.#channels.set(id, channel);
+    this.#subscriptions.set(id, subscription);
     // Sent first, so that the watcher's events follow it.
     this.#respond({ watchId: id, created: true });
-    const watcher = watch(spec, channel);
-    if (this.#channels.get(id) !== channel) return;
-    channel.watcher = watcher;
+    const watcher = watch(spec, subscription);
+    if (this.#subscriptions.get(id) !== subscription) return;
+    subscription.watcher = watcher;
     if (request.progressNotify) this.#progress.startNotifications();
   }
 
   #allocateId(): bigint {
-    while (this.#channels.has(this.#nextId)) this.#nextId++;
+    while (this.#subscriptions.has(this.#nextId)) this.#nextId++;
     return this.#nextId++;
   }
 
   #validateCreate({ watchId }: WatchCreateRequest, { key, end }: WatchSpec): string | undefined {
     if (end !== '' && end !== FROM_KEY_END && key >= end) return WATCH_RANGE_EMPTY;
-    if (watchId !== 0n && this.#channels.has(watchId)) return WATCH_ID_DUPLICATE;
+    if (watchId !== 0n && this.#subscriptions.has(watchId)) return WATCH_ID_DUPLICATE;
     const { maxWatchersPerStream } = this.#context.limits;
-    if (this.#channels.size < maxWatchersPerStream) return undefined;
+    if (this.#subscriptions.size < maxWatchersPerStream) return undefined;
     return `etcdserver: too many watchers on one stream (at most ${maxWatchersPerStream})`;
   }
 
   #cancel(id: bigint): void {
-    const channel = this.#channels.get(id);
-    if (channel === undefined) return;
-    channel.flush();
-    this.#remove(channel);
+    const subscription = this.#subscriptions.get(id);
+    if (subscription === undefined) return;
+    subscription.flush();
+    this.#remove(subscription);
     this.#respond({ watchId: id, canceled: true });
   }
 
-  #remove(channel: WatchChannel): void {
-    this.#channels.delete(channel.spec.id);
-    this.#stalled.delete(channel);
-    channel.watcher?.cancel();
+  #remove(subscription: WatchSubscription): void {
+    this.#subscriptions.delete(subscription.spec.id);
+    this.#stalled.delete(subscription);
+    subscription.watcher?.cancel();
   }
 
   /** Sends a response without events, with the store's current revision. */
@@ -283,13 +283,13 @@ class WatchStream implements ChannelOwner, StreamHandler<WatchRequest> {
     if (this.#ended) return;
     const waiting = [...this.#stalled];
     this.#stalled.clear();
-    for (const [index, channel] of waiting.entries()) {
+    for (const [index, subscription] of waiting.entries()) {
       if (this.output.full) {
-        // The remaining channels keep their place in the queue.
+        // The remaining subscriptions keep their place in the queue.
         for (const later of waiting.slice(index)) this.#stalled.add(later);
         return;
       }
-      channel.watcher?.resume();
+      subscription.watcher?.resume();
     }
   }
 }

@@ -28,11 +28,11 @@ describe('stop requests', () => {
     const clock = new VirtualClock();
     const seen: string[] = [];
     let signalled = (_signal: NodeJS.Signals): void => {};
-    const ports = { clock, isTerminal };
+    const deps = { clock, isTerminal };
     const onSignal = (listener: typeof signalled): void => {
       signalled = listener;
     };
-    const stops = new StopRequests(ports, { onSignal }, (signal) => seen.push(`forwarded ${signal}`));
+    const stops = new StopRequests(deps, { onSignal }, (signal) => seen.push(`forwarded ${signal}`));
     void stops.first.then((signal) => seen.push(`first ${signal}`));
     void stops.second.then((signal) => seen.push(`second ${signal}`));
     const send = async (signal: NodeJS.Signals, afterMs = 0): Promise<void> => {

@@ -47,7 +47,7 @@ export interface SnapshotFiles {
 }
 
 /** The dependencies of `register`, which runs a service and checks its health. */
-export interface ServicePorts {
+export interface RegisterDeps {
   /** Starts a command that is killed when this process exits. */
   readonly start: StartChild;
   readonly check: (probe: Probe) => HealthCheck;
@@ -57,7 +57,7 @@ export interface ServicePorts {
 }
 
 /** All input and output of confetctl, so that tests can replace it. */
-export interface Ports {
+export interface CliDeps {
   /** The name by which the program was called: `confetctl`, or `etcdctl` if it is installed under that name. */
   readonly program: 'confetctl' | 'etcdctl';
   readonly clock: Clock;
@@ -79,7 +79,7 @@ export interface Ports {
   readFile(path: string): Promise<Buffer>;
   /** `snapshots`, `services` and `serviceHost` load their modules on first use. */
   snapshots(): Promise<SnapshotFiles>;
-  services(): Promise<ServicePorts>;
+  services(): Promise<RegisterDeps>;
   /** The host on which `service try` looks for a service. */
   serviceHost(): Promise<Host>;
   /**

@@ -1,8 +1,11 @@
 import { expect, test } from 'vitest';
 import { WatchResponse } from '../../../../../../src/proto/generated/etcd_rpc.js';
 import type { StreamCall } from '../../../../../../src/server/grpc/call.js';
-import { WatchChannel, WatchOutput } from '../../../../../../src/server/grpc/services/watch/channel.js';
 import { EventCache } from '../../../../../../src/server/grpc/services/watch/encoding.js';
+import {
+  WatchOutput,
+  WatchSubscription,
+} from '../../../../../../src/server/grpc/services/watch/subscription.js';
 import type { StoreEvent, WatchBatch } from '../../../../../../src/store/mvcc/types.js';
 
 test('replays a revision with more events than a call can have arguments', () => {
@@ -13,7 +16,7 @@ test('replays a revision with more events than a call can have arguments', () =>
     send: (bytes) => void sent.push(bytes),
   };
   const watch = { key: 'a', end: '', startRevision: 2, noPut: false, noDelete: false };
-  const channel = new WatchChannel(
+  const subscription = new WatchSubscription(
     { id: 0n, watch, prevKv: false, progressNotify: false, fragmentBytes: 0 },
     {
       output: new WatchOutput(call as StreamCall<Buffer>, 1_000),
@@ -26,6 +29,6 @@ test('replays a revision with more events than a call can have arguments', () =>
   );
   const kv = { key: 'a', value: Buffer.alloc(0), createRevision: 0, modRevision: 2, version: 0, lease: 0n };
   const events: readonly StoreEvent[] = Array(200_000).fill({ type: 'delete', kv });
-  channel.deliver({ revision: 2, events } as WatchBatch);
+  subscription.deliver({ revision: 2, events } as WatchBatch);
   expect(sent.map((bytes) => WatchResponse.decode(bytes).events.length)).toEqual([200_000]);
 });

@@ -6,7 +6,7 @@ import { type EventCache, encodeWatchId, joinResponse } from './encoding.js';
 const MERGE_BYTES = 64 * 1024;
 
 /** The options of one watcher. */
-export interface ChannelSpec {
+export interface SubscriptionSpec {
   readonly id: bigint;
   readonly watch: WatchSpec;
   readonly prevKv: boolean;
@@ -15,36 +15,36 @@ export interface ChannelSpec {
   readonly fragmentBytes: number;
 }
 
-/** The part of a stream that its channels use. */
-export interface ChannelOwner {
+/** The part of a stream that its subscriptions use. */
+export interface SubscriptionOwner {
   readonly output: WatchOutput;
   readonly events: EventCache;
   /** The encoded header of a revision. */
   header(revision: number): Buffer;
-  /** The channel has buffered events, and must be flushed before the event loop continues. */
-  scheduleFlush(channel: WatchChannel): void;
-  /** The channel has paused because the output is full. */
-  onStalled(channel: WatchChannel): void;
-  onCompacted(channel: WatchChannel, compactRevision: number): void;
+  /** The subscription has buffered events, and must be flushed before the event loop continues. */
+  scheduleFlush(subscription: WatchSubscription): void;
+  /** The subscription has paused because the output is full. */
+  onStalled(subscription: WatchSubscription): void;
+  onCompacted(subscription: WatchSubscription, compactRevision: number): void;
 }
 
 /**
  * One watcher of a stream: converts revisions to responses. Live revisions are sent immediately; while history is
  * replayed, complete revisions are merged to reduce the number of responses.
  */
-export class WatchChannel implements WatchSink {
-  readonly spec: ChannelSpec;
+export class WatchSubscription implements WatchSink {
+  readonly spec: SubscriptionSpec;
   /** Set by the stream right after the watcher has been created. */
   watcher: Watcher | undefined;
   /** Whether no event was sent since the last progress notification was due. */
   isIdle = true;
-  readonly #owner: ChannelOwner;
+  readonly #owner: SubscriptionOwner;
   readonly #id: Buffer;
   #buffered: Buffer[] = [];
   #bufferedBytes = 0;
   #bufferedRevision = 0;
 
-  constructor(spec: ChannelSpec, owner: ChannelOwner) {
+  constructor(spec: SubscriptionSpec, owner: SubscriptionOwner) {
     this.spec = spec;
     this.#owner = owner;
     this.#id = encodeWatchId(spec.id);
