@@ -1,5 +1,6 @@
 /**
- * confd's half: keeps configuration files up to date with the keys of a store, and has services load them.
+ * The part of confetd that replaces confd. It keeps configuration files up to date with the keys of a store, and has
+ * services load them.
  *
  * - `confdir/` reads conf.d into resources, each of which names a template, its keys and a destination.
  * - `backends/` supplies snapshots and changes of the keys, from confetd's own store or from another one.

@@ -3,19 +3,19 @@ import type { Clock, Timer } from '../../lib/io/index.js';
 import { silentLog } from '../../lib/io/index.js';
 import { NodeClock, NodeRandom } from '../../lib/node/index.js';
 import type { Source, SourceSpec } from '../../render/backends/index.js';
-import { openSource, type SourcePorts } from '../../render/backends/index.js';
+import { openSource, type SourceDeps } from '../../render/backends/index.js';
 import { watchPaths } from '../../render/confdir/index.js';
 
 /** Opens the backend of a command that runs once, and so has no member of its own. */
 export function openCommandSource(
   spec: SourceSpec,
-  env: SourcePorts['env'],
+  env: SourceDeps['env'],
   clock: Clock = new NodeClock(),
 ): Promise<Source> {
   const embedded = (): never => {
     throw new ConfetdError('internal', 'this command has no member of its own');
   };
-  const watch: SourcePorts['watch'] = (paths, listeners) => watchPaths(paths, { clock, ...listeners });
+  const watch: SourceDeps['watch'] = (paths, listeners) => watchPaths(paths, { clock, ...listeners });
   return openSource(spec, { clock, random: new NodeRandom(), log: silentLog, env, watch, embedded });
 }
 

@@ -6,7 +6,7 @@ import { ConfetdError } from '../../lib/index.js';
 import type { LogLevel } from '../../lib/io/index.js';
 import { closestMatch } from '../../lib/text/index.js';
 import type { LoadOptions } from '../../render/confdir/index.js';
-import { defaultWait, PREFIX_MODES, type Selection } from '../../render/confdir/index.js';
+import { defaultWait, type KeyMatching, PREFIX_MODES } from '../../render/confdir/index.js';
 import type { ExecSettings } from '../../render/service/index.js';
 import { BACKENDS } from './confd-flags.js';
 import { CONFD_IGNORED_REASONS } from './confd-fork-flags.js';
@@ -150,7 +150,7 @@ function withSchemes(flags: DaemonFlags) {
 }
 
 /** The backends for which confd matches a resource's keys as plain prefixes, not as paths. */
-const SELECTIONS: Readonly<Record<string, Selection>> = { file: 'text', consul: 'text', env: 'variables' };
+const SELECTIONS: Readonly<Record<string, KeyMatching>> = { file: 'text', consul: 'text', env: 'variables' };
 
 /** The flags that affect how conf.d is read. */
 export function confdirOptions(flags: DaemonFlags): LoadOptions {

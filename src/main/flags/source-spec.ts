@@ -7,7 +7,7 @@ import type {
   SourceSpec,
   SourceTiming,
   TlsFiles,
-  VaultLogin,
+  VaultAuth,
 } from '../../render/backends/index.js';
 import { consulVariables, sourceAddresses, vaultVariables } from '../../render/backends/index.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
@@ -227,7 +227,7 @@ const JWT_FILE = '/var/run/secrets/kubernetes.io/serviceaccount/token';
  * The authentication method for vault that the flags describe.
  * @throws `usage` if a required flag is missing.
  */
-function vaultLogin(flags: DaemonFlags): VaultLogin {
+function vaultLogin(flags: DaemonFlags): VaultAuth {
   const token = flags['auth-token'];
   const required = (flag: keyof DaemonFlags): string => {
     const value = String(flags[flag]);

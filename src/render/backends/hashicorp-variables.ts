@@ -58,7 +58,7 @@ const UNSUPPORTED = {
   VAULT_PROXY_ADDR: THROUGH_AGENT,
   VAULT_MFA: 'use a token, or an --auth-type that needs no second factor',
   VAULT_RATE_LIMIT: 'limit the requests with --interval',
-  VAULT_WRAP_TTL: 'let a reload command wrap what has to be wrapped',
+  VAULT_WRAP_TTL: 'request any response-wrapping token in a reload command',
 } as const;
 
 function vaultTiming({

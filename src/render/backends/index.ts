@@ -18,7 +18,7 @@ export { FeedServer } from './embedded/feed-server.js';
 export { EmbeddedSource } from './embedded/source.js';
 export { consulVariables, vaultVariables } from './hashicorp-variables.js';
 export { Mirror } from './mirror.js';
-export { openSource, type SourcePorts, type SourceSpec, sourceAddresses } from './registry.js';
+export { openSource, type SourceDeps, type SourceSpec, sourceAddresses } from './registry.js';
 export type { RelistOptions } from './relisting.js';
 export type {
   Change,
@@ -41,8 +41,8 @@ export {
   inSubtrees,
   keyOfChange,
   keyRanges,
-  outermost,
+  outermostSubtrees,
   textPrefix,
 } from './subtree.js';
 export { nodeTlsOptions, openTls, type TlsFiles } from './tls.js';
-export type { VaultLogin } from './vault/session.js';
+export type { VaultAuth } from './vault/session.js';

@@ -10,6 +10,7 @@ export class LocalRevisions {
   #pairs: ReadonlyMap<string, Pair> = new Map();
   #revision = 0;
 
+  /** `origin` identifies the store in snapshots. */
   constructor(origin: string) {
     this.#origin = origin;
   }
@@ -24,7 +25,7 @@ export class LocalRevisions {
     const revision = this.#revision + 1;
     const pairs = new Map<string, Pair>();
     const changes: Change[] = [];
-    // Sorted like the mirror, which then loads them fastest.
+    // Sorted by key, so that a `Mirror` can bulk-load them into its B-tree.
     for (const [key, value] of [...keys].sort(([a], [b]) => (a < b ? -1 : 1))) {
       const before = this.#pairs.get(key);
       const pair = before?.value === value ? before : { key, value, modRevision: revision };

@@ -13,9 +13,10 @@ export interface Children {
 }
 
 /**
- * The pairs of a source at one revision, ordered by key (UTF-16 code units). Names are clean: a key such as `/a//b` or
- * `/a/` appears under its clean name, unless a key with exactly that name exists. Of several such keys the first in
- * order is visible. confetd's own keys are left out, and so are keys with a segment `..`.
+ * An in-memory copy of a source's key-value pairs at one revision, ordered by key (UTF-16 code units). Names are clean
+ * in the sense of Go's path.Clean: a key such as `/a//b` or `/a/` appears as `/a/b` or `/a`, unless a key with exactly
+ * that name exists. Of several such keys the first in order is visible. confetd's own keys are left out, and so are
+ * keys with a segment `..`.
  */
 export class Mirror {
   #pairs = buildTree([]);

@@ -13,7 +13,8 @@ import {
 export const READ_TIMEOUT_MS = 15_000;
 const POLL_BACKOFF: Backoff = { initialMs: 100, maxMs: 10_000 };
 
-export interface PollPorts {
+/** The clock for delays between attempts, and the source of their jitter. */
+export interface RetryDeps {
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -22,10 +23,10 @@ export interface PollPorts {
 export function withPolling(
   source: Source,
   intervalMs: number,
-  ports: PollPorts,
+  deps: RetryDeps,
   timing: SourceTiming = {},
 ): Source {
-  const { clock, random } = ports;
+  const { clock, random } = deps;
   const { readTimeoutMs = READ_TIMEOUT_MS } = timing;
   const subscriptions = new Subscriptions();
 

@@ -20,7 +20,7 @@ interface CommonSpec {
   readonly timing?: SourceTiming;
 }
 
-export interface SourcePorts {
+export interface SourceDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -35,34 +35,34 @@ export interface SourcePorts {
  * Opens a backend, without connecting to it yet.
  * @throws `usage` if a TLS or token file can't be used, a filter is invalid, or an optional package is missing.
  */
-export async function openSource(spec: SourceSpec, ports: SourcePorts): Promise<Source> {
+export async function openSource(spec: SourceSpec, deps: SourceDeps): Promise<Source> {
   const { timing } = spec;
   const tlsFiles = 'tls' in spec ? spec.tls : undefined;
-  const tls = tlsFiles && (await (await import('./tls.js')).openTls(tlsFiles, ports));
-  const source = await openBackend(spec, ports, tls);
+  const tls = tlsFiles && (await (await import('./tls.js')).openTls(tlsFiles, deps));
+  const source = await openBackend(spec, deps, tls);
   if (timing?.loadAttempts === undefined) return source;
   const { withRetries } = await import('./retry.js');
-  return withRetries(source, timing, ports);
+  return withRetries(source, timing, deps);
 }
 
 /** Has one case for each backend. Each is imported on demand, so that a run loads only the backend that it uses. */
 async function openBackend(
   spec: SourceSpec,
-  ports: SourcePorts,
+  deps: SourceDeps,
   tls: TlsProvider | undefined,
 ): Promise<Source> {
-  const { clock, random } = ports;
+  const { clock, random } = deps;
   const { pollMs, timing } = spec;
   switch (spec.type) {
     case 'embedded':
-      return ports.embedded();
+      return deps.embedded();
     case 'env': {
       const { EnvSource } = await import('./env/source.js');
-      return new EnvSource(ports.env);
+      return new EnvSource(deps.env);
     }
     case 'file': {
       const { FileSource, pollPaths } = await import('./file/source.js');
-      const watch = pollMs === undefined ? ports.watch : pollPaths(clock, pollMs);
+      const watch = pollMs === undefined ? deps.watch : pollPaths(clock, pollMs);
       return new FileSource(spec.paths, watch, spec.filter);
     }
     // Also the `etcd` backend, which is `etcdv3` with a v2 client in front of it.
@@ -78,24 +78,24 @@ async function openBackend(
         ...(spec.credentials === undefined ? {} : { credentials: spec.credentials }),
         ...(tls === undefined ? {} : { tls }),
       });
-      if (pollMs !== undefined) v3 = (await import('./polling.js')).withPolling(v3, pollMs, ports, timing);
+      if (pollMs !== undefined) v3 = (await import('./polling.js')).withPolling(v3, pollMs, deps, timing);
       if (spec.v2 === undefined) return v3;
       const { EtcdSource } = await import('./etcd/source.js');
-      return new EtcdSource({ ...spec, v2: spec.v2 }, v3, ports, tls);
+      return new EtcdSource({ ...spec, v2: spec.v2 }, v3, deps, tls);
     }
     case 'consul': {
       const { ConsulStore, readToken } = await import('./consul/store.js');
       // Reports an unreadable token file at startup instead of at the first request.
       await readToken(spec);
-      return relistingSource(new ConsulStore(spec, clock, tls), spec, ports);
+      return relistingSource(new ConsulStore(spec, clock, tls), spec, deps);
     }
     case 'redis': {
       const { RedisStore } = await importOptional('@redis/client', () => import('./redis/store.js'));
-      return relistingSource(new RedisStore(spec, tls), spec, ports);
+      return relistingSource(new RedisStore(spec, tls), spec, deps);
     }
     case 'vault': {
       const { VaultStore } = await import('./vault/store.js');
-      return relistingSource(new VaultStore(spec, ports, tls), spec, ports);
+      return relistingSource(new VaultStore(spec, deps, tls), spec, deps);
     }
   }
 }
@@ -103,7 +103,7 @@ async function openBackend(
 async function relistingSource(
   store: KeyStore,
   { intervalMs, watch, timing }: RelistOptions & CommonSpec,
-  { clock, random }: SourcePorts,
+  { clock, random }: SourceDeps,
 ): Promise<Source> {
   const { RelistingSource } = await import('./relisting.js');
   return new RelistingSource(store, { clock, random, intervalMs, watch, timing });

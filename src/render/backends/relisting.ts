@@ -2,7 +2,7 @@ import { setMaxListeners } from 'node:events';
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import { type Clock, sleep, withDeadline } from '../../lib/io/index.js';
 import { LocalRevisions } from './local-revisions.js';
-import { type PollPorts, READ_TIMEOUT_MS, retryDelayMs } from './polling.js';
+import { READ_TIMEOUT_MS, type RetryDeps, retryDelayMs } from './polling.js';
 import {
   type Snapshot,
   type Source,
@@ -12,7 +12,7 @@ import {
   Subscriptions,
   type Subtree,
 } from './source.js';
-import { inSubtree, outermost } from './subtree.js';
+import { inSubtree, outermostSubtrees } from './subtree.js';
 
 const DEBOUNCE_MS = 20;
 
@@ -28,8 +28,8 @@ export interface RelistOptions {
 export interface Listing {
   /** The values, by clean key name. */
   readonly keys: ReadonlyMap<string, string>;
-  /** The node that responded, and how changes are detected. */
-  readonly where: string;
+  /** For messages: the node that responded, and how changes are detected. */
+  readonly description: string;
   /**
    * Resolves when a key may have changed since this listing began; rejects if that can no longer be known. Undefined if
    * the store doesn't report changes. The caller aborts the signal when it no longer waits.
@@ -59,12 +59,12 @@ export interface KeyStore {
    * latest when the signal aborts.
    */
   list(subtrees: readonly Subtree[], watch: boolean, signal: AbortSignal): Promise<Listing>;
-  /** Keeps the login valid until the signal aborts. Runs from the first subscription on, and never rejects. */
+  /** Keeps the auth token valid until the signal aborts. Runs from the first subscription on, and never rejects. */
   keepAlive?(signal: AbortSignal): Promise<void>;
   close(): Promise<void>;
 }
 
-export interface RelistingSourceOptions extends RelistOptions, PollPorts {
+export interface RelistingSourceOptions extends RelistOptions, RetryDeps {
   readonly timing?: SourceTiming | undefined;
 }
 
@@ -117,7 +117,7 @@ export class RelistingSource implements Source {
         const { disconnects } = this.#store;
         const listing = await this.#list(subtrees, watch, signal);
         if (signal.aborted) return;
-        if (reported !== 'connected') listener.connected(listing.where);
+        if (reported !== 'connected') listener.connected(listing.description);
         reported = 'connected';
         const isFirst = revisions.revision === 0;
         const changes = revisions.update(listing.keys);
@@ -150,7 +150,7 @@ export class RelistingSource implements Source {
     const { clock, timing } = this.#options;
     try {
       return await withDeadline(clock, timing?.readTimeoutMs ?? READ_TIMEOUT_MS, signal, (deadline) =>
-        this.#store.list(outermost(subtrees), watch, deadline),
+        this.#store.list(outermostSubtrees(subtrees), watch, deadline),
       );
     } catch (error) {
       throw this.#sourceError(error);
@@ -198,8 +198,8 @@ async function untilChanged(
 }
 
 /**
- * The origin must not look like a cluster ID: another process counts revisions from 1 again, which doesn't mean that
- * the history went back.
+ * Returns the `Snapshot.origin` that identifies this store. It must not look like a cluster ID: another process counts
+ * revisions from 1 again, which doesn't mean that the history went back.
  */
 function localOrigin({ name, nodes }: KeyStore): string {
   return `${name}:${nodes}`;

@@ -1,12 +1,12 @@
 import { type Backoff, backoffMs, ConfetdError, systemCode } from '../../lib/index.js';
 import { sleep } from '../../lib/io/index.js';
-import type { PollPorts } from './polling.js';
+import type { RetryDeps } from './polling.js';
 import { configuredBackoff, type Snapshot, type Source, type SourceTiming, type Subtree } from './source.js';
 
 const LOAD_BACKOFF: Backoff = { initialMs: 50, maxMs: 5_000 };
 
 /** Wraps a source so that `load` is retried if the store can't be reached. Subscriptions always retry by themselves. */
-export function withRetries(source: Source, timing: SourceTiming, { clock, random }: PollPorts): Source {
+export function withRetries(source: Source, timing: SourceTiming, { clock, random }: RetryDeps): Source {
   const { loadAttempts = 1 } = timing;
   const backoff = configuredBackoff(timing, LOAD_BACKOFF);
 
@@ -36,8 +36,8 @@ export function withRetries(source: Source, timing: SourceTiming, { clock, rando
 }
 
 /**
- * Whether an error means that the store can't be reached. A rejected login isn't retried, because some stores lock the
- * account after a few attempts.
+ * Whether an error means that the store can't be reached. Failed authentication isn't retried, because some stores lock
+ * the account after a few attempts.
  */
 export function isUnreachable(error: unknown): boolean {
   for (let cause = error; cause instanceof Error; cause = cause.cause) {

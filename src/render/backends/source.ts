@@ -64,10 +64,10 @@ export interface SourceListener {
    */
   newest?(revision: number): void;
   /**
-   * Called when the source has connected, and again after each outage; `where` describes the node, for messages. This
+   * Called when the source has connected, and again after each outage; `description` names the node, for messages. This
    * says nothing about changes that were missed.
    */
-  connected(where: string): void;
+  connected(description: string): void;
   /**
    * The connection is lost; the source keeps retrying with backoff. Called once per outage. `sinceMs` is Clock.wallMs()
    * at its beginning, if that wasn't just now.

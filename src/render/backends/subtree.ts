@@ -32,7 +32,7 @@ export function keyOfChange(change: Change): string {
   return change.type === 'put' ? change.pair.key : change.key;
 }
 
-/** Whether a subtree contains a key. Keys are compared by their clean names. */
+/** Whether a subtree (a path and everything below it) contains a key, after {@link cleanKey}. */
 export function inSubtree(subtree: Subtree, key: string): boolean {
   if (subtree === '') return true;
   const name = cleanKey(key);
@@ -62,7 +62,7 @@ export function inSubtrees(subtrees: readonly Subtree[], key: string): boolean {
 }
 
 /** Removes subtrees that lie inside another one, and sorts the rest: this is the minimum to fetch and watch. */
-export function outermost(subtrees: readonly Subtree[]): readonly Subtree[] {
+export function outermostSubtrees(subtrees: readonly Subtree[]): readonly Subtree[] {
   const kept: Subtree[] = [];
   // Comparing only with the previous subtree isn't enough: `/a-b` sorts between `/a` and `/a/c`.
   for (const subtree of [...new Set(subtrees)].sort()) {
@@ -79,14 +79,14 @@ export function outermost(subtrees: readonly Subtree[]): readonly Subtree[] {
 export function combinedSubtrees(
   consumers: readonly { readonly subtrees: readonly Subtree[] }[],
 ): readonly Subtree[] {
-  return outermost(consumers.flatMap(({ subtrees }) => subtrees));
+  return outermostSubtrees(consumers.flatMap(({ subtrees }) => subtrees));
 }
 
 /**
  * Returns non-overlapping etcd ranges that cover the subtrees: for each, the key itself and everything under `key/`.
  */
 export function keyRanges(subtrees: readonly Subtree[]): readonly KeyRange[] {
-  return outermost(subtrees).flatMap((subtree) => {
+  return outermostSubtrees(subtrees).flatMap((subtree) => {
     if (subtree === '') return [ALL_KEYS];
     const path = utf8ToByteString(subtree);
     return [

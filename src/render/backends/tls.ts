@@ -32,7 +32,7 @@ export interface TlsFiles {
  */
 export type TlsProvider = () => Promise<TlsOptions>;
 
-/** The flags that the files were given by, for messages. */
+/** The names of the flags that specify the files, for messages. */
 export interface TlsFlagNames {
   readonly cert: string;
   readonly key: string;
@@ -47,13 +47,13 @@ const SOURCE_FLAGS: TlsFlagNames = { cert: 'client-cert', key: 'client-key', ca:
  */
 export async function openTls(
   files: TlsFiles,
-  ports: { readonly clock: Clock; readonly log: Log },
+  deps: { readonly clock: Clock; readonly log: Log },
   names = SOURCE_FLAGS,
 ): Promise<TlsProvider> {
   const paths = [files.certFile, files.keyFile, files.caFile ?? files.caDirectory].filter(
     (path) => path !== undefined,
   );
-  return await loadReloadableTls(paths, { ...ports, read: () => readTls(files, names) });
+  return await loadReloadableTls(paths, { ...deps, read: () => readTls(files, names) });
 }
 
 /** Converts the options for Node.js's TLS and HTTPS modules. */

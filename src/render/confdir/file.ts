@@ -7,7 +7,7 @@ import type { TomlTable } from './toml/parse.js';
 import {
   type Generation,
   type Hook,
-  NOTHING_DEFINED,
+  NO_DEFINITIONS,
   type Problem,
   type Register,
   type Resource,
@@ -17,14 +17,14 @@ const DEFAULT_HOOK_TIMEOUT_MS = 60_000;
 const DEFAULT_TTL_MS = 10_000;
 const DEFAULT_PROBE_INTERVAL_MS = 2_000;
 const MIN_PROBE_INTERVAL_MS = 100;
-/** Shorter than for a resource, so that the key of a hanging service is removed soon. */
+/** Shorter than for a resource, so that the registered key of a hung service is removed soon. */
 const DEFAULT_PROBE_TIMEOUT_MS = 2_000;
 
 /** Parses one file of conf.d. If it has an error, only its problems are returned. Never throws. */
 export function parseFile(bytes: Buffer, context: FileContext): Generation {
   const problems: Problem[] = [];
   const document = openDocument(bytes, context.file, problems);
-  if (document === undefined) return { ...NOTHING_DEFINED, problems };
+  if (document === undefined) return { ...NO_DEFINITIONS, problems };
   const { root, table } = document;
   const resources = [
     ...readTemplates(root, table, context),
@@ -43,7 +43,7 @@ export function parseFile(bytes: Buffer, context: FileContext): Generation {
       'the file defines nothing: write a [template] with src and dest, a [[hook]] with a command, or a [[register]] with a key and a value';
     problems.push({ severity: 'warning', file: context.file, line: 1, column: 1, message });
   }
-  if (problems.some(({ severity }) => severity === 'error')) return { ...NOTHING_DEFINED, problems };
+  if (problems.some(({ severity }) => severity === 'error')) return { ...NO_DEFINITIONS, problems };
   return {
     resources: resources.filter((resource) => resource !== undefined),
     hooks: hooks.filter((hook) => hook !== undefined),
@@ -91,9 +91,9 @@ function readHook(fields: Fields, number: number, context: FileContext): Hook | 
 function readRegister(fields: Fields, number: number, context: FileContext): Register | undefined {
   const { env } = context;
   const prefix = readPrefix(fields, context);
-  const key = expandVariables(fields, 'key', fields.nonEmptyText('key'), env);
+  const key = expandVariables(fields, 'key', fields.nonEmptyString('key'), env);
   fields.require('key', 'key = "/services/web/a" under [[register]]');
-  const value = expandVariables(fields, 'value', fields.nonEmptyText('value'), env);
+  const value = expandVariables(fields, 'value', fields.nonEmptyString('value'), env);
   fields.require('value', 'value = "10.0.0.5:8001" under [[register]]');
   const ttlMs = fields.duration('ttl') ?? DEFAULT_TTL_MS;
   const checkIntervalMs = fields.duration('probe_interval') ?? DEFAULT_PROBE_INTERVAL_MS;

@@ -14,14 +14,17 @@ const ITEM_NAME = /^(?!-|\.\.?$)[\w.@+=:,-]+$/;
 /** File systems allow 255 bytes. The name of a staged file is up to 27 bytes longer than that of its destination. */
 const MAX_NAME_BYTES = 228;
 
-/** Reads `for_each` and `prune`. */
+/**
+ * Reads `for_each`, which renders one file per matching key (an item), and `prune`, which deletes the files of removed
+ * items.
+ */
 export function readForEach(
   fields: Fields,
   { prefix, subtrees }: Pick<Resource, 'prefix' | 'subtrees'>,
   dest: string | undefined,
   env: Environment,
 ): ForEach | undefined {
-  const written = expandVariables(fields, 'for_each', fields.nonEmptyText('for_each'), env);
+  const written = expandVariables(fields, 'for_each', fields.nonEmptyString('for_each'), env);
   const prune = fields.boolean('prune');
   if (written === undefined) {
     if (dest !== undefined && !fields.has('for_each') && dest.search(PLACEHOLDER) >= 0)

@@ -1,6 +1,7 @@
 /**
- * Reads the configuration directory: the resources, hooks and registrations in conf.d, and the recipes in services/.
- * The result is a `Generation` (types.ts), with absolute paths, defaults applied and recipes filled in.
+ * Reads the configuration directory: the resources, hooks and registrations in conf.d, and the recipes in services/,
+ * which say how to check and reload a kind of service. The result is a `Generation` (types.ts), with absolute paths,
+ * defaults applied and recipes filled in.
  *
  * Invalid input never throws. It becomes a `Problem` that says what was expected and, where that is known, at which
  * line and column. An invalid file doesn't affect the others, its last valid version stays in effect, and no two
@@ -13,14 +14,14 @@
 export { CONFD_DIRECTORY, CONFETD_DIRECTORY, defaultDirectory } from './default-directory.js';
 export { readExec } from './exec.js';
 export { instantiate, itemNameError } from './for-each.js';
-export { PREFIX_MODES, type Selection } from './keys.js';
+export { type KeyMatching, PREFIX_MODES } from './keys.js';
 export {
   formatProblem,
   isFatal,
   type LoadOptions,
   load,
   logProblems,
-  readCopies,
+  parseSavedCopies,
   readFiles,
   reservedDirectories,
 } from './load.js';
@@ -41,7 +42,7 @@ export {
   type Generation,
   type Hook,
   type Item,
-  NOTHING_DEFINED,
+  NO_DEFINITIONS,
   type OutputFormat,
   type Problem,
   type RegistrationSpec,

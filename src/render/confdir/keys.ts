@@ -10,7 +10,7 @@ export const PREFIX_MODES = ['replace', 'join'] as const;
  * file and consul backends, also keys such as `/app_name`. With `variables`, the same, and both `/My_App` and `/my/app`
  * stand for the variable MY_APP.
  */
-export type Selection = 'paths' | 'text' | 'variables';
+export type KeyMatching = 'paths' | 'text' | 'variables';
 
 /** The settings of the daemon that determine which keys a table selects. */
 export interface KeysContext {
@@ -18,13 +18,13 @@ export interface KeysContext {
   readonly prefix: string | undefined;
   /** Whether the global prefix replaces a resource's own prefix, as in confd, or precedes it. */
   readonly prefixMode: PrefixMode;
-  readonly selection: Selection;
+  readonly selection: KeyMatching;
   readonly env: Environment;
 }
 
 /** Reads `prefix` and `prefix_mode`, which all tables that name keys have in common. */
 export function readPrefix(fields: Fields, { prefix: global, prefixMode, env }: KeysContext): string {
-  const own = expandVariables(fields, 'prefix', fields.text('prefix'), env) ?? '';
+  const own = expandVariables(fields, 'prefix', fields.string('prefix'), env) ?? '';
   const mode = fields.choice('prefix_mode', PREFIX_MODES) ?? prefixMode;
   return mode === 'join' ? joinKey(global ?? '', own) : cleanPrefix(global ?? own);
 }
@@ -36,7 +36,7 @@ export function readSubtrees(
 ): { prefix: string; subtrees: readonly string[] } {
   const { env, selection } = context;
   const prefix = readPrefix(fields, context);
-  const keys = fields.texts('keys')?.flatMap((key) => expandVariables(fields, 'keys', key, env) ?? []) ?? [
+  const keys = fields.strings('keys')?.flatMap((key) => expandVariables(fields, 'keys', key, env) ?? []) ?? [
     '/',
   ];
   const normalize = selection === 'variables' ? variableKey : (key: string): string => key;

@@ -4,7 +4,7 @@ import type { Log } from '../../lib/io/index.js';
 import { findTomlFiles, MAX_CONCURRENT_READS, readTomlFile } from './directory.js';
 import { type Environment, recordingEnvironment } from './environment.js';
 import { parseFile } from './file.js';
-import type { PrefixMode, Selection } from './keys.js';
+import type { KeyMatching, PrefixMode } from './keys.js';
 import type { ReservedDirectory } from './ownership.js';
 import { isRecipe, type Recipes, readCustomRecipes, recipesFromCopies } from './recipes/recipes.js';
 import { BUILT_IN_DEFAULTS } from './reloading.js';
@@ -15,7 +15,7 @@ import {
   type ConfdFiles,
   fileProblem,
   type Generation,
-  NOTHING_DEFINED,
+  NO_DEFINITIONS,
   type Problem,
   type ResourceDefaults,
 } from './types.js';
@@ -26,7 +26,7 @@ export interface LoadOptions {
   /** Default for resources without a `prefix_mode`; `replace`, as in confd, if undefined. */
   readonly prefixMode?: PrefixMode | undefined;
   /** What `keys` selects in the backend; `paths` if undefined. */
-  readonly selection?: Selection | undefined;
+  readonly selection?: KeyMatching | undefined;
   /** If undefined, whether a resource is sensitive depends only on its own settings and on its file's permissions. */
   readonly secrets?: Secrets | undefined;
   /** Environment for `${NAME}` references; the process's own by default. */
@@ -50,8 +50,8 @@ export async function load(confdir: string, options: LoadOptions = {}): Promise<
 }
 
 /**
- * The first half of {@link load}: parses each file separately, for {@link resolveGeneration}. The recipes of
- * CONFDIR/services are among the files. `previous` are the files that were in effect until now.
+ * The first half of {@link load}: parses each file separately, for {@link resolveGeneration}. The recipes (service
+ * definitions) in CONFDIR/services are among the files. `previous` are the files that were in effect until now.
  */
 export async function readFiles(
   confdir: string,
@@ -87,8 +87,11 @@ export async function readFiles(
   return { files, problems, missing: listing.files.length === 0 };
 }
 
-/** Parses saved copies of files. Copies that this version of confetd no longer accepts are skipped. */
-export function readCopies(
+/**
+ * Parses the copies of the last valid files that the state directory keeps. Copies that this version of confetd no
+ * longer accepts are skipped.
+ */
+export function parseSavedCopies(
   copies: readonly Pick<ConfdFile, 'name' | 'text' | 'env'>[],
   confdir: string,
   options: LoadOptions,
@@ -96,7 +99,7 @@ export function readCopies(
   const recipes = recipesFromCopies(copies);
   return copies.flatMap((copy) => {
     const { name, text, env } = copy;
-    if (isRecipe(copy)) return { ...copy, file: resolve(confdir, 'conf.d', name), ...NOTHING_DEFINED };
+    if (isRecipe(copy)) return { ...copy, file: resolve(confdir, 'conf.d', name), ...NO_DEFINITIONS };
     return parse(name, Buffer.from(text), recipes, confdir, { ...options, env }).file ?? [];
   });
 }

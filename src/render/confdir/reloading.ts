@@ -3,11 +3,11 @@ import { MIN_RELOAD_INTERVAL_MS } from '../service/index.js';
 import type { FilledRecipe } from './recipes/fill.js';
 import { readService, type ServiceContext } from './recipes/service.js';
 import type { Fields } from './toml/fields.js';
-import type { ReloadingSettings, Resource, ResourceDefaults, Rollout, Wait } from './types.js';
+import type { ReloadSettings, Resource, ResourceDefaults, Rollout, Wait } from './types.js';
 
-/** Settings for what happens after the swap of one file, or of all files of a group. */
-export interface Reloading extends ReloadingSettings {
-  /** The recipe of the service; undefined if there is no `service`. */
+/** Settings for what happens after one destination file, or all files of a group, have been swapped into place. */
+export interface ReloadConfig extends ReloadSettings {
+  /** How to check and reload the service; undefined if there is no `service`. */
   readonly recipe: FilledRecipe | undefined;
 }
 
@@ -23,12 +23,12 @@ export const BUILT_IN_DEFAULTS: ResourceDefaults = {
 const MAX_PARALLEL = 1_000;
 const DEFAULT_HEALTHY_FOR_MS = 10_000;
 
-export interface ReloadingContext extends ServiceContext {
+export interface ReloadContext extends ServiceContext {
   /** Defaults for settings that a resource doesn't have. */
   readonly defaults: ResourceDefaults;
 }
 
-export function readReloading(fields: Fields, context: ReloadingContext): Reloading {
+export function readReloadConfig(fields: Fields, context: ReloadContext): ReloadConfig {
   const { defaults } = context;
   const reloadCmd = fields.command('reload_cmd', 'unset');
   const recipe = readService(fields, context);
@@ -88,14 +88,14 @@ export function checkCommands(
   recipe: FilledRecipe,
   dest: string | undefined,
   overrides: Pick<Resource, 'checkCmd' | 'verifyCmd'>,
-): Pick<Resource, 'checkCmd' | 'verifyCmd' | 'partHint'> {
+): Pick<Resource, 'checkCmd' | 'verifyCmd' | 'mainFileHint'> {
   // Some services, such as dnsmasq with its hosts, read files that need no main file to be checked.
   const isSelfContained = recipe.config === undefined || dest === recipe.config;
   const isCheckedBeforeSwap = isSelfContained && recipe.checkCmd !== undefined;
   return {
     checkCmd: overrides.checkCmd ?? (isCheckedBeforeSwap ? recipe.checkCmd : undefined),
     verifyCmd: overrides.verifyCmd ?? (isCheckedBeforeSwap ? undefined : recipe.verifyCmd),
-    partHint: recipe.partHint,
+    mainFileHint: recipe.mainFileHint,
   };
 }
 
@@ -141,7 +141,7 @@ function readWait(fields: Fields, fallback: Wait | undefined): Wait | undefined 
 function readRollout(fields: Fields, service: string | undefined): Rollout | undefined {
   const rollout = fields.table('rollout', '{ parallel = 1, healthy_for = "10s" }');
   if (rollout === undefined) return undefined;
-  const name = rollout.nonEmptyText('name') ?? service ?? '';
+  const name = rollout.nonEmptyString('name') ?? service ?? '';
   const parallel = rollout.integer('parallel', 1, MAX_PARALLEL) ?? 1;
   const healthyForMs = rollout.duration('healthy_for', 'zero') ?? DEFAULT_HEALTHY_FOR_MS;
   rollout.rejectUnknown();

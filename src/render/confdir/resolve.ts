@@ -30,7 +30,7 @@ export async function resolveGeneration(
   const previousVersions = new Map(
     previous
       .filter(({ file }) => parsedFiles.has(file) || isBroken(file))
-      // The flags, and with them the reserved directories, may have changed since the previous run.
+      // The reserved directories depend on flags, which may have changed since the previous run.
       .filter(({ resources }) => resources.every((resource) => claims.reservedFor(resource) === undefined))
       .map((version) => [version.file, version]),
   );
@@ -89,7 +89,8 @@ export async function resolveGeneration(
       ...versions.filter(
         (version) => previousVersions.get(version.file) === version || version.resources.every(isValid),
       ),
-      // A previous version may need a recipe that is gone by now, which matters after a restart.
+      // A previous version may use a service's recipe that has since been deleted. It is kept, so that the version can
+      // be parsed again after a restart.
       ...(versions.some((version) => previousVersions.get(version.file) === version && !isRecipe(version))
         ? previous.filter((version) => isRecipe(version) && !inEffect.has(version.file))
         : []),

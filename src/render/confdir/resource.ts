@@ -3,12 +3,12 @@ import { hasPlaceholder, unsupportedAction } from '../../lib/subprocess/index.js
 import { type Environment, expandVariables } from './environment.js';
 import { readForEach, watchedSubtrees } from './for-each.js';
 import { type KeysContext, readSubtrees } from './keys.js';
-import { checkCommands, type Reloading, type ReloadingContext, readReloading } from './reloading.js';
+import { checkCommands, type ReloadConfig, type ReloadContext, readReloadConfig } from './reloading.js';
 import { Fields } from './toml/fields.js';
 import { OUTPUT_FORMATS, type Resource } from './types.js';
 
 /** Context in which a file's tables are read. */
-export interface FileContext extends KeysContext, ReloadingContext {
+export interface FileContext extends KeysContext, ReloadContext {
   /** Path of the file as shown in problems. */
   readonly file: string;
   /** Path of the file under conf.d, without `.toml`. */
@@ -36,7 +36,7 @@ const MAX_ID = 0xffff_fffe;
 
 /** The settings that are read by `readGroup` for one of its templates. */
 interface GroupSettings {
-  readonly reloading: Reloading;
+  readonly reloading: ReloadConfig;
   readonly destination: Destination;
 }
 
@@ -51,18 +51,18 @@ export function readResource(
   group?: GroupSettings,
 ): Resource | undefined {
   const { env } = context;
-  const src = expandVariables(fields, 'src', fields.nonEmptyText('src'), env);
+  const src = expandVariables(fields, 'src', fields.nonEmptyString('src'), env);
   fields.require('src', 'src = "nginx.hbs" under [template]');
   const srcPath = src === undefined ? undefined : sourcePath(fields, src, context.templates);
   const { dest, destPath } = group?.destination ?? readDestination(fields, context);
   const { prefix, subtrees } = readSubtrees(fields, context);
   const forEach = readForEach(fields, { prefix, subtrees }, dest, env);
-  const stageDir = expandVariables(fields, 'stage_dir', fields.nonEmptyText('stage_dir'), env);
+  const stageDir = expandVariables(fields, 'stage_dir', fields.nonEmptyString('stage_dir'), env);
   // `yml` is the name for yaml in the maintained fork of confd.
   const outputFormat = fields.choice('output_format', [...OUTPUT_FORMATS, 'yml']);
   const { recipe, ...reloading } =
     group?.reloading ??
-    readReloading(fields, { ...context, dests: destPath === undefined ? [] : [destPath] });
+    readReloadConfig(fields, { ...context, dests: destPath === undefined ? [] : [destPath] });
   const checkCmd = fields.command('check_cmd', 'unset');
   const action = typeof checkCmd === 'string' ? unsupportedAction(checkCmd) : undefined;
   if (action !== undefined) {
@@ -104,7 +104,7 @@ export function readResource(
     absent: false,
   } as const;
   fields.rejectUnknown((key) =>
-    group !== undefined && Fields.isReadBy((table) => readReloading(table, context), key)
+    group !== undefined && Fields.isReadBy((table) => readReloadConfig(table, context), key)
       ? 'it belongs under the line [[group]], for all of its files'
       : undefined,
   );
@@ -127,7 +127,7 @@ interface Destination {
 }
 
 function readDestination(fields: Fields, { env, cwd }: FileContext): Destination {
-  const dest = expandVariables(fields, 'dest', fields.nonEmptyText('dest'), env);
+  const dest = expandVariables(fields, 'dest', fields.nonEmptyString('dest'), env);
   fields.require('dest', 'dest = "/etc/app.conf" under [template]');
   return { dest, destPath: dest === undefined ? undefined : destinationPath(fields, dest, cwd) };
 }
@@ -152,8 +152,8 @@ function destinationPath(fields: Fields, dest: string, cwd: string): string | un
 }
 
 function readOwnership(fields: Fields, env: Environment): Pick<Resource, 'owner' | 'group' | 'uid' | 'gid'> {
-  const owner = expandVariables(fields, 'owner', fields.text('owner') || undefined, env);
-  const group = expandVariables(fields, 'group', fields.text('group') || undefined, env);
+  const owner = expandVariables(fields, 'owner', fields.string('owner') || undefined, env);
+  const group = expandVariables(fields, 'group', fields.string('group') || undefined, env);
   // -1, the default in confd, leaves the owner unchanged.
   const uid = fields.integer('uid', -1, MAX_ID);
   const gid = fields.integer('gid', -1, MAX_ID);
@@ -173,13 +173,13 @@ export function readGroup(
   number: number,
   context: FileContext,
 ): readonly (Resource | undefined)[] {
-  const groupName = `${context.name}/${fields.nonEmptyText('name') ?? number}`;
+  const groupName = `${context.name}/${fields.nonEmptyString('name') ?? number}`;
   const templates = fields.tables('template').map((table) => ({
     table,
     destination: readDestination(table, context),
   }));
   const dests = templates.flatMap(({ destination }) => destination.destPath ?? []);
-  const { recipe, ...reloading } = readReloading(fields, { ...context, dests });
+  const { recipe, ...reloading } = readReloadConfig(fields, { ...context, dests });
   // The new main file may need the other new files, so they can only be checked together.
   const canCheckAlone = templates.length < 2 || recipe?.verifyCmd === undefined;
   const settings = {

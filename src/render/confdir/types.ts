@@ -31,7 +31,7 @@ export function fileProblem(file: string, message: string, severity: Problem['se
  * One `[template]` of conf.d, with resolved paths and with its keys joined to the prefix. Durations are in
  * milliseconds. A resource with `forEach` stands for one file per matching item: see `instantiate`.
  */
-export interface Resource extends ReloadingSettings {
+export interface Resource extends ReloadSettings {
   /**
    * Unique name: the file's path under conf.d without `.toml`, followed by `#2` and so on if the file has several
    * templates.
@@ -69,9 +69,10 @@ export interface Resource extends ReloadingSettings {
   readonly maxOutputBytes: number;
   readonly checkCmd: CommandSpec | undefined;
   /**
-   * Advice to show if `checkCmd` fails because the file was assumed to be the main file, but is only included by it.
+   * Advice to show if `checkCmd` fails because the file was assumed to be the service's main configuration file, but is
+   * only included by it.
    */
-  readonly partHint?: string | undefined;
+  readonly mainFileHint?: string | undefined;
   readonly checkTimeoutMs: number;
   /**
    * If its subtrees have fewer pairs than this, the destination isn't changed; 0 disables the check. With `forEach`
@@ -79,6 +80,7 @@ export interface Resource extends ReloadingSettings {
    */
   readonly minEntries: number;
   readonly createDestDirs: boolean;
+  /** What to do when someone else has modified the destination. */
   readonly onDrift: 'repair' | 'report';
   /** Whether reading a missing key is an error or returns ''. */
   readonly missingKey: 'error' | 'zero';
@@ -102,19 +104,24 @@ export interface Resource extends ReloadingSettings {
   readonly absent: boolean;
 }
 
-/** The settings for the steps after the swap of a file. All files of a `[[group]]` have the same settings. */
-export interface ReloadingSettings {
+/**
+ * The settings for the steps after a destination file has been replaced. All files of a `[[group]]` have the same
+ * settings.
+ */
+export interface ReloadSettings {
   readonly verifyCmd: CommandSpec | undefined;
   readonly verifyTimeoutMs: number;
   readonly reloadCmd: CommandSpec | undefined;
   /**
    * The service that reads the file. After each change it must prove that it uses the new file; otherwise the previous
-   * one is restored. If there is a `reloadCmd`, it has replaced the reload of the recipe.
+   * one is restored. If there is a `reloadCmd`, it has replaced the reload of the recipe (the service's definition in
+   * services/).
    */
   readonly service: ServiceSpec | undefined;
   readonly reloadTimeoutMs: number;
   /**
-   * Minimum time between the starts of two reloads of the reload group; an earlier one is delayed. 0 means no limit.
+   * Minimum time between the starts of two reloads of the same service or `reloadCmd`; an earlier one is delayed. 0
+   * means no limit.
    */
   readonly minReloadIntervalMs: number;
   readonly wait: Wait | undefined;
@@ -130,7 +137,7 @@ export interface ReloadingSettings {
 
 /** How a change reaches the hosts that run the same service. */
 export interface Rollout {
-  /** Hosts whose rollouts have the same name share its slots. */
+  /** Hosts whose rollouts have the same name share the `parallel` limit. */
   readonly name: string;
   /** Number of hosts that may change at the same time. */
   readonly parallel: number;
@@ -180,7 +187,7 @@ export interface Item {
   readonly name: string;
 }
 
-/** One `[[hook]]` of conf.d. */
+/** One `[[hook]]` of conf.d: a command that runs when keys change. */
 export interface Hook {
   readonly name: string;
   readonly position: Position;
@@ -192,7 +199,7 @@ export interface Hook {
   readonly sensitive: boolean;
 }
 
-/** One `[[register]]` of conf.d. */
+/** One `[[register]]` of conf.d: a key that this host publishes under a lease, for service discovery. */
 export interface Register extends RegistrationSpec {
   readonly name: string;
   readonly position: Position;
@@ -224,7 +231,7 @@ export interface ConfdFile {
 }
 
 /** The empty definitions of a recipe, or of a file with an error. */
-export const NOTHING_DEFINED = { resources: [], hooks: [], registers: [] } as const;
+export const NO_DEFINITIONS = { resources: [], hooks: [], registers: [] } as const;
 
 /** The current files of conf.d. */
 export interface ConfdFiles {
@@ -235,7 +242,10 @@ export interface ConfdFiles {
   readonly missing: boolean;
 }
 
-/** The configuration in conf.d and its problems. Files with an error contribute nothing but their problems. */
+/**
+ * One version of the whole configuration in conf.d, and its problems. Each reload of conf.d creates a new generation.
+ * Files with an error contribute nothing but their problems.
+ */
 export interface Generation {
   readonly resources: readonly Resource[];
   readonly hooks: readonly Hook[];

@@ -7,7 +7,7 @@ import type {
 import type { Source } from '../backends/index.js';
 import { Mirror } from '../backends/index.js';
 import type { ReservedDirectory } from '../confdir/index.js';
-import { type Generation, NOTHING_DEFINED } from '../confdir/index.js';
+import { type Generation, NO_DEFINITIONS } from '../confdir/index.js';
 import { Adoption } from './adoption.js';
 import { type ConfdCopy, SavedConfiguration } from './config/saved-configuration.js';
 import { Templates } from './config/templates.js';
@@ -67,7 +67,7 @@ export class Renderer {
   readonly #templates: Templates;
   readonly #saved: SavedConfiguration;
   readonly #redactions: Redactions;
-  #declared: Pick<Generation, 'resources' | 'hooks'> = NOTHING_DEFINED;
+  #declared: Pick<Generation, 'resources' | 'hooks'> = NO_DEFINITIONS;
   /** Resolves when all requested adoptions have ended. They run one after another. */
   #adopting: Promise<void> = Promise.resolve();
 

@@ -9,7 +9,7 @@ import type { Hook } from '../confdir/index.js';
 import type { HookBatch } from './input.js';
 import { HookRunner } from './runner.js';
 
-interface HookSetPorts {
+interface HookSetDeps {
   readonly source: Source;
   readonly run: RunCommand;
   readonly clock: Clock;
@@ -22,15 +22,16 @@ interface ActiveHook {
 }
 
 /**
- * Runs the `[[hook]]` tables of conf.d, which share one watch of the source. Changes that happen while the source is
- * disconnected, or while the hooks are replaced, are found by comparing the new snapshot with the known versions. So no
- * changed key is missed, but several changes to one key in such a gap are reported as one.
+ * Runs the `[[hook]]` tables of conf.d: commands that are triggered by key changes. They share one watch of the source.
+ * Changes that happen while the source is disconnected, or while the hooks are replaced, are found by comparing the new
+ * snapshot with the known versions. So no changed key is missed, but several changes to one key in such a gap are
+ * reported as one.
  */
 export class HookSet {
-  readonly #ports: HookSetPorts;
+  readonly #deps: HookSetDeps;
   #active = new Map<string, ActiveHook>();
   #subtrees: readonly string[] = [];
-  #following: SourceSubscription | undefined;
+  #subscription: SourceSubscription | undefined;
   /** The newest known version of each key. Undefined before the first snapshot, which triggers no hook. */
   #known: Map<string, Version> | undefined;
   /** The subtrees that `#known` covers. */
@@ -40,8 +41,8 @@ export class HookSet {
   #isSuspended = false;
   readonly #mutex = new Mutex();
 
-  constructor(ports: HookSetPorts) {
-    this.#ports = ports;
+  constructor(deps: HookSetDeps) {
+    this.#deps = deps;
   }
 
   /** Replaces the hooks. An unchanged hook keeps its pending changes. */
@@ -69,13 +70,13 @@ export class HookSet {
     await Promise.all([...previous.values()].map(({ runner }) => runner.close()));
     const subtrees = combinedSubtrees(hooks);
     if (subtrees.join('\n') === this.#subtrees.join('\n')) return;
-    await this.#following?.close();
+    await this.#subscription?.close();
     const known = this.#known;
     this.#subtrees = subtrees;
-    this.#following =
+    this.#subscription =
       hooks.length === 0
         ? undefined
-        : this.#ports.source.subscribe(subtrees, {
+        : this.#deps.source.subscribe(subtrees, {
             snapshot: (snapshot) => this.#onSnapshot(snapshot),
             changes: (batch) => this.#onChanges(batch),
             connected: () => this.#onReconnect(),
@@ -87,17 +88,17 @@ export class HookSet {
   #onDisconnect(reason: string): void {
     if (this.#isSuspended) return;
     this.#isSuspended = true;
-    this.#ports.log.warn({ source: this.#ports.source.name }, `hooks are suspended: ${reason}`);
+    this.#deps.log.warn({ source: this.#deps.source.name }, `hooks are suspended: ${reason}`);
   }
 
   #onReconnect(): void {
     if (!this.#isSuspended) return;
     this.#isSuspended = false;
-    this.#ports.log.info({ source: this.#ports.source.name }, 'hooks resume');
+    this.#deps.log.info({ source: this.#deps.source.name }, 'hooks resume');
   }
 
   #createRunner(hook: Hook): HookRunner {
-    const { run, clock, log } = this.#ports;
+    const { run, clock, log } = this.#deps;
     const { name, command, timeoutMs, sensitive } = hook;
     return new HookRunner({ name, command, timeoutMs, sensitive, run, clock, log, retry: 'again' });
   }

@@ -10,7 +10,7 @@ export interface Difference {
   readonly status: 'in sync' | 'would change' | 'would be removed' | 'held' | 'failed';
   /** Why the file is blocked (`held`) or has failed. */
   readonly reason: string;
-  /** Changes of mode, owner and group, and whether the file is new, with one sentence for each. */
+  /** Changes of mode, owner and group, and whether the file is new, with one message for each. */
   readonly attributes: readonly string[];
   /** A unified diff of the content; empty if it doesn't change. Undefined if the file is too large or isn't text. */
   readonly diff: string | undefined;

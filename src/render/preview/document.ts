@@ -33,7 +33,7 @@ export interface FileDocument {
   readonly errors: readonly DocumentProblem[];
 }
 
-/** Converts a file and its comparison to a document. */
+/** Converts a file and its difference to an entry of the JSON output. */
 export function fileDocument(
   { resource, content, blockedReason, error, isSensitive }: PreviewFile,
   difference: Difference | undefined,
@@ -69,7 +69,7 @@ function encodeContent(content: Buffer): Pick<FileDocument, 'text' | 'base64'> {
   return isUtf8(content) ? { text: content.toString('utf8') } : { base64: content.toString('base64') };
 }
 
-/** Converts the errors, or the warnings, to the document's form. */
+/** Converts the errors, or the warnings, to entries of the JSON output. */
 export function documentProblems(
   problems: readonly Problem[],
   severity: Problem['severity'],

@@ -15,7 +15,7 @@ export function printDocument(document: {
   writeStdout(`${printableJson(JSON.stringify(document, null, 2))}\n`);
 }
 
-/** Converts a message that belongs to no file to the document's form. */
+/** Converts a message that belongs to no file to an entry of the JSON output's `errors` or `warnings`. */
 export function withoutPosition(message: string): DocumentProblem {
   return { file: '', line: 0, column: 0, message };
 }

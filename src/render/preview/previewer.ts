@@ -28,7 +28,7 @@ export interface PreviewOptions {
   readonly ports: RenderPorts;
   /** The directory that contains conf.d and templates. */
   readonly confdir: string;
-  /** State directory of earlier passes, which is only read; undefined if there is none. */
+  /** The renderer's state directory, which is only read; undefined if there is none. */
   readonly stateDirectory?: string | undefined;
   /** Whether warnings are treated as errors. */
   readonly strict: boolean;
@@ -38,10 +38,10 @@ export interface PreviewOptions {
   readonly onActivity?: (activity: Activity) => void;
 }
 
-/** What a render pass would produce for one destination. */
+/** What the daemon would write for one destination. */
 export interface PreviewFile {
   readonly resource: Resource;
-  /** Undefined if rendering failed, or if the file would be removed with its item. */
+  /** Undefined if rendering failed, or if the file would be removed because its `for_each` item is gone. */
   readonly content: Buffer | undefined;
   /** Why the update of the destination would be blocked; empty if it wouldn't. */
   readonly blockedReason: string;
@@ -69,7 +69,7 @@ interface RenderOptions {
 /** Maximum number of concurrent renders and comparisons. */
 const RENDER_CONCURRENCY = 16;
 
-/** Renders resources as a render pass does, but stops before anything would be written, and runs no command. */
+/** Renders resources as the daemon does, but stops before anything would be written, and runs no command. */
 export class Previewer {
   readonly #options: PreviewOptions;
   readonly #ports: RenderPorts;
@@ -177,8 +177,8 @@ export class RevisionPreview {
     let examined = await examine(target, context, { disk });
     if (examined.draft === undefined && examined.obstacle instanceof Hold && !resource.absent) {
       blockedReason ||= examined.obstacle.message;
-      // A guard blocks the file, but its content is still worth showing. If rendering fails without the guard, the
-      // guard's reason is the better message.
+      // A safety check such as `min_entries` blocks the file, but its content is still worth showing. If rendering
+      // fails without the check, the check's reason is the better message.
       const unguarded = new Target({ ...resource, minEntries: 0 }, newState(resource.dest));
       unguarded.template = target.template;
       const unguardedResult = await examine(unguarded, context, { disk });

@@ -10,7 +10,7 @@ export interface KeyReference {
   readonly column: number;
 }
 
-/** The kind of the first argument of each function. */
+/** The template functions that read the store, and the kind of their first argument. */
 const ARGUMENT_KINDS: Readonly<Record<string, 'key' | 'glob' | 'directory'>> = {
   exists: 'key',
   get: 'key',

@@ -132,7 +132,7 @@ export interface MockData {
   readonly runsCheckCommands: boolean;
 }
 
-/** Stands in for the resource of a message that belongs to none. */
+/** Placeholder for messages that don't belong to a resource. */
 const NO_RESOURCE = { position: { file: '', line: 0, column: 0 }, srcPath: '' };
 
 /** Renders the resources with mock keys, ignoring the files on disk, and checks the output. */

@@ -37,7 +37,7 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
   const problems: Problem[] = [];
   const failed = new Set<Resource>();
   /** For each file, the resources that include it. */
-  const users = new Map<string, Resource[]>();
+  const resourcesByFile = new Map<string, Resource[]>();
   for (const resource of resources) {
     const { template, error } = await templates.compile(resource.srcPath);
     if (error !== undefined) {
@@ -45,15 +45,15 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
       problems.push(locateError(error, resource));
     }
     for (const file of template?.files ?? [resource.srcPath])
-      users.set(file, [...(users.get(file) ?? []), resource]);
+      resourcesByFile.set(file, [...(resourcesByFile.get(file) ?? []), resource]);
   }
   if (all) {
     const { paths, isTruncated } = await findTemplateFiles(directory, files);
     if (isTruncated)
       problems.push(fileProblem(directory, 'contains more templates than can be checked', 'warning'));
     for (const path of paths) {
-      if (users.has(path)) continue;
-      users.set(path, []);
+      if (resourcesByFile.has(path)) continue;
+      resourcesByFile.set(path, []);
       try {
         // The file may be a template of its own or a partial; it isn't known which.
         const engine = await ports.engine(extname(path));
@@ -63,12 +63,12 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
       }
     }
   }
-  for (const [file, includers] of users) {
+  for (const [file, includers] of resourcesByFile) {
     const content = (await files.read(file).catch(() => undefined))?.content;
     if (content !== undefined)
       problems.push(...(await referenceProblems(file, content.toString('utf8'), includers)));
   }
-  return { templates: [...users.keys()].sort(), problems: distinct(problems), failed };
+  return { templates: [...resourcesByFile.keys()].sort(), problems: distinct(problems), failed };
 }
 
 async function referenceProblems(
@@ -111,8 +111,8 @@ function distinct(problems: readonly Problem[]): readonly Problem[] {
 
 /**
  * Returns the sorted templates and partials under a directory, recognized by their extensions; none if it is missing.
- * Links are followed, but each directory is visited once, and dotfiles are skipped. `isTruncated` is set if the limit was
- * exceeded.
+ * Links are followed, but each directory is visited once, and dotfiles are skipped. `isTruncated` is set if the limit
+ * was exceeded.
  */
 async function findTemplateFiles(
   directory: string,

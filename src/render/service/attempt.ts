@@ -13,7 +13,10 @@ import { needsRestart, reload, reloadByCommand } from './reload.js';
 import { type StartTask, startService } from './start.js';
 import type { ServiceChange, ServiceResult, ServiceSpec, ServiceStep } from './types.js';
 
-/** The timeout of a proof is at least BASE_PROOF_MS plus CHECK_TIME_FACTOR times the duration of the check. */
+/**
+ * The proof verifies that a service has loaded its new files. Its timeout is at least BASE_PROOF_MS plus
+ * CHECK_TIME_FACTOR times the duration of the check command.
+ */
 const BASE_PROOF_MS = 1_000;
 const CHECK_TIME_FACTOR = 3;
 const HEALTH_CHECK_INTERVAL_MS = 1_000;
@@ -45,8 +48,11 @@ interface AttemptOptions {
   /** Modified by the attempt. */
   readonly state: ServiceState;
   readonly change: ServiceChange;
-  /** A poll whose baseline was captured before the swap, for a service that detects new files by itself. */
-  readonly earlyPoll: ProofPoll | undefined;
+  /**
+   * The proof's poll, if its baseline was captured before the files were replaced: for a service that detects new files
+   * by itself.
+   */
+  readonly preSwapPoll: ProofPoll | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -113,7 +119,7 @@ export class Attempt {
   async #checkHealth(result: AttemptResult): Promise<AttemptResult | undefined> {
     const { spec, host, state, signal } = this.#options;
     if (state.lastMain !== undefined) {
-      const current = await this.#refind(state.lastMain);
+      const current = await this.#findAgain(state.lastMain);
       if (isNotRunning(current))
         return this.#rejectedOrStopped(current, { ...result, reason: 'it has exited' }, true);
     }
@@ -180,10 +186,10 @@ export class Attempt {
   }
 
   async #reload(main: ProcessInfo): Promise<AttemptResult> {
-    const { spec, host, change, earlyPoll, signal } = this.#options;
+    const { spec, host, change, preSwapPoll, signal } = this.#options;
     // This precedes the baseline of the proof, because it also clears the unit's NRestarts.
     await this.#resetStartLimitForCommand();
-    const poll = earlyPoll ?? (await this.#captureBaseline(main));
+    const poll = preSwapPoll ?? (await this.#captureBaseline(main));
     if (signal.aborted) return { status: 'unverified', reason: STOPPING, output: '', notified: false };
     if (poll === undefined) {
       const reason = `it didn't respond within ${formatSeconds(this.#timeoutMs)}, so it wasn't reloaded`;
@@ -206,7 +212,7 @@ export class Attempt {
     );
     if (ok) return spec.reload === 'restart' ? restart() : this.#prove(poll, main, output);
     if (signal.aborted) return { status: 'unverified', reason: STOPPING, output, notified };
-    const current = await this.#refind(main);
+    const current = await this.#findAgain(main);
     if (!isNotRunning(current)) return { status: 'rejected', reason: text, output, notified };
     if (!notified) return this.#startIfCrashed(current);
     return this.#rejectedOrStopped(current, { reason: `${text}, and it has exited`, output, notified });
@@ -320,7 +326,7 @@ export class Attempt {
     const task = {
       host,
       poll,
-      find: (lastMain: ProcessInfo) => this.#refind(lastMain).then(mainProcess),
+      find: (lastMain: ProcessInfo) => this.#findAgain(lastMain).then(mainProcess),
       addresses:
         change.purpose === 'change'
           ? addedAddresses(spec, change.files)
@@ -350,7 +356,7 @@ export class Attempt {
     );
     if (ok) return result;
     if (signal.aborted) return { ...result, status: 'unverified', reason: STOPPING };
-    const current = state.lastMain === undefined ? before : await this.#refind(state.lastMain);
+    const current = state.lastMain === undefined ? before : await this.#findAgain(state.lastMain);
     if (this.#baselineProbeError !== undefined && !isNotRunning(current))
       return { ...result, reason: `${result.reason}, but the probe fails as it did before: ${text}` };
     return this.#rejectedOrStopped(
@@ -408,7 +414,7 @@ export class Attempt {
   }
 
   /** Returns `lastMain` if it still runs, and otherwise looks for the process that has replaced it. */
-  async #refind(lastMain: ProcessInfo): Promise<ProcessLookup> {
+  async #findAgain(lastMain: ProcessInfo): Promise<ProcessLookup> {
     const same = await this.#options.host.processes.find(lastMain.pid);
     return same?.started === lastMain.started
       ? { state: 'running', main: same, hasPidFile: false }

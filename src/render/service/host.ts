@@ -40,7 +40,7 @@ export interface Processes {
   /** The arguments, joined by spaces; '' if the process has exited. */
   commandLine(pid: number): Promise<string>;
   /** The real user ID of a process. Undefined if that is root or confetd's own user, or if the process has exited. */
-  otherUser(pid: number): Promise<number | undefined>;
+  untrustedUid(pid: number): Promise<number | undefined>;
   /** The directory that the relative paths in its command line refer to; `/` for most daemons, or if it is unknown. */
   workingDirectory(pid: number): Promise<string>;
   /** The file to which a process writes its standard error, which is the log of some daemons. */
@@ -88,7 +88,7 @@ interface HostFile {
   /** Modification time in milliseconds since the Unix epoch. */
   readonly changedMs: number;
   /** The user ID of its owner. Undefined if that is root or confetd's own user. */
-  readonly otherUser: number | undefined;
+  readonly untrustedUid: number | undefined;
 }
 
 /**

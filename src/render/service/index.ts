@@ -1,10 +1,12 @@
 /**
- * Activates rendered files in the services that read them, such as nginx or HAProxy, as their recipes describe.
+ * Activates rendered files in the services that read them, such as nginx or HAProxy, as their recipes
+ * (services/NAME.toml) describe.
  *
- * For each change, a service is found (`process/`), reloaded, restarted or updated live, and then verified: by its proof
- * (`proof/`, `haproxy/`), and by its probe if it has one. Calls for one service are serialized, never reject, and are
- * bounded by timeouts. A service that has crashed is started again; one that was stopped on purpose stays stopped.
- * This module never writes the files: the engine swaps them, and rolls them back if the result is `rejected`.
+ * For each change, a service is found (`process/`), reloaded, restarted or updated live, and then verified: by its
+ * proof, which shows that it has loaded the files (`proof/`, `haproxy/`), and by its health probe if it has one. Calls
+ * for one service are serialized, never reject, and are bounded by timeouts. A service that has crashed is started
+ * again; one that was stopped on purpose stays stopped. This module never writes the files: the engine swaps them, and
+ * rolls them back if the result is `rejected`.
  *
  * Start with `types.ts`, then read `services.ts` and `attempt.ts`. They reach the operating system through `host.ts`,
  * which `linux/` implements. `supervisor/` is separate: it runs the child process of `[exec]`.

@@ -7,11 +7,11 @@ import type { Probe } from './types.js';
 
 const RETRY_BACKOFF: Backoff = { initialMs: 50, maxMs: 1_000 };
 
-type ProbePorts = Pick<Host, 'clock' | 'run' | 'http' | 'sockets'>;
+type ProbeDeps = Pick<Host, 'clock' | 'run' | 'http' | 'sockets'>;
 
 export interface ProbeResult {
   readonly ok: boolean;
-  /** Such as `http://127.0.0.1/health: 200`, or why a part has failed. */
+  /** Such as `http://127.0.0.1/health: 200`, or why a check has failed. */
   readonly text: string;
   /** The output of the probe's command. */
   readonly output: string;
@@ -20,12 +20,12 @@ export interface ProbeResult {
 type ProbeAttempt = (signal: AbortSignal) => Promise<ProbeResult>;
 
 /**
- * Runs the parts of a probe concurrently. A part that fails is retried until the probe's timeout, up to `maxAttempts`
- * attempts in all. Never rejects.
+ * Runs the checks of a health probe (HTTP, TCP, command) concurrently. A check that fails is retried until the probe's
+ * timeout, up to `maxAttempts` attempts in all. Never rejects.
  */
 export async function probe(
   spec: Probe,
-  ports: ProbePorts,
+  deps: ProbeDeps,
   signal: AbortSignal,
   maxAttempts = Number.POSITIVE_INFINITY,
 ): Promise<ProbeResult> {
@@ -41,17 +41,17 @@ export async function probe(
       if (result === undefined) break;
       last = result;
       if (result.ok || count >= maxAttempts) break;
-      await sleep(ports.clock, backoffMs(count - 1, RETRY_BACKOFF), deadline);
+      await sleep(deps.clock, backoffMs(count - 1, RETRY_BACKOFF), deadline);
     }
     return { ...last, text: `${target}: ${last.text}` };
   };
-  const results = await withDeadline(ports.clock, timeoutMs, signal, (deadline) =>
+  const results = await withDeadline(deps.clock, timeoutMs, signal, (deadline) =>
     Promise.all([
-      ...(http === undefined ? [] : [retry(http, httpAttempt(http, timeoutMs, ports), deadline)]),
-      ...(tcp === undefined ? [] : [retry(tcp, tcpAttempt(tcp, ports), deadline)]),
+      ...(http === undefined ? [] : [retry(http, httpAttempt(http, timeoutMs, deps), deadline)]),
+      ...(tcp === undefined ? [] : [retry(tcp, tcpAttempt(tcp, deps), deadline)]),
       ...(command === undefined
         ? []
-        : [retry(commandTitle(command), commandAttempt(command, timeoutMs, ports), deadline)]),
+        : [retry(commandTitle(command), commandAttempt(command, timeoutMs, deps), deadline)]),
     ]),
   );
   const failed = results.filter(({ ok }) => !ok);
@@ -67,7 +67,7 @@ function failure(error: unknown): ProbeResult {
   return { ok: false, text: messageOf(error), output: '' };
 }
 
-function httpAttempt(url: string, timeoutMs: number, { http }: ProbePorts): ProbeAttempt {
+function httpAttempt(url: string, timeoutMs: number, { http }: ProbeDeps): ProbeAttempt {
   return async (signal) => {
     const response = await http({ method: 'GET', url: new URL(url), timeoutMs, headersOnly: true }, signal);
     const status = response?.status ?? 0;
@@ -75,7 +75,7 @@ function httpAttempt(url: string, timeoutMs: number, { http }: ProbePorts): Prob
   };
 }
 
-function tcpAttempt(address: string, { sockets }: ProbePorts): ProbeAttempt {
+function tcpAttempt(address: string, { sockets }: ProbeDeps): ProbeAttempt {
   return async (signal) => {
     const [, bracketed, host = bracketed, port] = /^(?:\[(.*)\]|(.*)):(\d+)$/.exec(address) ?? [];
     if (port === undefined) throw new Error('expected HOST:PORT');
@@ -84,9 +84,9 @@ function tcpAttempt(address: string, { sockets }: ProbePorts): ProbeAttempt {
   };
 }
 
-function commandAttempt(command: CommandSpec, timeoutMs: number, ports: ProbePorts): ProbeAttempt {
+function commandAttempt(command: CommandSpec, timeoutMs: number, deps: ProbeDeps): ProbeAttempt {
   return async (signal) => {
-    const { ok, outcome, output } = await ports.run(command, { timeoutMs, signal });
+    const { ok, outcome, output } = await deps.run(command, { timeoutMs, signal });
     return { ok, text: outcome, output };
   };
 }

@@ -11,8 +11,8 @@ createContext(context);
 const script = new Script('search()');
 
 /**
- * Finds all matches of a recipe's regular expression in a file or log. Some inputs take quadratic time, so a search
- * that runs out of time or memory is treated as having no matches.
+ * Finds all matches of a regular expression from a service's definition in a file or log. Some inputs take quadratic
+ * time, so a search that runs out of time or memory is treated as having no matches.
  */
 export function findMatches(file: Buffer | string | undefined, pattern: string): readonly RegExpExecArray[] {
   if (file === undefined) return [];

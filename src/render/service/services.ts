@@ -38,7 +38,7 @@ class ManagedService implements Service {
   };
   #spec: ServiceSpec;
   #strategy: ProofStrategy;
-  #earlyPoll: ProofPoll | undefined;
+  #preSwapPoll: ProofPoll | undefined;
   /** The unit that ran the service when it was last seen, if the configuration doesn't name it. */
   #detectedUnit: string | undefined;
   readonly #locks: ServiceLocks;
@@ -61,9 +61,9 @@ class ManagedService implements Service {
       const portConflict = await findPortConflict(this.#spec, this.#host, main, files);
       if (portConflict !== undefined || main === undefined) return portConflict;
       const conflict = await this.#strategy.findConflict?.(files, main, signal);
-      // If the service detects the swap by itself, the baseline must be captured before the swap.
+      // If the service detects replaced files by itself, the state to compare with must be captured before the swap.
       if (this.#spec.reload === undefined)
-        this.#earlyPoll = await this.#strategy.captureBaseline(main, signal);
+        this.#preSwapPoll = await this.#strategy.captureBaseline(main, signal);
       return conflict;
     });
   }
@@ -88,10 +88,10 @@ class ManagedService implements Service {
         strategy: spec === this.#spec ? this.#strategy : createProofStrategy(spec, this.#host),
         state: this.#state,
         change,
-        earlyPoll: this.#earlyPoll,
+        preSwapPoll: this.#preSwapPoll,
         signal,
       });
-      this.#earlyPoll = undefined;
+      this.#preSwapPoll = undefined;
       const readLogTail = await markLogEnd(spec, this.#host);
       try {
         const result = await attempt.run();

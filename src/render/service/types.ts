@@ -1,8 +1,8 @@
 import type { CommandSpec } from '../../lib/subprocess/index.js';
 
 /**
- * One running service: its recipe with all settings filled in. Commands contain no placeholders except `{{src}}` and
- * `{{dest}}`. Durations are in milliseconds.
+ * One running service: its recipe (the definition in services/NAME.toml) with all settings filled in. Commands contain
+ * no placeholders except `{{src}}` and `{{dest}}`. Durations are in milliseconds.
  */
 export interface ServiceSpec {
   /** Name of the recipe, such as `nginx`. */
@@ -92,7 +92,7 @@ export type ProofQuery =
   /** Sends a line to a Unix socket. */
   | { readonly socket: string; readonly send: string };
 
-/** A health check of a service. All parts that are defined must succeed. */
+/** A health check of a service. All checks that are defined must succeed. */
 export interface Probe {
   /** A URL; any status from 200 to 399 is a success. */
   readonly http: string | undefined;
@@ -100,7 +100,7 @@ export interface Probe {
   readonly tcp: string | undefined;
   /** Must exit with 0. */
   readonly command: CommandSpec | undefined;
-  /** Timeout for all parts together. A part that fails is retried until then. */
+  /** Timeout for all checks together. A check that fails is retried until then. */
   readonly timeoutMs: number;
 }
 
@@ -112,7 +112,7 @@ export interface FileChange {
   readonly after: Buffer | undefined;
 }
 
-/** A request to activate files. */
+/** A request to activate files, that is, to make a service load them. */
 export interface ServiceChange {
   /** The files that are in place, each with the content that the service loaded last. */
   readonly files: readonly FileChange[];
@@ -152,7 +152,7 @@ export interface ServiceResult {
    * - `unverified`: there is no way to tell on this host whether it has loaded the files.
    */
   readonly status: 'active' | 'rejected' | 'stopped' | 'unverified';
-  /** One sentence for the operator, such as `2 new workers after 0.2 s`. */
+  /** A message for the operator, such as `2 new workers after 0.2 s`. */
   readonly reason: string;
   /** The last lines that the service or its command wrote during the change; '' if there are none. */
   readonly output: string;

@@ -3,13 +3,15 @@ import type { SkippedKeys } from './skipped-keys.js';
 import type { KeyView } from './types.js';
 import type { Value, ValueMap } from './values.js';
 
-/** The services that a render provides to the functions it calls. */
+/** What a render provides to the functions that it calls. */
 export interface FunctionContext {
   /** Both engines share the functions, but Handlebars rejects values for which Go is lenient. */
   readonly language: 'handlebars' | 'go';
   readonly keys: KeyView;
   readonly env: Readonly<Record<string, string | undefined>>;
+  /** The DNS and file lookups that the template has requested. */
   readonly lookups: LookupTracker;
+  /** The keys that functions such as `validGets` have left out as invalid. */
   readonly skipped: SkippedKeys;
   /** Limit for the output in bytes. */
   readonly maxSize: number;
@@ -64,7 +66,7 @@ export function goErrorPrefix(context: Pick<FunctionContext, 'language'>, name: 
 export type ParamType = keyof ParamValues;
 
 interface ParamValues {
-  text: string;
+  string: string;
   int: number;
   bool: boolean;
   list: readonly Value[];
@@ -79,8 +81,8 @@ interface ParamValues {
 export type ResultType =
   | 'pair'
   | 'pairs'
-  | 'text'
-  | 'texts'
+  | 'string'
+  | 'strings'
   | 'number'
   | 'numbers'
   | 'boolean'
@@ -101,7 +103,7 @@ export interface TemplateFunction {
   run(context: FunctionContext, args: readonly Value[]): Value;
 }
 
-/** A parameter such as `text`, an optional one such as `text?`, or any number of further arguments: `text...`. */
+/** A parameter such as `string`, an optional one such as `string?`, or any number of further arguments: `string...`. */
 type Param = ParamType | `${ParamType}?` | `${ParamType}...`;
 
 /** The types of the arguments that a function with these parameters receives. */
@@ -122,7 +124,7 @@ type Arguments<P extends readonly Param[]> = P extends readonly [
  * Declares a template function. The types of the body's arguments are inferred from `params`.
  *
  * @example
- * define('repeat', ['int', 'text'], 'text', (context, count, text) => text.repeat(count));
+ * define('repeat', ['int', 'string'], 'string', (context, count, text) => text.repeat(count));
  */
 export function define<const P extends readonly Param[]>(
   name: string,

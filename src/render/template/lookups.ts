@@ -1,4 +1,4 @@
-import type { ServiceRecord } from './values.js';
+import type { SrvRecord } from './values.js';
 
 /**
  * Data from outside the store. Rendering is synchronous: a render that lacks a result throws {@link MissingLookups} and
@@ -15,7 +15,7 @@ export type Lookup =
 /** Result types of the lookups. For a name that doesn't exist the result is an empty list, not an error. */
 export interface LookupResults {
   address: readonly string[];
-  service: readonly ServiceRecord[];
+  service: readonly SrvRecord[];
   interface: readonly string[];
   hostname: string;
   'file-exists': boolean;

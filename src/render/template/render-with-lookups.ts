@@ -17,8 +17,9 @@ export interface LookupOptions {
 const MAX_RUNS = 8;
 
 /**
- * Runs a template until all of its lookups have a result. Time spent on lookups doesn't count towards the render's
- * deadline. The context's keys must not change meanwhile, so pass a view of a cloned mirror.
+ * Runs a template until all of its DNS and file lookups have a result. Time spent on lookups doesn't count towards the
+ * render's deadline. The context's keys must not change meanwhile, so pass a view of an immutable copy
+ * (`Mirror.clone`).
  *
  * @throws {ConfetdError} `template` if the render fails; `cancelled` if the signal aborts.
  */

@@ -11,7 +11,7 @@ interface SkippedKey {
   readonly revision: number;
 }
 
-/** The keys that one render has skipped. */
+/** The keys that functions such as `validGets` have left out of one render, because a name or value is invalid. */
 export class SkippedKeys {
   readonly #keys: KeyView;
   /** A template may read a key several times, but it counts once. */

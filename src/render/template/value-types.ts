@@ -6,20 +6,20 @@ import { Float64, isAbsent, isList, isMap, type Value } from './values.js';
 /** Returns why a value is invalid, such as `its value must be …`; undefined if it is valid. Never quotes the value. */
 export type ValueCheck = (value: string) => string | undefined;
 
-interface TextType {
+interface StringFormat {
   /** Describes the valid values, to follow "must be" in a message. */
   readonly expected: string;
   readonly accepts: (text: string) => boolean;
 }
 
-export const NAME: TextType = {
+export const NAME: StringFormat = {
   expected: 'a name of at most 63 letters, digits, "_", "." and "-" that begins with neither "." nor "-"',
   accepts: (text) => /^\w[\w.-]{0,62}$/.test(text),
 };
 
 const PORT = range(1, 65_535);
 
-const TYPES: ReadonlyMap<string, TextType> = new Map([
+const TYPES: ReadonlyMap<string, StringFormat> = new Map([
   ['ip:port', { expected: 'IP:PORT, such as 10.0.0.1:80', accepts: withPort(isIp) }],
   ['host:port', { expected: 'HOST:PORT, such as db.internal:80', accepts: withPort(isHost) }],
   ['ip', { expected: 'an IP address, such as 10.0.0.1 or [fd00::1]', accepts: isIp }],
@@ -32,12 +32,12 @@ const TYPES: ReadonlyMap<string, TextType> = new Map([
 ]);
 
 /**
- * Parses the TYPE argument of `validGets` and `validGetv`: a type such as `ip:port` or `1..256`, or the fields of a JSON
- * object, such as `host=ip meta.zone=name weight?=1..256`. Throws a FunctionError if it is neither.
+ * Parses the TYPE argument of `validGets` and `validGetv`: a type such as `ip:port` or `1..256`, or the fields of a
+ * JSON object, such as `host=ip meta.zone=name weight?=1..256`. Throws a FunctionError if it is neither.
  */
 export function parseValueType(source: string): ValueCheck {
   if (!source.includes('=')) {
-    const { accepts, expected } = textType(source);
+    const { accepts, expected } = stringFormat(source);
     const error = `its value must be ${expected}`;
     return (value) => (accepts(value) ? undefined : error);
   }
@@ -56,7 +56,7 @@ function parseField(source: string): {
   const [, path, optional, typeName] = /^([^=?]+)(\??)=(.+)$/.exec(source) ?? [];
   if (path === undefined || typeName === undefined)
     throw new FunctionError(`${JSON.stringify(source)} is not a field: expected FIELD=TYPE or FIELD?=TYPE`);
-  const { accepts, expected } = textType(typeName);
+  const { accepts, expected } = stringFormat(typeName);
   const segments = path.split('.');
   // A JSON number is valid only for numeric types, because the string functions would reject it.
   const acceptsNumbers = /^(port|number)$|\.\./.test(typeName);
@@ -76,7 +76,7 @@ function parseField(source: string): {
   };
 }
 
-function textType(name: string): TextType {
+function stringFormat(name: string): StringFormat {
   const [, min, max] = /^(-?\d{1,15})\.\.(-?\d{1,15})$/.exec(name) ?? [];
   const type = Number(min) <= Number(max) ? range(Number(min), Number(max)) : TYPES.get(name);
   if (type !== undefined) return type;
@@ -84,7 +84,7 @@ function textType(name: string): TextType {
   throw new FunctionError(`unknown type ${JSON.stringify(name)}: expected ${typeNames} or MIN..MAX`);
 }
 
-function range(min: number, max: number): TextType {
+function range(min: number, max: number): StringFormat {
   return {
     expected: `a whole number from ${min} to ${max}`,
     accepts: (text) => /^(0|-?[1-9]\d{0,14})$/.test(text) && Number(text) >= min && Number(text) <= max,

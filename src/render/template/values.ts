@@ -17,7 +17,7 @@ export type Value =
   | Complex128
   | Time
   | KeyValue
-  | ServiceRecord
+  | SrvRecord
   | readonly Value[]
   | ValueMap;
 
@@ -33,7 +33,7 @@ export function normalizeInt(value: bigint): Int {
   return value >= Number.MIN_SAFE_INTEGER && value <= Number.MAX_SAFE_INTEGER ? Number(value) : value;
 }
 
-/** A byte of a string (uint8), or a port of a service record (uint16). */
+/** A byte of a string (uint8), or a port of an SRV record (uint16). */
 export class Uint {
   readonly value: number;
   readonly bits: 8 | 16;
@@ -84,8 +84,8 @@ export class KeyValue {
   }
 }
 
-/** One record returned by `lookupSRV`. */
-export class ServiceRecord {
+/** A DNS SRV record, as returned by `lookupSRV`. */
+export class SrvRecord {
   readonly target: string;
   readonly port: number;
   readonly priority: number;
@@ -125,7 +125,7 @@ export function isMap(value: Value): value is ValueMap {
     !(value instanceof KeyValue) &&
     !(value instanceof Float64) &&
     !(value instanceof Time) &&
-    !(value instanceof ServiceRecord) &&
+    !(value instanceof SrvRecord) &&
     !(value instanceof Uint) &&
     !(value instanceof Complex128)
   );
@@ -164,7 +164,7 @@ export function describeValue(value: Value): string {
   if (value instanceof Time) return 'a time';
   if (value instanceof KeyValue)
     return `the pair of ${JSON.stringify(truncated(value.key, MAX_SHOWN_LENGTH))}`;
-  if (value instanceof ServiceRecord) return 'a service record';
+  if (value instanceof SrvRecord) return 'a service record';
   if (isList(value)) return 'a list';
   return 'a map';
 }

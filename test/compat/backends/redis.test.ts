@@ -5,7 +5,7 @@ import { openSource } from '../../../src/render/backends/registry.js';
 import type { Source } from '../../../src/render/backends/source.js';
 import { peer } from '../../support/peers.js';
 import { type Redis, startRedis } from '../../support/redis.js';
-import { ports } from '../../unit/render/backends/ports.js';
+import { deps } from '../../unit/render/backends/deps.js';
 import { Recorder } from '../../unit/render/backends/recorder.js';
 
 const { signal } = new AbortController();
@@ -17,7 +17,7 @@ function source(
   const { separator = '/', password = '', watch = true, intervalMs = 600_000 } = options;
   return openSource(
     { type: 'redis', nodes: [node], username: '', password, separator, watch, intervalMs },
-    ports,
+    deps,
   );
 }
 

@@ -568,9 +568,9 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
 
     test('is recognized as foreign, and so are its PID file and its socket', async () => {
       const { child, pid } = await started(`exec ${AS_NOBODY} sh -c 'echo $$ | tee app/pid; exec sleep 60'`);
-      expect(await host.processes.otherUser(pid)).toBe(NOBODY);
-      expect(await host.processes.otherUser(process.pid)).toBeUndefined();
-      expect(await host.files.read(at('app/pid'))).toMatchObject({ otherUser: NOBODY });
+      expect(await host.processes.untrustedUid(pid)).toBe(NOBODY);
+      expect(await host.processes.untrustedUid(process.pid)).toBeUndefined();
+      expect(await host.files.read(at('app/pid'))).toMatchObject({ untrustedUid: NOBODY });
       const server = createServer((client) => client.end('answer')).listen(at('socket'));
       await once(server, 'listening');
       const send = () => host.sockets.request(`/proc/${pid}/cwd/socket`, '', forever, NOBODY);

@@ -7,9 +7,9 @@ import type { Source } from '../../../render/backends/index.js';
 import { EmbeddedSource, openSource } from '../../../render/backends/index.js';
 import {
   type Generation,
-  NOTHING_DEFINED,
+  NO_DEFINITIONS,
   type PathWatcher,
-  readCopies,
+  parseSavedCopies,
   readFiles,
   reservedDirectories,
   resolveGeneration,
@@ -106,7 +106,7 @@ class RendererSession {
   readonly renderer: Renderer;
   readonly #hooks: HookSet;
   readonly #main: Rpc<MainThreadMethods>;
-  #generation: Generation = { ...NOTHING_DEFINED, problems: [] };
+  #generation: Generation = { ...NO_DEFINITIONS, problems: [] };
   #confdirWatcher: PathWatcher | undefined;
   #isClosing = false;
   #hasLoaded = false;
@@ -138,8 +138,8 @@ class RendererSession {
   async start(): Promise<void> {
     const { confdir, watchFiles } = this.#settings;
     const copies = await this.renderer.start();
-    const files = readCopies(copies, confdir, { ...this.#settings, env: this.#ports.env });
-    this.#generation = { ...NOTHING_DEFINED, problems: [], files };
+    const files = parseSavedCopies(copies, confdir, { ...this.#settings, env: this.#ports.env });
+    this.#generation = { ...NO_DEFINITIONS, problems: [], files };
     // Start watching before reading, so that no change in between is missed.
     if (watchFiles) {
       this.#confdirWatcher = await watchConfdir(confdir, {

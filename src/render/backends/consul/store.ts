@@ -107,7 +107,7 @@ export class ConsulStore implements KeyStore {
     return {
       keys,
       versions,
-      where: listings[0]?.node ?? this.nodes,
+      description: listings[0]?.node ?? this.nodes,
       changed: watch
         ? (cancel) => Promise.race(listings.map((listing) => this.#waitForChange(listing, cancel)))
         : undefined,

@@ -37,11 +37,11 @@ const PAGE_BYTES = 1024 * 1024;
 const PAIR_OVERHEAD_BYTES = 64;
 const PARTITIONED_REASON = 'cut off from the leader';
 const SNAPSHOT_BACKOFF: Backoff = { initialMs: 100, maxMs: 5_000 };
-const NEWEST_RETRY_MS = 5_000;
+const NEWEST_REVISION_RETRY_MS = 5_000;
 
 /**
- * The main thread's side of embedded sources. It sends snapshots and changes with flow control, and yields often, so
- * that it doesn't block the event loop.
+ * Serves the local member's keys from the main thread to the renderer's worker thread. It sends snapshots and changes
+ * with flow control, and yields often, so that it doesn't block the event loop.
  */
 export class FeedServer {
   readonly #feed: EmbeddedFeed;
@@ -119,7 +119,7 @@ class Subscription implements FeedSink {
   #onDrain = (): void => {};
   #failures = 0;
   #retry: Timer | undefined;
-  #newestRetry: Timer | undefined;
+  #newestRevisionRetry: Timer | undefined;
   /** Why the snapshot failed; empty if it hasn't. */
   #failure = '';
   #loaded = false;
@@ -165,7 +165,7 @@ class Subscription implements FeedSink {
   close(): void {
     this.#closed = true;
     this.#retry?.cancel();
-    this.#newestRetry?.cancel();
+    this.#newestRevisionRetry?.cancel();
     this.#watcher?.cancel();
     this.#onDrain();
   }
@@ -248,22 +248,25 @@ class Subscription implements FeedSink {
     this.#failure = '';
     this.report();
     this.#watcher = this.#feed.watch(revision + 1, this);
-    this.#reportNewest();
+    this.#reportNewestRevision();
   }
 
   /**
    * Reports the cluster's newest revision, and retries until a leader responds. Until then, the snapshot may be older
    * than what this host has already rendered.
    */
-  #reportNewest(): void {
+  #reportNewestRevision(): void {
     const { clock, post } = this.#options;
-    this.#newestRetry?.cancel();
+    this.#newestRevisionRetry?.cancel();
     this.#feed.newest().then(
       (revision) => {
         if (!this.#closed) post({ type: 'newest', id: this.#id, revision });
       },
       () => {
-        if (!this.#closed) this.#newestRetry = clock.schedule(NEWEST_RETRY_MS, () => this.#reportNewest());
+        if (!this.#closed)
+          this.#newestRevisionRetry = clock.schedule(NEWEST_REVISION_RETRY_MS, () =>
+            this.#reportNewestRevision(),
+          );
       },
     );
   }

@@ -19,7 +19,7 @@ export interface FeedEvent {
   readonly origin?: FeedOrigin | undefined;
 }
 
-/** The same shape as Origin in store/. */
+/** Who made a revision, through which member, and when. The same shape as Origin in store/. */
 export interface FeedOrigin extends Omit<NamedAuthor, 'member'> {
   readonly member: bigint;
   readonly timeMs: number;
@@ -49,7 +49,7 @@ export interface FeedWatcher {
   cancel(): void;
 }
 
-/** What a member provides to the sources in the worker: its applied state and later changes. */
+/** What a member provides to the renderer's worker thread: its applied state and later changes. */
 export interface EmbeddedFeed {
   /** The cluster ID in hex. */
   readonly origin: string;

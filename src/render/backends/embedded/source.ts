@@ -16,8 +16,8 @@ export interface EmbeddedSourceOptions {
 }
 
 /**
- * The keys of this process's own member, as seen from the worker: it receives the feed server's messages over a message
- * port.
+ * The keys of this process's own member, as seen from the renderer's worker thread. The main thread's `FeedServer`
+ * sends them over a message port.
  */
 export class EmbeddedSource implements Source {
   readonly name = 'embedded';

@@ -3,7 +3,7 @@ import { ConfetdError, messageOf, RESERVED_DIRECTORY } from '../../../lib/index.
 import { type Log, sleep, unlessAborted, withDeadline } from '../../../lib/io/index.js';
 import { withoutUserinfo } from '../../../lib/text/index.js';
 import { HttpNodes, type HttpNodesOptions } from '../http-nodes.js';
-import { type PollPorts, retryDelayMs } from '../polling.js';
+import { type RetryDeps, retryDelayMs } from '../polling.js';
 import { RelistingSource, type RelistOptions } from '../relisting.js';
 import {
   type History,
@@ -44,19 +44,19 @@ export class EtcdSource implements Source {
   readonly name = 'etcd';
   readonly history: History;
   readonly #spec: EtcdV2Spec;
-  readonly #ports: PollPorts & { readonly log: Log };
+  readonly #deps: RetryDeps & { readonly log: Log };
   readonly #http: HttpNodesOptions;
   readonly #v3: Source;
   readonly #subscriptions = new Subscriptions();
   #keyspaces: Keyspaces | undefined;
 
-  constructor(spec: EtcdV2Spec, v3: Source, ports: PollPorts & { readonly log: Log }, tls?: TlsProvider) {
+  constructor(spec: EtcdV2Spec, v3: Source, deps: RetryDeps & { readonly log: Log }, tls?: TlsProvider) {
     const scheme = tls === undefined ? 'http' : 'https';
     this.#spec = spec;
-    this.#ports = ports;
+    this.#deps = deps;
     this.#http = {
       scheme,
-      clock: ports.clock,
+      clock: deps.clock,
       tls,
       dialTimeoutMs: spec.timing?.dialTimeoutMs,
       keepIdleConnections: true,
@@ -117,7 +117,7 @@ export class EtcdSource implements Source {
     listener: SourceListener,
     signal: AbortSignal,
   ): Promise<Keyspaces | undefined> {
-    const { clock, random, log } = this.#ports;
+    const { clock, random, log } = this.#deps;
     let reported = '';
     for (let failures = 0; !signal.aborted; failures++) {
       try {
@@ -158,7 +158,7 @@ export class EtcdSource implements Source {
 
   #openV2(checkMissing: (subtrees: readonly Subtree[], signal: AbortSignal) => Promise<void>): Source {
     const { endpoints, credentials, timing, v2 } = this.#spec;
-    const { clock, random } = this.#ports;
+    const { clock, random } = this.#deps;
     const http = new HttpNodes(endpoints, this.#http);
     const store = new EtcdV2Store({ http, nodes: this.#nodes, credentials, clock, checkMissing });
     return new RelistingSource(store, { ...v2, clock, random, timing });
@@ -168,7 +168,7 @@ export class EtcdSource implements Source {
   async #checkNoV3Keys(missing: readonly Subtree[], signal: AbortSignal): Promise<void> {
     if (this.#keyspaces !== 'both') return;
     // The v3 API has its own users, so it may reject these credentials.
-    const snapshot = await withDeadline(this.#ports.clock, V3_CHECK_TIMEOUT_MS, signal, (deadline) =>
+    const snapshot = await withDeadline(this.#deps.clock, V3_CHECK_TIMEOUT_MS, signal, (deadline) =>
       this.#v3.load(missing, deadline),
     ).catch(() => undefined);
     const inV3 = missing.filter((subtree) => snapshot !== undefined && hasKeys(snapshot, subtree));

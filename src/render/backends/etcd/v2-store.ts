@@ -85,7 +85,7 @@ export class EtcdV2Store implements KeyStore {
     return {
       keys: collectKeys(listings.flatMap(({ root }) => root ?? [])),
       versions: new Map(listings.map(({ subtree, version }) => [subtree, version])),
-      where: `${listings[0]?.node ?? this.nodes} (v2 API)`,
+      description: `${listings[0]?.node ?? this.nodes} (v2 API)`,
       changed: watch
         ? (cancel) => Promise.race(listings.map((listing) => this.#waitForChange(listing, cancel)))
         : undefined,

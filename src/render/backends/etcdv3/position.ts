@@ -57,7 +57,7 @@ export class WatchPosition {
     this.#deliver({ revision, changes, committedAtMs: undefined });
   }
 
-  /** Reports that the listener has the keys as they are at `revision`. */
+  /** Advances the listener to `revision` without any changes, as for a watch progress notification. */
   progress(revision: number): void {
     this.#deliver({ revision, changes: [], committedAtMs: undefined });
   }

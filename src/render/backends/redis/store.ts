@@ -82,7 +82,7 @@ export class RedisStore implements KeyStore {
         : '';
     return {
       keys,
-      where: connection.node + pollingNote,
+      description: connection.node + pollingNote,
       changed: watched ? (cancel) => connection.changes.after(before, cancel) : undefined,
     };
   }

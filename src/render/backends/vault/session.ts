@@ -11,7 +11,7 @@ import {
   type NodeResponse,
   parseBody,
 } from '../http-nodes.js';
-import { type PollPorts, READ_TIMEOUT_MS, retryDelayMs } from '../polling.js';
+import { READ_TIMEOUT_MS, type RetryDeps, retryDelayMs } from '../polling.js';
 import type { RelistOptions } from '../relisting.js';
 import type { SourceTiming } from '../source.js';
 import type { TlsFiles } from '../tls.js';
@@ -20,7 +20,7 @@ export interface VaultSpec extends RelistOptions {
   readonly type: 'vault';
   /** The URLs of the nodes. They are tried in order. */
   readonly nodes: readonly string[];
-  readonly login: VaultLogin;
+  readonly login: VaultAuth;
   /** Sent with every request. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly tls?: TlsFiles;
@@ -28,7 +28,7 @@ export interface VaultSpec extends RelistOptions {
 }
 
 /** Vault's auth methods (developer.hashicorp.com/vault/docs/auth). `path` is where the method is mounted. */
-export type VaultLogin =
+export type VaultAuth =
   /** The token is empty if a Vault agent adds its own. */
   | { readonly type: 'token'; readonly token: string }
   | { readonly type: 'app-role'; readonly path: string; readonly roleId: string; readonly secretId: string }
@@ -38,7 +38,7 @@ export type VaultLogin =
   | { readonly type: 'kubernetes'; readonly path: string; readonly role: string; readonly jwtFile: string }
   | { readonly type: 'cert'; readonly path: string };
 
-export type VaultPorts = PollPorts & { readonly log: Log };
+export type VaultDeps = RetryDeps & { readonly log: Log };
 
 /** The parts of Vault's responses that concern tokens and errors. Durations are in seconds. */
 const AUTH_RESPONSE = v.object({
@@ -58,19 +58,19 @@ const MAX_RENEWAL_MS = 3_600_000;
 export class VaultSession {
   readonly #http: HttpNodes;
   readonly #spec: VaultSpec;
-  readonly #ports: VaultPorts;
+  readonly #deps: VaultDeps;
   /** Signals each new token. */
-  readonly #logins = new ChangeSignal();
+  readonly #tokenChanges = new ChangeSignal();
   #token: string | undefined;
 
-  constructor(http: HttpNodes, spec: VaultSpec, ports: VaultPorts) {
+  constructor(http: HttpNodes, spec: VaultSpec, deps: VaultDeps) {
     this.#http = http;
     this.#spec = spec;
-    this.#ports = ports;
+    this.#deps = deps;
   }
 
   /** Whether there is a token that a new login could replace. */
-  get isReplaceable(): boolean {
+  get canLogInAgain(): boolean {
     return this.#token !== undefined && this.#spec.login.type !== 'token';
   }
 
@@ -89,27 +89,27 @@ export class VaultSession {
   async logIn(signal: AbortSignal): Promise<void> {
     const { login } = this.#spec;
     this.#token = login.type === 'token' ? login.token : await this.#newToken(login, signal);
-    this.#logins.notify();
+    this.#tokenChanges.notify();
   }
 
   /** Renews each token when half of its TTL has passed, until the signal aborts. Never rejects. */
   async keepAlive(signal: AbortSignal): Promise<void> {
-    const { clock, random } = this.#ports;
+    const { clock, random } = this.#deps;
     const { timing } = this.#spec;
-    let renewed = { logins: 0, ttlMs: 0 };
-    await this.#logins.after(0, signal);
+    let renewed = { tokenCount: 0, ttlMs: 0 };
+    await this.#tokenChanges.after(0, signal);
     for (let failures = 0; !signal.aborted; ) {
-      const logins = this.#logins.count;
+      const tokenCount = this.#tokenChanges.count;
       let delayMs: number;
       try {
-        const previousMs = renewed.logins === logins ? renewed.ttlMs : 0;
+        const previousMs = renewed.tokenCount === tokenCount ? renewed.ttlMs : 0;
         const ttlMs = await withDeadline(
           clock,
           timing?.readTimeoutMs ?? READ_TIMEOUT_MS,
           signal,
           (deadline) => this.#renew(previousMs, deadline),
         );
-        renewed = { logins, ttlMs };
+        renewed = { tokenCount, ttlMs };
         failures = 0;
         delayMs =
           ttlMs === 0 ? MAX_RENEWAL_MS : Math.min(MAX_RENEWAL_MS, Math.max(MIN_RENEWAL_MS, ttlMs / 2));
@@ -117,7 +117,9 @@ export class VaultSession {
         // Vault is down or sealed, which the next read reports.
         delayMs = retryDelayMs(random, failures++, timing);
       }
-      await withDeadline(clock, delayMs, signal, (deadline) => this.#logins.after(logins, deadline));
+      await withDeadline(clock, delayMs, signal, (deadline) =>
+        this.#tokenChanges.after(tokenCount, deadline),
+      );
     }
   }
 
@@ -130,13 +132,13 @@ export class VaultSession {
     const response = await this.#send(request, this.#token, signal);
     if (![200, 400, 403].includes(response.status)) throw new Error(describeError(response));
     const ttlMs = (parseBody(AUTH_RESPONSE, response)?.auth.lease_duration ?? 0) * 1000;
-    if (this.isReplaceable || (ttlMs > 0 && ttlMs >= previousMs)) return ttlMs;
+    if (this.canLogInAgain || (ttlMs > 0 && ttlMs >= previousMs)) return ttlMs;
     const remainingMs =
       ttlMs || (parseBody(LOOKUP_RESPONSE, await this.lookUp(signal))?.data.ttl ?? 0) * 1000;
     if (remainingMs > 0) {
       const reason =
         ttlMs > 0 ? 'it reaches its maximum TTL' : `it can't be renewed (${describeError(response)})`;
-      this.#ports.log.warn(
+      this.#deps.log.warn(
         {},
         `the token for vault expires in ${formatDuration(remainingMs)}, because ${reason}: use a periodic token, or log in with --auth-type`,
       );
@@ -145,7 +147,7 @@ export class VaultSession {
   }
 
   async #newToken(
-    login: Exclude<VaultLogin, { readonly type: 'token' }>,
+    login: Exclude<VaultAuth, { readonly type: 'token' }>,
     signal: AbortSignal,
   ): Promise<string> {
     const name = login.type === 'userpass' ? `/${encodeURIComponent(login.username)}` : '';
@@ -172,7 +174,7 @@ export class VaultSession {
   }
 }
 
-async function credentials(login: Exclude<VaultLogin, { readonly type: 'token' }>): Promise<object> {
+async function credentials(login: Exclude<VaultAuth, { readonly type: 'token' }>): Promise<object> {
   switch (login.type) {
     case 'app-role':
       return { role_id: login.roleId, secret_id: login.secretId };

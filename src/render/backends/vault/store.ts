@@ -6,7 +6,7 @@ import type { KeyStore, Listing, Version } from '../relisting.js';
 import type { Subtree } from '../source.js';
 import { inSubtree } from '../subtree.js';
 import type { TlsProvider } from '../tls.js';
-import { describeError, type VaultPorts, VaultSession, type VaultSpec } from './session.js';
+import { describeError, type VaultDeps, VaultSession, type VaultSpec } from './session.js';
 
 /** Limits for nested directories and for the total number of secrets. */
 const MAX_DEPTH = 64;
@@ -63,12 +63,12 @@ export class VaultStore implements KeyStore {
   /** Where each subtree was found the last time that it had keys. */
   readonly #known = new Map<Subtree, Pick<SubtreeResult, 'mount' | 'kinds'>>();
 
-  constructor(spec: VaultSpec, ports: VaultPorts, tls?: TlsProvider) {
+  constructor(spec: VaultSpec, deps: VaultDeps, tls?: TlsProvider) {
     const { nodes, timing } = spec;
-    const { clock } = ports;
+    const { clock } = deps;
     this.nodes = nodes.map(withoutUserinfo).join(', ');
     this.#http = new HttpNodes(nodes, { scheme: 'https', clock, tls, dialTimeoutMs: timing?.dialTimeoutMs });
-    this.#session = new VaultSession(this.#http, spec, ports);
+    this.#session = new VaultSession(this.#http, spec, deps);
   }
 
   get disconnects(): number {
@@ -76,7 +76,7 @@ export class VaultStore implements KeyStore {
   }
 
   async list(subtrees: readonly Subtree[], _watch: boolean, signal: AbortSignal): Promise<Listing> {
-    const mayLogIn = this.#session.isReplaceable;
+    const mayLogIn = this.#session.canLogInAgain;
     try {
       return await this.#readAll(subtrees, signal);
     } catch (error) {
@@ -117,7 +117,7 @@ export class VaultStore implements KeyStore {
       versions.set(subtree, { id: mount.id });
       for (const [key, value] of found.keys) keys.set(key, value);
     }
-    return { keys, versions, where: this.nodes, changed: undefined };
+    return { keys, versions, description: this.nodes, changed: undefined };
   }
 
   async #readSubtree(subtree: Subtree, signal: AbortSignal): Promise<SubtreeResult> {

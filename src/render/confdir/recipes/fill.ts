@@ -3,16 +3,16 @@ import type { Probe, Proof, ProofQuery, ServiceSpec } from '../../service/index.
 import { fillCommand, fillPattern, fillText, type SettingValues } from './placeholders.js';
 import type { Recipe } from './types.js';
 
-/** A recipe with all settings filled in. */
+/** A recipe (the definition of a kind of service) with its placeholders replaced by the values of its settings. */
 export interface FilledRecipe {
   readonly spec: Omit<ServiceSpec, 'reloadTimeoutMs'>;
-  /** The service's main file, which `checkCmd` checks. */
+  /** The service's main configuration file, which `checkCmd` checks. */
   readonly config: string | undefined;
   readonly versionCmd: CommandSpec | undefined;
   readonly checkCmd: CommandSpec | undefined;
   readonly verifyCmd: CommandSpec | undefined;
   /** Set if the main file was guessed from its name: advice for the case that it is only included by the real one. */
-  readonly partHint?: string | undefined;
+  readonly mainFileHint?: string | undefined;
 }
 
 export function fillRecipe(recipe: Recipe, values: SettingValues): FilledRecipe {

@@ -10,7 +10,7 @@ export type SettingValues = ReadonlyMap<string, string>;
  */
 const PLACEHOLDER = /( ?)\{\{\{\s*\.?(\w+)\s*\}\}\}|\{\{\s*\.?(?!(?:src|dest)\s*\}\})(\w+)\s*\}\}/g;
 
-/** Returns the names of the settings in a text. */
+/** Returns the names of the settings that a string's placeholders refer to. */
 export function settingsIn(text: string): readonly string[] {
   return [...text.matchAll(PLACEHOLDER)].map(([, , raw, quoted]) => raw ?? quoted ?? '');
 }

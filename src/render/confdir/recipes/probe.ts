@@ -5,16 +5,19 @@ import type { Fields } from '../toml/fields.js';
 
 const DEFAULT_PROBE_TIMEOUT_MS = 5_000;
 
-/** Reads the values of a probe. In a recipe they may contain placeholders, and in conf.d environment variables. */
+/**
+ * Reads the values of a probe (a health check). In a service's recipe they may contain placeholders, and in conf.d
+ * environment variables.
+ */
 export interface ProbeValueReader {
-  text(fields: Fields, key: string): string | undefined;
+  string(fields: Fields, key: string): string | undefined;
   serviceCommand(fields: Fields, key: string): CommandSpec | undefined;
 }
 
 /** Returns the reader for a probe in conf.d. */
 export function environmentReader(env: Environment): ProbeValueReader {
   return {
-    text: (fields, key) => expandVariables(fields, key, fields.nonEmptyText(key), env),
+    string: (fields, key) => expandVariables(fields, key, fields.nonEmptyString(key), env),
     serviceCommand: (fields, key) => fields.command(key),
   };
 }
@@ -28,8 +31,8 @@ export function readProbe(
   const fields = table.table('probe', '{ http = "http://127.0.0.1/health" }');
   if (fields === undefined) return undefined;
   const probe: Probe = {
-    http: reader.text(fields, 'http'),
-    tcp: reader.text(fields, 'tcp'),
+    http: reader.string(fields, 'http'),
+    tcp: reader.string(fields, 'tcp'),
     command: reader.serviceCommand(fields, 'command'),
     timeoutMs: fields.duration('timeout') ?? defaultTimeoutMs,
   };

@@ -10,7 +10,7 @@ import type { Recipe, Setting } from './types.js';
 
 const DEFAULT_PROOF_TIMEOUT_MS = 5_000;
 
-/** Each proof has exactly one of these keys. */
+/** A recipe's `proof` says how to verify that the service has loaded its files. It has exactly one of these keys. */
 const PROOF_KINDS = ['exit', 'workers', 'sockets', 'log', 'command', 'http', 'socket', 'haproxy'] as const;
 type ProofKind = (typeof PROOF_KINDS)[number];
 
@@ -24,8 +24,8 @@ export interface ParsedRecipe {
 }
 
 /**
- * Parses the file of a recipe. With a `base`, the file extends that recipe: keys that it doesn't set are inherited.
- * Never throws.
+ * Parses a recipe: a TOML file that says how to check and reload one kind of service. With a `base`, the file extends
+ * that recipe: keys that it doesn't set are inherited. Never throws.
  */
 export function readRecipe(bytes: Buffer, file: string, name: string, base?: Recipe): ParsedRecipe {
   const problems: Problem[] = [];
@@ -37,10 +37,10 @@ export function readRecipe(bytes: Buffer, file: string, name: string, base?: Rec
   const recipe = {
     name,
     files: [...(base?.files ?? []), file],
-    title: root.nonEmptyText('title') ?? base?.title ?? name,
-    tested: root.texts('tested') ?? base?.tested ?? [],
-    limits: root.text('limits') ?? base?.limits ?? '',
-    programs: reader.texts(root, 'programs') ?? base?.programs ?? [],
+    title: root.nonEmptyString('title') ?? base?.title ?? name,
+    tested: root.strings('tested') ?? base?.tested ?? [],
+    limits: root.string('limits') ?? base?.limits ?? '',
+    programs: reader.strings(root, 'programs') ?? base?.programs ?? [],
     versionCmd: reader.serviceCommand(root, 'version_cmd') ?? base?.versionCmd,
     checkCmd: reader.command(root, 'check_cmd') ?? base?.checkCmd,
     verifyCmd: reader.command(root, 'verify_cmd') ?? base?.verifyCmd,
@@ -71,14 +71,14 @@ function readSettings(table: Fields | undefined, base: Recipe | undefined): Read
   for (const name of table.keys) {
     const inherited = settings.get(name);
     const details = table.isTable(name) ? table.table(name, '{ default = "…", help = "…" }') : undefined;
-    const fallback = details === undefined ? table.text(name) : details.text('default');
+    const fallback = details === undefined ? table.string(name) : details.string('default');
     const unknown = settingsIn(fallback ?? '').find((other) => !settings.has(other));
     if (unknown !== undefined)
       table.error(name, `the default of ${name} contains {{${unknown}}}, which is not a setting above it`);
     settings.set(name, {
       fallback: fallback ?? inherited?.fallback,
-      elsewhere: details?.text('elsewhere') ?? inherited?.elsewhere,
-      help: details?.text('help') ?? inherited?.help ?? '',
+      elsewhere: details?.string('elsewhere') ?? inherited?.elsewhere,
+      help: details?.string('help') ?? inherited?.help ?? '',
     });
     details?.rejectUnknown();
     if (RESERVED_SETTINGS.includes(name) || !/^[a-z]\w*$/.test(name))
@@ -121,14 +121,14 @@ function readProof(
   const timeoutMs = fields.duration('timeout') ?? base?.proofTimeoutMs ?? DEFAULT_PROOF_TIMEOUT_MS;
   const kinds = PROOF_KINDS.filter((kind) => fields.has(kind));
   const [kind] = kinds;
-  const proof = kind === undefined ? base?.proof : readProofStrategy(kind, fields, reader);
+  const proof = kind === undefined ? base?.proof : readProofOfKind(kind, fields, reader);
   fields.rejectUnknown();
   if (kinds.length > 1 || (kind === undefined && proof === undefined))
     return root.error('proof', `proof needs exactly one of ${PROOF_KINDS.join(', ')}`);
   return proof === undefined ? undefined : { proof, proofTimeoutMs: timeoutMs };
 }
 
-function readProofStrategy(kind: ProofKind, fields: Fields, reader: RecipeValueReader): Proof | undefined {
+function readProofOfKind(kind: ProofKind, fields: Fields, reader: RecipeValueReader): Proof | undefined {
   switch (kind) {
     case 'exit':
     case 'sockets':
@@ -145,7 +145,7 @@ function readProofStrategy(kind: ProofKind, fields: Fields, reader: RecipeValueR
       return loaded === undefined ? undefined : { type: kind, loaded, refused };
     }
     case 'haproxy': {
-      const socket = reader.text(fields, kind);
+      const socket = reader.string(fields, kind);
       return socket === undefined ? undefined : { type: kind, socket };
     }
     default: {
@@ -168,9 +168,9 @@ function readProofQuery(
     const command = reader.serviceCommand(fields, kind);
     return command === undefined ? undefined : { command };
   }
-  const address = reader.text(fields, kind);
+  const address = reader.string(fields, kind);
   if (kind === 'http') return address === undefined ? undefined : { http: address };
-  const send = reader.text(fields, 'send');
+  const send = reader.string(fields, 'send');
   fields.require('send', 'send = "…", the line that is sent to the socket');
   return address === undefined || send === undefined ? undefined : { socket: address, send };
 }
@@ -183,12 +183,12 @@ class RecipeValueReader {
     this.#settings = settings;
   }
 
-  text(fields: Fields, key: string): string | undefined {
-    return this.#checked(fields, key, fields.nonEmptyText(key));
+  string(fields: Fields, key: string): string | undefined {
+    return this.#checked(fields, key, fields.nonEmptyString(key));
   }
 
-  texts(fields: Fields, key: string): readonly string[] | undefined {
-    return this.#checked(fields, key, fields.texts(key));
+  strings(fields: Fields, key: string): readonly string[] | undefined {
+    return this.#checked(fields, key, fields.strings(key));
   }
 
   /** A command that is run for one file. */
@@ -207,12 +207,12 @@ class RecipeValueReader {
   }
 
   pattern(fields: Fields, key: string): string | undefined {
-    const source = this.text(fields, key);
+    const source = this.string(fields, key);
     return source === undefined || isPattern(fields, key, source) ? source : undefined;
   }
 
   patterns(fields: Fields, key: string): readonly string[] | undefined {
-    const sources = this.texts(fields, key);
+    const sources = this.strings(fields, key);
     return sources?.every((source) => isPattern(fields, key, source)) === true ? sources : undefined;
   }
 

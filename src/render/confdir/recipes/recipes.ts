@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { mapConcurrently, messageOf, PACKAGE_ROOT, systemCode } from '../../../lib/index.js';
 import { closestMatch } from '../../../lib/text/index.js';
 import { findTomlFiles, MAX_CONCURRENT_READS, readTomlFile } from '../directory.js';
-import { type ConfdFile, fileProblem, NOTHING_DEFINED, type Problem } from '../types.js';
+import { type ConfdFile, fileProblem, NO_DEFINITIONS, type Problem } from '../types.js';
 import { type ParsedRecipe, readRecipe } from './read-recipe.js';
 import type { Recipe, RecipeOrError } from './types.js';
 
@@ -13,7 +13,10 @@ const SHIPPED_DIRECTORY = join(PACKAGE_ROOT, 'services');
 /** Custom recipes are listed with the files of conf.d, by their path relative to that directory. */
 const CUSTOM_PREFIX = '../services/';
 
-/** The recipes that a resource can use: the custom ones in CONFDIR/services, and then the shipped ones. */
+/**
+ * The recipes (definitions of how to check and reload a service) that a resource can use: the custom ones in
+ * CONFDIR/services, and then the shipped ones.
+ */
 export class Recipes {
   readonly #custom: ReadonlyMap<string, Recipe | undefined>;
 
@@ -107,7 +110,7 @@ export async function readCustomRecipes(
         : parse(name, bytes, file);
     problems.push(...result.problems.map((problem) => ({ ...problem, service: serviceName(name) })));
     if (result.recipe !== undefined)
-      files.push({ file, name: CUSTOM_PREFIX + name, text: String(bytes), env: {}, ...NOTHING_DEFINED });
+      files.push({ file, name: CUSTOM_PREFIX + name, text: String(bytes), env: {}, ...NO_DEFINITIONS });
     const last = before.get(name);
     custom.set(
       serviceName(name),

@@ -19,7 +19,10 @@ export interface ServiceContext {
   readonly dests?: readonly string[];
 }
 
-/** Reads `service` and `probe`. */
+/**
+ * Reads `service` and `probe`, and returns the service's recipe (how to check and reload it) with its settings filled
+ * in.
+ */
 export function readService(fields: Fields, context: ServiceContext): FilledRecipe | undefined {
   const { cwd, env } = context;
   const probe = readProbe(fields, environmentReader(env));
@@ -31,13 +34,13 @@ export function readService(fields: Fields, context: ServiceContext): FilledReci
   const table = fields.isTable('service') ? fields.table('service', '{ name = "nginx" }') : undefined;
   table?.require('name', 'service = { name = "nginx", … }');
   const [nameTable, key] = table === undefined ? [fields, 'service'] : [table, 'name'];
-  const name = nameTable.nonEmptyText(key);
+  const name = nameTable.nonEmptyString(key);
   if (name === undefined) return undefined;
   const recipe = context.recipes.find(name);
   if ('error' in recipe) return nameTable.error(key, recipe.error);
   const given = new Map<string, string>();
   for (const [setting, { fallback }] of recipe.settings) {
-    const value = table && expandVariables(table, setting, table.text(setting), env);
+    const value = table && expandVariables(table, setting, table.string(setting), env);
     if (value !== undefined) given.set(setting, value);
     else if (fallback === undefined && table?.has(setting) !== true)
       nameTable.error(
@@ -57,7 +60,7 @@ export function readService(fields: Fields, context: ServiceContext): FilledReci
   return {
     ...commands,
     spec: { ...spec, probe: probe ?? spec.probe, isUnitAssumed: given.has('pid_file') && !given.has('unit') },
-    partHint:
+    mainFileHint:
       main &&
       `${main} is assumed to be the main file of ${name}. If ${defaultConfig} includes it, write service = { name = "${name}", config = "${defaultConfig}" }`,
   };
@@ -73,9 +76,9 @@ function resolveSettings({ settings }: Recipe, given: SettingValues, cwd: string
 }
 
 /**
- * Finds the main file of a separate instance, such as `nginx -p /srv/web -c nginx.conf`: a destination with the default
- * name in another directory. A file below the default directory doesn't count, because the default main file includes
- * it.
+ * Finds the main configuration file of a separate instance of the service, such as `nginx -p /srv/web -c nginx.conf`: a
+ * destination with the default name in another directory. A file below the default directory doesn't count, because the
+ * default main file includes it.
  */
 function findSeparateMainFile(defaultConfig: string, dests: readonly string[]): string | undefined {
   // With a placeholder of for_each, each item has a file of its own, but all belong to one service.

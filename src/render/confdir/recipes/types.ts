@@ -2,8 +2,9 @@ import type { CommandSpec } from '../../../lib/subprocess/index.js';
 import type { ServiceSpec } from '../../service/index.js';
 
 /**
- * How confetd checks, reloads and proves one kind of service. All texts and commands may contain placeholders for the
- * settings. Durations are in milliseconds.
+ * A recipe defines one kind of service, such as nginx: how to check its files, how to reload it, and how to verify that
+ * it has loaded them (its `proof`). All strings and commands may contain placeholders for the settings. Durations are
+ * in milliseconds.
  */
 export interface Recipe
   extends Omit<
@@ -33,7 +34,10 @@ export type RecipeOrError = Recipe | { readonly error: string };
 export interface Setting {
   /** The default value; undefined if every resource has to set one. */
   readonly fallback: string | undefined;
-  /** Replaces `fallback` if the main file is not in its default directory but in `{{directory}}`. */
+  /**
+   * The TOML key `elsewhere`: the default to use if the service's main configuration file is not in its default
+   * directory but in `{{directory}}`.
+   */
   readonly elsewhere?: string | undefined;
   /** Explains the setting; '' for the settings that all recipes have in common. */
   readonly help: string;

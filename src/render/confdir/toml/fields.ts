@@ -65,7 +65,7 @@ export class Fields {
   }
 
   /**
-   * Whether a function that reads a table knows a key. It is run on an empty table, which records the keys requested.
+   * Whether `read` reads `key`. It is run on an empty table, which records the keys requested.
    */
   static isReadBy(read: (fields: Fields) => unknown, key: string): boolean {
     const empty = new Fields({}, [], '', new Positions(''), []);
@@ -101,20 +101,20 @@ export class Fields {
     if (!this.has(key)) this.error(key, `${key} is missing: write ${example}`);
   }
 
-  text(key: string): string | undefined {
+  string(key: string): string | undefined {
     const value = this.#get(key);
     if (value === undefined) return undefined;
     if (typeof value !== 'string') return this.#expected(key, `text in quotes, such as ${key} = "…"`, value);
     return this.#rejectNul(key, value);
   }
 
-  nonEmptyText(key: string): string | undefined {
-    const value = this.text(key);
+  nonEmptyString(key: string): string | undefined {
+    const value = this.string(key);
     if (value === '') return this.error(key, `${key} is empty: leave it out, or write a value`);
     return value;
   }
 
-  texts(key: string): readonly string[] | undefined {
+  strings(key: string): readonly string[] | undefined {
     const value = this.#get(key);
     if (value === undefined) return undefined;
     if (!Array.isArray(value)) {
@@ -141,7 +141,7 @@ export class Fields {
     if (!Array.isArray(value)) return this.#expected(key, expectation, value);
     if (value.every((word) => typeof word === 'string') && (value[0] ?? '') === '')
       return this.error(key, `${key} names no program: expected ${expectation}`);
-    return this.texts(key);
+    return this.strings(key);
   }
 
   /** A duration in milliseconds, given as a Go duration or a whole number of seconds. */
@@ -185,7 +185,7 @@ export class Fields {
 
   /** The name of a signal that a process can handle, with or without SIG. */
   signal(key: string): NodeJS.Signals | undefined {
-    const text = this.nonEmptyText(key);
+    const text = this.nonEmptyString(key);
     if (text === undefined) return undefined;
     const name = text.toUpperCase().startsWith('SIG') ? text.toUpperCase() : `SIG${text.toUpperCase()}`;
     if (name === 'SIGKILL' || name === 'SIGSTOP') {

@@ -1,6 +1,6 @@
 import { isWithin } from '../../../lib/index.js';
 import type { Subtree } from '../../backends/index.js';
-import { inSubtrees, outermost } from '../../backends/index.js';
+import { inSubtrees, outermostSubtrees } from '../../backends/index.js';
 import type { Generation, Resource } from '../../confdir/index.js';
 import { formatProblem } from '../../confdir/index.js';
 
@@ -27,7 +27,7 @@ export class ConfigErrorList {
     return [...this.#found].map(([message, { file, subtrees }]) => ({
       message,
       file,
-      subtrees: outermost(subtrees),
+      subtrees: outermostSubtrees(subtrees),
     }));
   }
 }
@@ -48,7 +48,7 @@ export function errorsOf({ problems, resources, rejected = [] }: Generation): re
     .map((problem) => ({
       message: formatProblem(problem),
       file: problem.file,
-      subtrees: outermost(
+      subtrees: outermostSubtrees(
         problem.service === undefined ? (subtrees.get(problem.file) ?? ['']) : ofService(problem.service),
       ),
     }));

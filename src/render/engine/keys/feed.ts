@@ -9,7 +9,7 @@ import type {
   SourceSubscription,
   Subtree,
 } from '../../backends/index.js';
-import { containsSubtree, outermost } from '../../backends/index.js';
+import { containsSubtree, outermostSubtrees } from '../../backends/index.js';
 import { changedKey, type KeysChanged, UNKNOWN_ORIGIN } from './changes.js';
 import { SourceState } from './source-state.js';
 
@@ -66,7 +66,7 @@ export class KeyFeed {
 
   /** Follows these subtrees from now on. The source may respond before this returns. */
   follow(subtrees: readonly Subtree[]): void {
-    const wanted = outermost(subtrees);
+    const wanted = outermostSubtrees(subtrees);
     if (wanted.length > 0) this.state.followed();
     const latest = this.#next ?? this.#current;
     if (this.#closed || wanted.length === 0) return;

@@ -20,7 +20,7 @@ export async function check(
   { path, content, revision }: Checked,
   context: PassContext,
 ): Promise<void> {
-  const { checkCmd, checkTimeoutMs, dest, partHint } = target.resource;
+  const { checkCmd, checkTimeoutMs, dest, mainFileHint } = target.resource;
   if (checkCmd === undefined || context.pass.syncOnly) return;
   if (hasSrcPlaceholder(checkCmd)) assertNoForeignSyntax(path, target.resource);
   const subject = { kind: 'check', src: path, targets: [target], revision } as const;
@@ -45,13 +45,14 @@ export async function check(
   const summary = position === undefined ? result.outcome : `${result.outcome}: ${position}`;
   const shown = unredacted === '' ? why : context.sensitivity.outputRedactor([target.resource])(why, summary);
   // nginx and Apache say this of a directive that belongs into another context.
-  const hint = partHint !== undefined && unredacted.includes('not allowed here') ? `\n${partHint}` : '';
+  const hint =
+    mainFileHint !== undefined && unredacted.includes('not allowed here') ? `\n${mainFileHint}` : '';
   throw new ConfetdError('command', `Config check failed: ${shown}${hint}`);
 }
 
 /**
- * A file is staged where the links in `dest` lead, and the owner of a link chooses that path. So it may have a character
- * that means something to a shell only if the operator's own paths have it too.
+ * A file is staged where the links in `dest` lead, and the owner of a link chooses that path. So it may have a
+ * character that means something to a shell only if the operator's own paths have it too.
  */
 function assertNoForeignSyntax(staged: string, { dest, stageDir = '' }: Resource): void {
   const special = staged.match(/[^\w@%+=:,./\u00a0-\uffff-]/g) ?? [];

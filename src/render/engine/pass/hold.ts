@@ -1,5 +1,5 @@
 import { clusterOf } from '../../../lib/index.js';
-import { inSubtrees, Mirror, outermost, textPrefix } from '../../backends/index.js';
+import { inSubtrees, Mirror, outermostSubtrees, textPrefix } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
 import type { FileNow } from '../ports/files.js';
 import { namesReadBy, overlaps, subtreesReadBy } from '../target/read-names.js';
@@ -74,7 +74,7 @@ export function countEntries(
   enough: number,
 ): number {
   let count = 0;
-  for (const subtree of outermost(subtrees)) {
+  for (const subtree of outermostSubtrees(subtrees)) {
     if (count >= enough) break;
     if (subtree !== '' && mirror.get(subtree) !== undefined) count++;
     mirror.scan(subtree === '' ? '' : (textPrefix(subtree) ?? `${subtree}/`), () => ++count < enough);
@@ -111,7 +111,9 @@ export function refuseWithoutKeys(target: Target, now: FileNow | undefined, cont
   );
 }
 
-/** The entries of a resource's `keys` that have keys. Taken before a render, because the mirror may change during it. */
+/**
+ * The entries of a resource's `keys` that have keys. Taken before a render, because the mirror may change during it.
+ */
 export interface Population {
   readonly epoch: number;
   readonly subtrees: readonly string[];

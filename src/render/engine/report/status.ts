@@ -5,7 +5,7 @@ import { withOutput } from '../pass/command.js';
 import type { Agenda } from '../schedule/agenda.js';
 import { CUT_OFF_TWICE, waitsForChange } from '../schedule/owed-reload.js';
 import type { ReloadGroup } from '../schedule/reload-group.js';
-import type { CommandRecord, ServiceRecord } from '../target/record.js';
+import type { CommandRecord, SrvRecord } from '../target/record.js';
 import type { Target } from '../target/target.js';
 
 interface Around {
@@ -65,7 +65,7 @@ export function statusOf(target: Target, around: Around): ResourceStatus {
   };
 }
 
-function serviceStatus(record: ServiceRecord | undefined): ServiceStatus | undefined {
+function serviceStatus(record: SrvRecord | undefined): ServiceStatus | undefined {
   if (record === undefined) return undefined;
   const { restored, ...outcome } = record;
   const before = restored && { ...outcome, ...restored, steps: [...restored.steps], restored: undefined };

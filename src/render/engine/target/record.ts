@@ -45,7 +45,7 @@ const SERVICE = {
   /** What it did with the previous files after it had refused the new ones; undefined if it wasn't told of either. */
   restored: object(SERVICE_OUTCOME),
 };
-export type ServiceRecord = Fields<typeof SERVICE>;
+export type SrvRecord = Fields<typeof SERVICE>;
 
 /** Contents of a file that a service has refused. */
 const REFUSAL = {

@@ -23,14 +23,14 @@ export interface ServerModification {
 const MAX_CHANGES = 100;
 
 /**
- * Balancing algorithms that depend on neither the position nor the ID of a server, so that a later reload changes
- * nothing.
+ * Balancing algorithms that depend on neither the position nor the ID of a server, so that a later reload doesn't
+ * redistribute requests.
  */
 const ORDER_INDEPENDENT = /^(roundrobin|leastconn|random)\b/;
 
 /**
- * When a server with such a keyword goes down or up, also because of a command, HAProxy closes connections that a reload
- * would keep.
+ * When a server with such a keyword goes down or up, also because of a command, HAProxy closes connections that a
+ * reload would keep.
  */
 const CLOSES_CONNECTIONS = /\bon-marked-(?:down|up)\b/;
 

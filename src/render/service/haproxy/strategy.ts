@@ -30,8 +30,8 @@ interface SocketInfo {
 }
 
 /**
- * For HAProxy, whose master process counts its reloads. The path of the master socket is read from the command line. If
- * there is none, `configured` is used, which may also be a `stats socket`.
+ * Verifies the reload of HAProxy, whose master process counts its reloads. The path of the master socket is read from
+ * the command line. If there is none, `configured` is used, which may also be a `stats socket`.
  */
 export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
   const { processes, clock } = host;
@@ -53,7 +53,7 @@ export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
   async function querySocket(main: ProcessInfo, signal: AbortSignal): Promise<SocketInfo> {
     let failure: unknown;
     // Any user can start a process that looks like HAProxy, and name any socket in its command line.
-    const user = await processes.otherUser(main.pid);
+    const user = await processes.untrustedUid(main.pid);
     for (const path of await socketPaths(main)) {
       const owner = path === configured ? undefined : user;
       const sockets: SocketInfo['sockets'] = {

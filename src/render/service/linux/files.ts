@@ -23,7 +23,7 @@ export const hostFiles: HostFiles = {
     const { file, stats } = opened;
     try {
       const text = (await readToEnd(file, maxBytes)).toString();
-      return { text, changedMs: stats.mtimeMs, otherUser: isTrusted(stats.uid) ? undefined : stats.uid };
+      return { text, changedMs: stats.mtimeMs, untrustedUid: isTrusted(stats.uid) ? undefined : stats.uid };
     } finally {
       closeSync(file);
     }

@@ -8,7 +8,7 @@ import type { Processes, ProcessInfo } from '../host.js';
 // This file reads /proc synchronously: that takes a tenth of the processor time, and never waits for a disk.
 
 /** Number of files read in one iteration of the event loop, which takes about 2 ms. */
-const SLICE_SIZE = 64;
+const BATCH_SIZE = 64;
 /** Linux counts start times in hundredths of a second on all architectures. */
 const TICK_MS = 10;
 
@@ -25,7 +25,7 @@ export const linuxProcesses: Processes = {
   // Some daemons overwrite their arguments with a title, padded with NULs or spaces.
   commandLine: (pid) => Promise.resolve(read(`/proc/${pid}/cmdline`).replaceAll('\0', ' ').trimEnd()),
 
-  otherUser(pid) {
+  untrustedUid(pid) {
     // The owner of /proc/PID isn't reliable: a process can make it root.
     const [, uid] = /^Uid:\s*(\d+)/m.exec(read(`/proc/${pid}/status`)) ?? [];
     return Promise.resolve(uid === undefined || isTrusted(Number(uid)) ? undefined : Number(uid));
@@ -94,7 +94,7 @@ export async function socketInodes(pid: number): Promise<ReadonlySet<number>> {
 async function listOpenFiles(pid: number): Promise<readonly string[]> {
   const directory = `/proc/${pid}/fd`;
   try {
-    return await runInSlices(readdirSync(directory), (name) => readLink(`${directory}/${name}`));
+    return await mapInBatches(readdirSync(directory), (name) => readLink(`${directory}/${name}`));
   } catch (error) {
     if (systemCode(error) === 'ENOENT') return [];
     throw error;
@@ -103,7 +103,7 @@ async function listOpenFiles(pid: number): Promise<readonly string[]> {
 
 async function all(): Promise<readonly ProcessInfo[]> {
   const names = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
-  return runInSlices(names, (name) => find(Number(name)));
+  return mapInBatches(names, (name) => find(Number(name)));
 }
 
 /** Parses `pid (name) state parent group …`, where the name may contain any character. */
@@ -122,14 +122,14 @@ function find(pid: number): ProcessInfo | undefined {
   };
 }
 
-/** Maps the items and drops undefined results, yielding to the event loop after each slice. */
-async function runInSlices<Item, Result>(
+/** Maps the items and drops undefined results, yielding to the event loop after each batch. */
+async function mapInBatches<Item, Result>(
   items: readonly Item[],
   action: (item: Item) => Result | undefined,
 ): Promise<readonly Result[]> {
   const results: Result[] = [];
   for (const [index, item] of items.entries()) {
-    if (index % SLICE_SIZE === SLICE_SIZE - 1) await setImmediate();
+    if (index % BATCH_SIZE === BATCH_SIZE - 1) await setImmediate();
     const result = action(item);
     if (result !== undefined) results.push(result);
   }

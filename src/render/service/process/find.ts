@@ -28,8 +28,8 @@ export interface NotRunning {
 }
 
 /**
- * Finds the main process of a service: by its PID file, by systemd, or by the name of its program. `lastMain` is the main
- * process when it was last seen.
+ * Finds the main process of a service: by its PID file, by systemd, or by the name of its program. `lastMain` is the
+ * main process when it was last seen.
  */
 export async function findMainProcess(
   spec: ServiceSpec,
@@ -50,8 +50,8 @@ export async function findMainProcess(
   // service has custom settings, which change its ID. A restart must never guess, because it would terminate another
   // instance, such as libvirt's dnsmasq.
   const mayGuess = !file.stale && spec.id === spec.name && spec.reload !== 'restart';
-  const trusted = await withoutImpostors(certain, unit, host);
-  const candidates = trusted.length > 0 || !mayGuess ? trusted : await withoutImpostors(possible, unit, host);
+  const trusted = await withoutUntrusted(certain, unit, host);
+  const candidates = trusted.length > 0 || !mayGuess ? trusted : await withoutUntrusted(possible, unit, host);
   const [main, ...others] = candidates;
   if (main !== undefined && others.length === 0) return { state: 'running', main, hasPidFile: false };
   if (main !== undefined) {
@@ -86,13 +86,13 @@ export async function findMainProcess(
  * Any user can give a process the name and the options of a service. If systemd reports the service as down, such a
  * process must neither cause a restart of the unit nor decide whether the files are accepted.
  */
-async function withoutImpostors(
+async function withoutUntrusted(
   found: readonly ProcessInfo[],
   unit: Unit | undefined,
   { processes }: Host,
 ): Promise<readonly ProcessInfo[]> {
   if (unit === undefined || unit.state === 'active') return found;
-  const users = await Promise.all(found.map(({ pid }) => processes.otherUser(pid)));
+  const users = await Promise.all(found.map(({ pid }) => processes.untrustedUid(pid)));
   return found.filter((_process, index) => users[index] === undefined);
 }
 
@@ -125,26 +125,29 @@ async function readPidFile(spec: ServiceSpec, host: Host): Promise<PidFile> {
     const pid = Number(digits);
     const stale = file.changedMs > host.clock.wallMs() - (await host.processes.uptimeMs());
     const named = await host.processes.find(pid);
-    const mayName = (processes: readonly ProcessInfo[]) => allBelongTo(file.otherUser, processes, host);
+    const isOwnedByFileOwner = (processes: readonly ProcessInfo[]) =>
+      allBelongTo(file.untrustedUid, processes, host);
     const foreign = {
-      problem: `the PID file ${path} belongs to user ${file.otherUser}, but names process ${pid} of another user`,
+      problem: `the PID file ${path} belongs to user ${file.untrustedUid}, but names process ${pid} of another user`,
       stale: false,
     };
     if (named !== undefined && runsProgram(spec, named))
-      return (await mayName([named])) ? { main: named, problem: '', stale: false } : foreign;
+      return (await isOwnedByFileOwner([named])) ? { main: named, problem: '', stale: false } : foreign;
     const [containerized, ...others] = await findInContainers(pid, spec, host);
     if (others.length > 0) {
       const problem = `the PID file ${path} names process ${pid}, and ${others.length + 1} containers run ${spec.name} as that process: set a reload_cmd for the right one`;
       return { problem, stale: false, isAmbiguous: true };
     }
     if (containerized !== undefined)
-      return (await mayName([containerized])) ? { main: containerized, problem: '', stale: false } : foreign;
+      return (await isOwnedByFileOwner([containerized]))
+        ? { main: containerized, problem: '', stale: false }
+        : foreign;
     const detail = named === undefined ? "which doesn't exist" : `which is ${named.program}`;
     const problem = `the PID file ${path} names process ${pid}, ${detail}`;
     if (named !== undefined) return { problem, stale };
     // The rest of this process group will be terminated before the service is started, so the file's owner must own it.
     const survivors = (await host.processes.all()).filter(({ group }) => group === pid);
-    return (await mayName(survivors)) ? { problem, stale, exitedPid: pid } : foreign;
+    return (await isOwnedByFileOwner(survivors)) ? { problem, stale, exitedPid: pid } : foreign;
   } catch (error) {
     return { problem: `the PID file ${path} can't be read (${messageOf(error)})`, stale: false };
   }
@@ -160,7 +163,7 @@ async function allBelongTo(
   host: Host,
 ): Promise<boolean> {
   if (user === undefined) return true;
-  const users = await Promise.all(processes.map(({ pid }) => host.processes.otherUser(pid)));
+  const users = await Promise.all(processes.map(({ pid }) => host.processes.untrustedUid(pid)));
   return users.every((uid) => uid === user);
 }
 

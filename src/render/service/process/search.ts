@@ -12,7 +12,10 @@ export function runsProgram(spec: ServiceSpec, { program }: ProcessInfo): boolea
   return spec.programs.some((name) => name.slice(0, MAX_NAME_BYTES) === program);
 }
 
-/** Whether a command line is that of a worker. Only services with a `workers` proof have a pattern for this. */
+/**
+ * Whether a command line is that of a worker. Only services whose reloads are verified by new workers have a pattern
+ * for this.
+ */
 export function isWorker({ proof }: ServiceSpec, commandLine: string): boolean {
   return proof.type === 'workers' && new RegExp(proof.title).test(commandLine);
 }

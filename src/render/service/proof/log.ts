@@ -7,7 +7,7 @@ import type { ProofStrategy } from './strategy.js';
 const MAX_JOURNAL_LINES = 1_000;
 const RECENT_BYTES = 1 << 20;
 
-/** For a service that logs whether it has loaded a new configuration. */
+/** Verifies the reload of a service that logs whether it has loaded a new configuration. */
 export function logStrategy(proof: Proof & { type: 'log' }, spec: ServiceSpec, host: Host): ProofStrategy {
   const { logFile = '' } = spec;
   const journal = (sinceMs: number): Promise<string> => readJournal(spec, host, sinceMs, MAX_JOURNAL_LINES);

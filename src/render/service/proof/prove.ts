@@ -8,7 +8,10 @@ const INITIAL_POLL_INTERVAL_MS = 20;
 const MAX_POLL_INTERVAL_MS = 200;
 /** Less than a backoff's doubling, so that a reload is detected soon after it has finished. */
 const POLL_INTERVAL_GROWTH = 1.5;
-/** How long a service must keep running after its proof. Some load a configuration and exit a moment later. */
+/**
+ * How long a service must keep running after it has loaded its files. Some load a configuration and exit a moment
+ * later.
+ */
 const STABILITY_MS = 500;
 
 /**
@@ -24,7 +27,7 @@ export const STOPPING = 'confetd is stopping and no longer monitors it';
 interface ProofTask {
   readonly host: Host;
   readonly poll: ProofPoll;
-  readonly find: RefindMain;
+  readonly find: FindMainAgain;
   /** Addresses that the service must listen on. */
   readonly addresses: readonly Address[];
   readonly timeoutMs: number;
@@ -40,7 +43,10 @@ interface ProofResult {
   readonly main: ProcessInfo | undefined;
 }
 
-/** Polls a service after a reload until it has loaded or rejected its files, has exited, or the proof times out. */
+/**
+ * Runs a proof, which verifies that a reload took effect: polls the service until it has loaded or rejected its files,
+ * has exited, or the proof times out.
+ */
 export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSignal): Promise<ProofResult> {
   const { clock } = task.host;
   const start = clock.monotonicMs();
@@ -113,7 +119,7 @@ async function requireListeners(
 }
 
 /** Finds the current main process of a service, which may have replaced `last`. */
-type RefindMain = (last: ProcessInfo) => Promise<ProcessInfo | undefined>;
+type FindMainAgain = (last: ProcessInfo) => Promise<ProcessInfo | undefined>;
 
 /** Tracks whether a service is alive, even if its main process is replaced. */
 class LivenessMonitor {
@@ -122,10 +128,10 @@ class LivenessMonitor {
   /** Clock.monotonicMs() at that time. */
   lastSeenMs: number;
   hasExited = false;
-  readonly #find: RefindMain;
+  readonly #find: FindMainAgain;
   readonly #clock: Clock;
 
-  constructor(main: ProcessInfo, find: RefindMain, clock: Clock) {
+  constructor(main: ProcessInfo, find: FindMainAgain, clock: Clock) {
     this.main = main;
     this.lastSeenMs = clock.monotonicMs();
     this.#find = find;

@@ -5,13 +5,13 @@ import type { Host } from '../host.js';
 import type { Proof, ProofQuery } from '../types.js';
 import type { ProofStrategy } from './strategy.js';
 
-/** An upper bound only: the timeout of the proof normally expires first. */
+/** An upper bound only: the caller's deadline normally expires first. */
 const BASELINE_TIMEOUT_MS = 60_000;
 /** Short, because a service may drop a request while it reloads. */
 const POLL_TIMEOUT_MS = 3_000;
 const MAX_QUOTE_LENGTH = 100;
 
-/** For a service that reports its loaded configuration when queried. */
+/** Verifies the reload of a service that reports its loaded configuration when queried. */
 export function queryStrategy(proof: Proof & { type: 'query' }, host: Host): ProofStrategy {
   const changes = new RegExp(proof.changes, 'gm');
   const refused = proof.refused === undefined ? undefined : new RegExp(proof.refused, 'gm');

@@ -7,7 +7,7 @@ import { socketsStrategy } from './sockets.js';
 import type { ProofStrategy } from './strategy.js';
 import { workersStrategy } from './workers.js';
 
-/** Creates the strategy for the `proof` of a service's recipe. */
+/** Creates the strategy for a service's `proof`: the way to verify that it has loaded its new files. */
 export function createProofStrategy(spec: ServiceSpec, host: Host): ProofStrategy {
   const { proof } = spec;
   switch (proof.type) {

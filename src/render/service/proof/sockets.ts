@@ -3,8 +3,8 @@ import { listenersOfTree } from '../process/tree.js';
 import type { ProofStrategy } from './strategy.js';
 
 /**
- * For a service that reopens its listening sockets when it loads a new configuration. Only TCP counts: a UDP server
- * socket can't be told from one that is waiting for a DNS response.
+ * Verifies the reload of a service that reopens its listening sockets when it loads a new configuration. Only TCP
+ * counts: a UDP server socket can't be told from one that is waiting for a DNS response.
  */
 export function socketsStrategy(host: Host): ProofStrategy {
   const tcpListeners = async (main: ProcessInfo): Promise<readonly Listener[]> =>

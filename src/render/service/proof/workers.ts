@@ -1,7 +1,7 @@
 import type { Host, ProcessInfo } from '../host.js';
 import type { ProofStrategy } from './strategy.js';
 
-/** For a service that replaces its workers when it loads a new configuration. */
+/** Verifies the reload of a service that replaces its workers when it loads a new configuration. */
 export function workersStrategy(title: string, host: Host): ProofStrategy {
   const pattern = new RegExp(title);
   const listWorkers = async (main: ProcessInfo): Promise<readonly ProcessInfo[]> => {

@@ -3,7 +3,7 @@ import { MIN_RELOAD_INTERVAL_MS } from '../types.js';
 import type { ChildExit, ExecChild, StartChild } from './child.js';
 import type { ExecSettings } from './settings.js';
 
-interface SupervisorPorts {
+interface SupervisorDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -20,13 +20,13 @@ export const FORWARDED_SIGNALS = ['SIGUSR1', 'SIGUSR2', 'SIGQUIT', 'SIGWINCH', '
 const ORPHAN_GRACE_MS = 1_000;
 
 /**
- * Supervises one child that uses the files: starts it when they are complete, signals or restarts it when they change,
- * and terminates it with the daemon. If the child exits by itself, the daemon exits as well, so that whoever started
- * the daemon can react.
+ * Supervises one child process that uses the rendered files: starts it once all have been written, signals or restarts
+ * it when they change, and terminates it with the daemon. If the child exits by itself, the daemon exits as well, so
+ * that whoever started the daemon can react.
  */
 export class Supervisor {
   readonly #settings: ExecSettings;
-  readonly #ports: SupervisorPorts;
+  readonly #deps: SupervisorDeps;
   /** Resolves when the child exits by itself. */
   readonly exited: Promise<ChildExit>;
   #resolveExited: (exit: ChildExit) => void = () => undefined;
@@ -37,15 +37,15 @@ export class Supervisor {
   #restarting: Promise<void> | undefined;
   #stopping: Promise<ChildExit | undefined> | undefined;
 
-  constructor(settings: ExecSettings, ports: SupervisorPorts) {
+  constructor(settings: ExecSettings, deps: SupervisorDeps) {
     this.#settings = settings;
-    this.#ports = ports;
+    this.#deps = deps;
     this.exited = new Promise((resolve) => {
       this.#resolveExited = resolve;
     });
   }
 
-  /** Called when the files are complete. Only the first call starts the child. */
+  /** Called once all files have been written. Only the first call starts the child. */
   start(): void {
     if (this.#child === undefined && this.#stopping === undefined) this.#launch();
   }
@@ -54,7 +54,7 @@ export class Supervisor {
   changed(): void {
     if (this.#child === undefined || this.#stopping !== undefined) return;
     if (this.#reloadTimer !== undefined || this.#restarting !== undefined) return;
-    const { clock, random } = this.#ports;
+    const { clock, random } = this.#deps;
     const rateLimitMs = this.#reloadedAtMs + MIN_RELOAD_INTERVAL_MS - clock.monotonicMs();
     const delayMs = Math.max(rateLimitMs, random.float() * this.#settings.splayMs);
     if (delayMs <= 0) this.#reload();
@@ -85,12 +85,12 @@ export class Supervisor {
 
   #launch(): void {
     const { command } = this.#settings;
-    const child = this.#ports.start(command);
+    const child = this.#deps.start(command);
     this.#child = child;
-    this.#ports.log.info({ command, pid: child.pid }, 'started the supervised command');
+    this.#deps.log.info({ command, pid: child.pid }, 'started the supervised command');
     void child.exited.then((exit) => {
       if (this.#child !== child || this.#stopping !== undefined || this.#restarting !== undefined) return;
-      const { log } = this.#ports;
+      const { log } = this.#deps;
       log.error({ command, ...exit }, exit.failure ?? 'the supervised command has exited');
       this.#reloadTimer?.cancel();
       // Processes that the child started must not outlive it.
@@ -100,14 +100,14 @@ export class Supervisor {
 
   #reload(): void {
     this.#reloadTimer = undefined;
-    this.#reloadedAtMs = this.#ports.clock.monotonicMs();
+    this.#reloadedAtMs = this.#deps.clock.monotonicMs();
     const { reloadSignal } = this.#settings;
     if (reloadSignal !== undefined) {
-      this.#ports.log.info({ signal: reloadSignal }, 'files have changed: signalled the supervised command');
+      this.#deps.log.info({ signal: reloadSignal }, 'files have changed: signalled the supervised command');
       this.#child?.signal(reloadSignal);
       return;
     }
-    this.#ports.log.info({}, 'files have changed: restarting the supervised command');
+    this.#deps.log.info({}, 'files have changed: restarting the supervised command');
     this.#restarting = this.#restart();
   }
 
@@ -123,7 +123,7 @@ export class Supervisor {
   }
 
   async #terminate(child: ExecChild): Promise<ChildExit> {
-    const { clock, log } = this.#ports;
+    const { clock, log } = this.#deps;
     const { killSignal, killTimeoutMs } = this.#settings;
     child.signal(killSignal);
     const timer = clock.schedule(killTimeoutMs, () => {

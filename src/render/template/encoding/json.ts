@@ -16,7 +16,7 @@ import {
   isList,
   KeyValue,
   newMap,
-  ServiceRecord,
+  SrvRecord,
   Time,
   Uint,
   type Value,
@@ -114,7 +114,7 @@ function write(value: Value, indent: string, newline: string, count: (text: stri
     const items = value.map((item) => count(write(item, indent, inner, count)));
     return formatContainer('[', ']', items, indent, newline);
   }
-  const isStruct = value instanceof KeyValue || value instanceof ServiceRecord;
+  const isStruct = value instanceof KeyValue || value instanceof SrvRecord;
   const entries = (isStruct ? structFields(value) : sortedEntries(value)).map(
     ([key, item]) =>
       `${goJsonString(key)}:${indent === '' ? '' : ' '}${count(write(item, indent, inner, count))}`,

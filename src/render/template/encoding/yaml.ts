@@ -8,7 +8,7 @@ import {
   KeyValue,
   newMap,
   normalizeInt,
-  ServiceRecord,
+  SrvRecord,
   Time,
   Uint,
   type Value,
@@ -100,7 +100,7 @@ export function marshalYaml(context: FunctionContext, value: Value): string {
     if (item instanceof Float64 || item instanceof Uint) return item.value;
     if (item instanceof Time) return new Date(item.unixMs).toISOString();
     if (isList(item)) return item.map(toPlain);
-    if (item instanceof KeyValue || item instanceof ServiceRecord) {
+    if (item instanceof KeyValue || item instanceof SrvRecord) {
       return new Map(structFields(item).map(([name, field]) => [name.toLowerCase(), toPlain(field)]));
     }
     if (typeof item === 'object' && item !== null) {

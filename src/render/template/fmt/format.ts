@@ -7,12 +7,12 @@ import {
   isList,
   KeyValue,
   listType,
-  ServiceRecord,
+  SrvRecord,
   Time,
   Uint,
   type Value,
 } from '../values.js';
-import { formatComplex, formatInt, formatReal } from './numbers.js';
+import { formatComplex, formatFloat64, formatInt } from './numbers.js';
 import { type FormatSpec, PLAIN, pad } from './spec.js';
 import { formatTime } from './time.js';
 
@@ -53,7 +53,7 @@ function format(spec: FormatSpec, value: Value, state: FormatState, depth: numbe
     return pad(spec, isAbsent(value) ? '<nil>' : truncate(spec, typeName(value)));
   }
   if (isAbsent(value)) {
-    if (depth > 0) return spec.source ? 'interface {}(nil)' : '<nil>';
+    if (depth > 0) return spec.goSyntax ? 'interface {}(nil)' : '<nil>';
     return spec.verb === 'v' ? pad(spec, '<nil>') : badVerb(spec, value, state, depth);
   }
   const text = formatBasic(spec, value);
@@ -66,43 +66,43 @@ function format(spec: FormatSpec, value: Value, state: FormatState, depth: numbe
     if (state.remaining < 0) throw new FunctionError('a value exceeds the output limit');
     return part;
   };
-  const source = spec.source ? typeName(value) : '';
+  const typePrefix = spec.goSyntax ? typeName(value) : '';
   if (isList(value)) {
     const items = value.map(formatElement);
-    return spec.source ? `${source}{${items.join(', ')}}` : `[${items.join(' ')}]`;
+    return spec.goSyntax ? `${typePrefix}{${items.join(', ')}}` : `[${items.join(' ')}]`;
   }
-  if (value instanceof KeyValue || value instanceof ServiceRecord) {
-    const named = spec.named || spec.source;
+  if (value instanceof KeyValue || value instanceof SrvRecord) {
+    const named = spec.fieldNames || spec.goSyntax;
     const fields = structFields(value).map(([name, item]) =>
       named ? `${name}:${formatElement(item)}` : formatElement(item),
     );
-    return `${source}{${fields.join(spec.source ? ', ' : ' ')}}`;
+    return `${typePrefix}{${fields.join(spec.goSyntax ? ', ' : ' ')}}`;
   }
   const entries = sortedEntries(value as object).map(
     ([name, item]) => `${formatElement(name)}:${formatElement(item)}`,
   );
-  return spec.source ? `${source}{${entries.join(', ')}}` : `map[${entries.join(' ')}]`;
+  return spec.goSyntax ? `${typePrefix}{${entries.join(', ')}}` : `map[${entries.join(' ')}]`;
 }
 
 /** Formats a scalar. Returns undefined if the verb is invalid for its type, and null for a list, map or struct. */
 function formatBasic(spec: FormatSpec, value: Value): string | undefined | null {
-  if (typeof value === 'string') return formatText(spec, value);
+  if (typeof value === 'string') return formatString(spec, value);
   if (typeof value === 'number') {
-    return Number.isInteger(value) ? formatInt(spec, value) : formatReal(spec, value);
+    return Number.isInteger(value) ? formatInt(spec, value) : formatFloat64(spec, value);
   }
   if (typeof value === 'bigint') return formatInt(spec, value);
   if (typeof value === 'boolean') {
     return spec.verb === 'v' || spec.verb === 't' ? pad(spec, String(value)) : undefined;
   }
-  if (value instanceof Float64) return formatReal(spec, value.value);
+  if (value instanceof Float64) return formatFloat64(spec, value.value);
   if (value instanceof Uint) return formatInt(spec, value.value, false);
   if (value instanceof Complex128) return formatComplex(spec, value);
-  if (value instanceof Time) return formatText(spec, formatTime(value.unixMs));
+  if (value instanceof Time) return formatString(spec, formatTime(value.unixMs));
   return null;
 }
 
 /** Returns the fields of a struct in Go's order. */
-export function structFields(value: KeyValue | ServiceRecord): (readonly [string, Value])[] {
+export function structFields(value: KeyValue | SrvRecord): (readonly [string, Value])[] {
   if (value instanceof KeyValue) {
     return [
       ['Key', value.key],
@@ -123,10 +123,10 @@ export function sortedEntries(map: object): [string, Value][] {
   return Object.entries(map).sort(([a], [b]) => compareBytes(a, b));
 }
 
-function formatText(spec: FormatSpec, value: string): string | undefined {
+function formatString(spec: FormatSpec, value: string): string | undefined {
   switch (spec.verb) {
     case 'v':
-      return spec.source ? formatQuoted(spec, truncate(spec, value)) : pad(spec, truncate(spec, value));
+      return spec.goSyntax ? formatQuoted(spec, truncate(spec, value)) : pad(spec, truncate(spec, value));
     case 's':
       return pad(spec, truncate(spec, value));
     case 'q':
@@ -181,7 +181,7 @@ export function typeName(value: Value): string {
   if (value instanceof Complex128) return 'complex128';
   if (value instanceof Time) return 'time.Time';
   if (value instanceof KeyValue) return 'memkv.KVPair';
-  if (value instanceof ServiceRecord) return '*net.SRV';
+  if (value instanceof SrvRecord) return '*net.SRV';
   return isList(value) ? listType(value) : 'map[string]interface {}';
 }
 

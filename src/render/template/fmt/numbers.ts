@@ -8,7 +8,7 @@ import { type FormatSpec, pad } from './spec.js';
 export function formatInt(spec: FormatSpec, value: Int, signed = true): string | undefined {
   switch (spec.verb) {
     case 'v':
-      return !signed && spec.source
+      return !signed && spec.goSyntax
         ? formatDigits({ ...spec, sharp: true }, value, 16)
         : formatDigits(spec, value, 10);
     case 'd':
@@ -63,7 +63,7 @@ function toCharacter(value: Int): string {
 }
 
 /** Formats a float64; returns undefined if the verb isn't valid for floats. */
-export function formatReal(spec: FormatSpec, value: number): string | undefined {
+export function formatFloat64(spec: FormatSpec, value: number): string | undefined {
   switch (spec.verb) {
     case 'v':
       return formatFloatVerb(spec, value, 'g', -1);
@@ -119,7 +119,7 @@ function applySharpFlag(text: string, verb: FloatVerb, precision: number): strin
 }
 
 export function formatComplex(spec: FormatSpec, value: Complex128): string | undefined {
-  const realPart = formatReal(spec, value.real);
-  const imaginary = formatReal({ ...spec, plus: true }, value.imaginary);
+  const realPart = formatFloat64(spec, value.real);
+  const imaginary = formatFloat64({ ...spec, plus: true }, value.imaginary);
   return realPart === undefined || imaginary === undefined ? undefined : `(${realPart}${imaginary}i)`;
 }

@@ -141,8 +141,8 @@ class Printer {
       zero: flags.includes('0') && !minus,
       width,
       precision,
-      named: plus && verb === 'v',
-      source: sharp && verb === 'v',
+      fieldNames: plus && verb === 'v',
+      goSyntax: sharp && verb === 'v',
     };
     const formatted = formatValue(
       spec,

@@ -1,4 +1,4 @@
-/** The flags, width and precision of a verb; undefined if not given. */
+/** The flags, width and precision of a verb of Go's fmt, such as `%-8.2f`. `sharp` is the flag `#`. */
 export interface FormatSpec {
   readonly verb: string;
   readonly plus: boolean;
@@ -9,11 +9,12 @@ export interface FormatSpec {
   readonly width: number | undefined;
   readonly precision: number | undefined;
   /** `%+v`: includes field names. */
-  readonly named: boolean;
+  readonly fieldNames: boolean;
   /** `%#v`: formats the value as Go source. */
-  readonly source: boolean;
+  readonly goSyntax: boolean;
 }
 
+/** `%v` without flags. */
 export const PLAIN: FormatSpec = {
   verb: 'v',
   plus: false,
@@ -23,8 +24,8 @@ export const PLAIN: FormatSpec = {
   zero: false,
   width: undefined,
   precision: undefined,
-  named: false,
-  source: false,
+  fieldNames: false,
+  goSyntax: false,
 };
 
 /** Pads text to the width in code points; with zeros if they are requested and `zeros` allows them. */

@@ -18,14 +18,14 @@ export const collectionFunctions = [
   define('map', ['any...'], 'any', (context, ...entries) => buildMap(context, entries)),
   define('dict', ['any...'], 'any', (context, ...entries) => buildMap(context, entries)),
   define('list', ['any...'], 'list', (_, ...items) => items),
-  define('hasKey', ['map', 'text'], 'boolean', (_, map, key) => Object.hasOwn(map, key)),
-  define('keys', ['map'], 'texts', (_, map) => Object.keys(map).sort(compareBytes)),
+  define('hasKey', ['map', 'string'], 'boolean', (_, map, key) => Object.hasOwn(map, key)),
+  define('keys', ['map'], 'strings', (_, map) => Object.keys(map).sort(compareBytes)),
   define('values', ['map'], 'list', (_, map) => sortedEntries(map).map(([, value]) => value)),
   define('append', ['list', 'any'], 'list', (context, list, item) => {
     context.reserve(list.length + 1);
     return [...list, item];
   }),
-  define('pluck', ['text', 'map...'], 'list', (_, key, ...maps) =>
+  define('pluck', ['string', 'map...'], 'list', (_, key, ...maps) =>
     maps.filter((map) => Object.hasOwn(map, key)).map((map) => map[key]),
   ),
   define('len', ['any'], 'number', (_, value) => {
@@ -49,7 +49,7 @@ export const collectionFunctions = [
       : value.slice(start, end);
   }),
   define('reverse', ['list'], 'list', (_, list) => list.toReversed()),
-  define('sortByLength', ['list'], 'texts', (context, list) =>
+  define('sortByLength', ['list'], 'strings', (context, list) =>
     sortByLength(context, list, (item) => (typeof item === 'string' ? item : undefined), 'texts'),
   ),
   define('sortKVByLength', ['list'], 'pairs', (context, list) =>

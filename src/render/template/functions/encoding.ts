@@ -9,33 +9,33 @@ import { parseInt64 } from './numbers.js';
 
 /** Functions that parse, serialize, encode and hash: JSON, YAML, TOML, base64, numbers and booleans. */
 export const encodingFunctions = [
-  define('json', ['text'], 'any', (context, text) => unmarshalJson(text, context, 'object') ?? newMap([])),
-  define('jsonArray', ['text'], 'list', (context, text) => unmarshalJson(text, context, 'array') ?? []),
-  define('fromJson', ['text'], 'any', (context, text) => unmarshalJson(text, context)),
-  define('toJson', ['any'], 'text', (context, value) => marshalJson(context, value)),
-  define('toJSON', ['any'], 'text', (context, value) => marshalJson(context, value)),
-  define('toYAML', ['any'], 'text', (context, value) => marshalYaml(context, value)),
-  define('toTOML', ['any'], 'text', (context, value) => marshalToml(context, value)),
-  define('toPrettyJson', ['any'], 'text', (context, value) => marshalJson(context, value, '  ')),
-  define('base64Encode', ['text'], 'text', (context, text) => {
+  define('json', ['string'], 'any', (context, text) => unmarshalJson(text, context, 'object') ?? newMap([])),
+  define('jsonArray', ['string'], 'list', (context, text) => unmarshalJson(text, context, 'array') ?? []),
+  define('fromJson', ['string'], 'any', (context, text) => unmarshalJson(text, context)),
+  define('toJson', ['any'], 'string', (context, value) => marshalJson(context, value)),
+  define('toJSON', ['any'], 'string', (context, value) => marshalJson(context, value)),
+  define('toYAML', ['any'], 'string', (context, value) => marshalYaml(context, value)),
+  define('toTOML', ['any'], 'string', (context, value) => marshalToml(context, value)),
+  define('toPrettyJson', ['any'], 'string', (context, value) => marshalJson(context, value, '  ')),
+  define('base64Encode', ['string'], 'string', (context, text) => {
     context.reserve(text.length * 2);
     return bytesOf(text).toString('base64');
   }),
-  define('base64Decode', ['text'], 'text', (context, text) => {
+  define('base64Decode', ['string'], 'string', (context, text) => {
     const offset = base64ErrorOffset(text);
     if (offset === undefined) return byteText(Buffer.from(text, 'base64'));
     throw new FunctionError(
       `illegal base64 data at input byte ${offset}${hint(context, 'standard base64 with its padding was expected')}`,
     );
   }),
-  define('parseBool', ['text'], 'boolean', (context, text) => {
+  define('parseBool', ['string'], 'boolean', (context, text) => {
     const value = parseBool(text);
     if (value !== undefined) return value;
     const message = `strconv.ParseBool: parsing ${goQuote(text)}: invalid syntax`;
     throw new FunctionError(message + hint(context, 'true or false was expected'));
   }),
   // consul-template's parsing functions; empty text is 0 or an empty map.
-  define('parseInt', ['text'], 'number', (context, text) => {
+  define('parseInt', ['string'], 'number', (context, text) => {
     if (text === '') return 0;
     const prefix = `${goErrorPrefix(context, 'parseInt')}strconv.ParseInt: parsing ${goQuote(text)}: `;
     if (!/^[+-]?[0-9]+$/.test(text)) throw new FunctionError(`${prefix}invalid syntax`);
@@ -45,7 +45,7 @@ export const encodingFunctions = [
     }
     return number;
   }),
-  define('parseFloat', ['text'], 'number', (context, text) => {
+  define('parseFloat', ['string'], 'number', (context, text) => {
     if (text === '') return new Float64(0);
     const prefix = `${goErrorPrefix(context, 'parseFloat')}strconv.ParseFloat: parsing ${goQuote(text)}: `;
     if (/^nan$/i.test(text)) return new Float64(Number.NaN);
@@ -58,17 +58,17 @@ export const encodingFunctions = [
     if (!Number.isFinite(number)) throw new FunctionError(`${prefix}value out of range`);
     return new Float64(number);
   }),
-  define('parseJSON', ['text'], 'any', (context, text) =>
+  define('parseJSON', ['string'], 'any', (context, text) =>
     text === '' ? newMap([]) : unmarshalJson(text, context),
   ),
-  define('parseYAML', ['text'], 'any', (context, text) =>
+  define('parseYAML', ['string'], 'any', (context, text) =>
     text === '' ? newMap([]) : unmarshalYaml(context, text),
   ),
   // Hashes are printed in hexadecimal.
-  define('sha256sum', ['text'], 'text', (_, text) => hash('sha256', bytesOf(text))),
-  define('sha256Hex', ['text'], 'text', (_, text) => hash('sha256', bytesOf(text))),
-  define('md5sum', ['text'], 'text', (_, text) => hash('md5', bytesOf(text))),
-  define('hmacSHA256Hex', ['text', 'text'], 'text', (_, message, key) =>
+  define('sha256sum', ['string'], 'string', (_, text) => hash('sha256', bytesOf(text))),
+  define('sha256Hex', ['string'], 'string', (_, text) => hash('sha256', bytesOf(text))),
+  define('md5sum', ['string'], 'string', (_, text) => hash('md5', bytesOf(text))),
+  define('hmacSHA256Hex', ['string', 'string'], 'string', (_, message, key) =>
     createHmac('sha256', bytesOf(key)).update(bytesOf(message)).digest('hex'),
   ),
 ];

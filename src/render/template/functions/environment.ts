@@ -8,11 +8,11 @@ export const environmentFunctions = [
   // As in confd, the default also replaces an empty value.
   define(
     'getenv',
-    ['text', 'text?'],
-    'text',
+    ['string', 'string?'],
+    'string',
     ({ env }, name, fallback = '') => readVariable(env, name) || fallback,
   ),
-  define('mustEnv', ['text'], 'text', ({ env }, name) => {
+  define('mustEnv', ['string'], 'string', ({ env }, name) => {
     const value = readVariable(env, name);
     if (!value) throw new FunctionError(`required environment variable ${name} is empty`);
     return value;
@@ -20,26 +20,28 @@ export const environmentFunctions = [
   // Unlike with getenv, the default doesn't replace an empty value.
   define(
     'envOrDefault',
-    ['text', 'text'],
-    'text',
+    ['string', 'string'],
+    'string',
     ({ env }, name, fallback) => readVariable(env, name) ?? fallback,
   ),
-  define('fileExists', ['text'], 'boolean', (context, path) =>
+  define('fileExists', ['string'], 'boolean', (context, path) =>
     requestLookup<'file-exists'>(context, { type: 'file-exists', path }, false),
   ),
-  define('file', ['text'], 'text', (context, path) =>
+  define('file', ['string'], 'string', (context, path) =>
     requestLookup<'file'>(context, { type: 'file', path }, '', { isRequired: true }),
   ),
-  define('include', ['text', 'any?'], 'text', (context, name, data) => context.include(name, data)),
+  define('include', ['string', 'any?'], 'string', (context, name, data) => context.include(name, data)),
   // consul-template's name for this function; in Go templates both names also find the file's own {{define}}s.
-  define('executeTemplate', ['text', 'any?'], 'text', (context, name, data) => context.include(name, data)),
+  define('executeTemplate', ['string', 'any?'], 'string', (context, name, data) =>
+    context.include(name, data),
+  ),
   // The time stays the same until a dependency of the template changes, so it causes no reload by itself.
-  define('datetime', ['text?'], 'any', (context, layout) =>
+  define('datetime', ['string?'], 'any', (context, layout) =>
     layout === undefined
       ? new Time(context.nowMs('datetime'))
       : formatTimeLayout(context.nowMs('datetime'), layout),
   ),
-  define('timestamp', ['text?'], 'text', (context, layout = '2006-01-02T15:04:05Z07:00') => {
+  define('timestamp', ['string?'], 'string', (context, layout = '2006-01-02T15:04:05Z07:00') => {
     const nowMs = context.nowMs('timestamp');
     return layout === 'unix' ? String(Math.floor(nowMs / 1000)) : formatTimeLayout(nowMs, layout);
   }),

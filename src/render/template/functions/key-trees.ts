@@ -8,15 +8,15 @@ export const treeFunctions = [
   // The default also replaces an empty value.
   define(
     'keyOrDefault',
-    ['text', 'text'],
-    'text',
+    ['string', 'string'],
+    'string',
     ({ keys }, key, fallback) => keys.get(toAbsolute(key))?.value || fallback,
   ),
-  define('safeLs', ['text'], 'pairs', ({ keys }, path) =>
+  define('safeLs', ['string'], 'pairs', ({ keys }, path) =>
     requireNonEmpty(listChildren(keys, toDirectory(path)), path),
   ),
-  define('tree', ['text'], 'pairs', (context, path) => listDescendants(context, toDirectory(path))),
-  define('safeTree', ['text'], 'pairs', (context, path) =>
+  define('tree', ['string'], 'pairs', (context, path) => listDescendants(context, toDirectory(path))),
+  define('safeTree', ['string'], 'pairs', (context, path) =>
     requireNonEmpty(listDescendants(context, toDirectory(path)), path),
   ),
   define('explode', ['list'], 'any', (context, pairs) => explode(context, pairs.map(asPair))),

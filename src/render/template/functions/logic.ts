@@ -43,11 +43,11 @@ export function strictTruthy(value: Value): boolean {
   return isTruthy(value);
 }
 
-type BasicKind = 'text' | 'number' | 'boolean' | 'absent' | 'other';
+type BasicKind = 'string' | 'number' | 'boolean' | 'absent' | 'other';
 
 /** Classifies a value; Go's two number types count as one. */
 function basicKind(value: Value): BasicKind {
-  if (typeof value === 'string') return 'text';
+  if (typeof value === 'string') return 'string';
   if (typeof value === 'boolean') return 'boolean';
   if (typeof value === 'number' || value instanceof Float64) return 'number';
   return isAbsent(value) ? 'absent' : 'other';

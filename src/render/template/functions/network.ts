@@ -1,7 +1,7 @@
 import { compareBytes } from '../../../lib/text/index.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
 import type { Lookup, LookupResults } from '../lookups.js';
-import { ServiceRecord, type Value } from '../values.js';
+import { SrvRecord, type Value } from '../values.js';
 
 /**
  * Functions for names and addresses. Results are sorted, because name servers shuffle their responses and that must not
@@ -9,39 +9,39 @@ import { ServiceRecord, type Value } from '../values.js';
  * the result is empty, as in confd.
  */
 export const networkFunctions = [
-  define('lookupIP', ['text'], 'texts', lookUpAddresses),
-  define('lookupIPV4', ['text'], 'texts', (context, host) => lookUpAddresses(context, host).filter(isV4)),
-  define('lookupIPV6', ['text'], 'texts', (context, host) =>
+  define('lookupIP', ['string'], 'strings', lookUpAddresses),
+  define('lookupIPV4', ['string'], 'strings', (context, host) => lookUpAddresses(context, host).filter(isV4)),
+  define('lookupIPV6', ['string'], 'strings', (context, host) =>
     lookUpAddresses(context, host).filter((address) => !isV4(address)),
   ),
   define(
     'lookupSRV',
-    ['text', 'text', 'text'],
+    ['string', 'string', 'string'],
     'list',
     (context, service, proto, domain): Value =>
       requestLookup<'service'>(context, { type: 'service', service, proto, domain }, [])
         .map(
           ({ target, port, priority, weight }) =>
-            new ServiceRecord(formatTarget(context, target), port, priority, weight),
+            new SrvRecord(formatTarget(context, target), port, priority, weight),
         )
         .sort((a, b) => compareBytes(sortKey(a), sortKey(b))),
   ),
   define(
     'lookupIfaceIPV4',
-    ['text'],
-    'text',
+    ['string'],
+    'string',
     (context, name) => requestLookup<'interface'>(context, { type: 'interface', name }, []).find(isV4) ?? '',
   ),
   define(
     'lookupIfaceIPV6',
-    ['text'],
-    'text',
+    ['string'],
+    'string',
     (context, name) =>
       requestLookup<'interface'>(context, { type: 'interface', name }, []).find(
         (address) => !isV4(address),
       ) ?? '',
   ),
-  define('hostname', [], 'text', (context) => requestLookup<'hostname'>(context, { type: 'hostname' }, '')),
+  define('hostname', [], 'string', (context) => requestLookup<'hostname'>(context, { type: 'hostname' }, '')),
 ];
 
 function lookUpAddresses(context: FunctionContext, host: string): readonly string[] {
@@ -76,6 +76,6 @@ function isV4(address: string): boolean {
 }
 
 /** Sort key of a record; as in confd, all fields concatenated. */
-function sortKey(record: ServiceRecord): string {
+function sortKey(record: SrvRecord): string {
   return `${record.target}${record.port}${record.priority}${record.weight}`;
 }

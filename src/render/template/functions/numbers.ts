@@ -19,7 +19,7 @@ export const numberFunctions = [
     const to = loopBound(context, second === undefined ? first : second);
     return integerRange(context, from, to);
   }),
-  define('atoi', ['text'], 'number', (context, text) => {
+  define('atoi', ['string'], 'number', (context, text) => {
     const prefix = `strconv.Atoi: parsing ${goQuote(text)}: `;
     if (!/^[+-]?[0-9]+$/.test(text)) {
       // Go reports the range error at the first excess digit, before it reaches any invalid character.

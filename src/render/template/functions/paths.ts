@@ -2,8 +2,8 @@ import { posix } from 'node:path';
 import { define } from '../function.js';
 
 export const pathFunctions = [
-  define('base', ['text'], 'text', (_, path) => pathBase(path)),
-  define('dir', ['text'], 'text', (_, path) => pathDir(path)),
+  define('base', ['string'], 'string', (_, path) => pathBase(path)),
+  define('dir', ['string'], 'string', (_, path) => pathDir(path)),
 ];
 
 /** Like Go's path.Base: returns `.` for an empty path and `/` for one that consists of slashes. */

@@ -7,17 +7,17 @@ import { toInteger } from './numbers.js';
 
 /** Go's printing and escaping functions for Handlebars; Go templates have their own (engines/gotemplate/builtins). */
 export const printFunctions = [
-  define('printf', ['text', 'any...'], 'text', (context, format, ...args) => {
+  define('printf', ['string', 'any...'], 'string', (context, format, ...args) => {
     const { text, badVerbs } = sprintf(format, args, coerceForVerb, context.maxSize);
     if (badVerbs.length > 0)
       throw new FunctionError(`${JSON.stringify(format)} doesn't fit its arguments: ${badVerbs[0]}`);
     return text;
   }),
-  define('print', ['any...'], 'text', (context, ...args) => printAll(context, args, false)),
-  define('println', ['any...'], 'text', (context, ...args) => `${printAll(context, args, true)}\n`),
-  define('html', ['any...'], 'text', (context, ...args) => escapeHtml(escaperInput(context, args))),
-  define('js', ['any...'], 'text', (context, ...args) => escapeJs(escaperInput(context, args))),
-  define('urlquery', ['any...'], 'text', (context, ...args) => escapeQuery(escaperInput(context, args))),
+  define('print', ['any...'], 'string', (context, ...args) => printAll(context, args, false)),
+  define('println', ['any...'], 'string', (context, ...args) => `${printAll(context, args, true)}\n`),
+  define('html', ['any...'], 'string', (context, ...args) => escapeHtml(escaperInput(context, args))),
+  define('js', ['any...'], 'string', (context, ...args) => escapeJs(escaperInput(context, args))),
+  define('urlquery', ['any...'], 'string', (context, ...args) => escapeQuery(escaperInput(context, args))),
 ];
 
 /** Like Go's HTMLEscapeString. */

@@ -8,14 +8,14 @@ import { define, type FunctionContext, FunctionError } from '../function.js';
  * Positions are in UTF-16 code units.
  */
 export const regexFunctions = [
-  define('regexMatch', ['text', 'text'], 'boolean', (context, pattern, text) =>
+  define('regexMatch', ['string', 'string'], 'boolean', (context, pattern, text) =>
     compile(context, pattern).matcher(text).find(),
   ),
-  define('regexFind', ['text', 'text'], 'text', (context, pattern, text) => {
+  define('regexFind', ['string', 'string'], 'string', (context, pattern, text) => {
     const matcher = compile(context, pattern).matcher(text);
     return matcher.find() ? (matcher.group() ?? '') : '';
   }),
-  define('regexReplaceAll', ['text', 'text', 'text'], 'text', (context, pattern, text, replacement) =>
+  define('regexReplaceAll', ['string', 'string', 'string'], 'string', (context, pattern, text, replacement) =>
     replaceAll(context, pattern, text, replacement),
   ),
 ];

@@ -13,7 +13,7 @@ import { storeFunctions } from './store.js';
 import { stringFunctions } from './strings.js';
 import { validationFunctions } from './validation.js';
 
-/** All functions of both engines under the names of confd, its maintained fork and consul-template. */
+/** All functions of Go templates and Handlebars, under the names of confd, its maintained fork and consul-template. */
 export const functions: ReadonlyMap<string, TemplateFunction> = new Map(
   [
     ...storeFunctions,

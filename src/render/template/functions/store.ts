@@ -5,36 +5,36 @@ import { define, type FunctionContext, FunctionError, hint } from '../function.j
 import { KeyValue } from '../values.js';
 
 /**
- * Functions that read the store. The key view records each lookup as a dependency, including those that find nothing.
+ * Functions that read the store. `context.keys` records each lookup as a dependency, including those that find nothing.
  */
 export const storeFunctions = [
-  define('exists', ['text'], 'boolean', ({ keys }, key) => keys.get(key) !== undefined),
-  define('get', ['text'], 'pair', (context, key) => {
+  define('exists', ['string'], 'boolean', ({ keys }, key) => keys.get(key) !== undefined),
+  define('get', ['string'], 'pair', (context, key) => {
     const { keys } = context;
     const pair = keys.get(key);
     if (pair !== undefined) return new KeyValue(pair.key, pair.value);
     if (keys.missingKey === 'zero') return new KeyValue(key, '');
     throw missingKeyError(context, key);
   }),
-  define('gets', ['text'], 'pairs', (context, pattern) => {
+  define('gets', ['string'], 'pairs', (context, pattern) => {
     return globPairs(context, pattern).map((pair) => new KeyValue(pair.key, pair.value));
   }),
-  define('getv', ['text', 'text?'], 'text', (context, key, fallback) => {
+  define('getv', ['string', 'string?'], 'string', (context, key, fallback) => {
     const { keys } = context;
     const value = keys.get(key)?.value ?? fallback ?? (keys.missingKey === 'zero' ? '' : undefined);
     if (value === undefined) throw missingKeyError(context, key);
     return value;
   }),
-  define('getvs', ['text'], 'texts', (context, pattern) => {
+  define('getvs', ['string'], 'strings', (context, pattern) => {
     return sortAsBytes(globPairs(context, pattern).map((pair) => pair.value));
   }),
   // In confd, `ls ""`, `lsdir "/"` and `lsdir "/a//"` return nothing, and `ls "/"` returns only keys. Go templates keep
   // this behavior.
-  define('ls', ['text'], 'texts', ({ keys, language }, path) => {
+  define('ls', ['string'], 'strings', ({ keys, language }, path) => {
     if (language === 'handlebars' || !/^\/*$/.test(path)) return keys.ls(path);
     return path === '' ? [] : keys.ls('/').filter((name) => keys.get(`/${name}`) !== undefined);
   }),
-  define('lsdir', ['text'], 'texts', ({ keys, language }, path) =>
+  define('lsdir', ['string'], 'strings', ({ keys, language }, path) =>
     language === 'handlebars' || !/^\/?$|\/\//.test(path) ? keys.lsdir(path) : [],
   ),
 ];

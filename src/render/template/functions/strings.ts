@@ -4,15 +4,15 @@ import { describeValue, Float64, newMap, type Value } from '../values.js';
 
 /** String functions. They count bytes or code points where Go does. */
 export const stringFunctions = [
-  define('split', ['text', 'text'], 'texts', (_, text, separator) =>
+  define('split', ['string', 'string'], 'strings', (_, text, separator) =>
     separator === '' ? Array.from(text) : text.split(separator),
   ),
-  define('join', ['list', 'text'], 'text', (context, list, separator) => {
+  define('join', ['list', 'string'], 'string', (context, list, separator) => {
     const texts = list.map((item, index) => joinElement(item, index));
     context.reserve(texts.reduce((sum, text) => sum + text.length + separator.length, 0));
     return texts.join(separator);
   }),
-  define('replace', ['text', 'text', 'text', 'int'], 'text', (context, text, from, to, limit) => {
+  define('replace', ['string', 'string', 'string', 'int'], 'string', (context, text, from, to, limit) => {
     // An empty `from` matches before every character and at the end.
     const parts = from === '' ? ['', ...Array.from(text), ''] : text.split(from);
     const count = limit < 0 ? parts.length - 1 : Math.min(limit, parts.length - 1);
@@ -24,26 +24,26 @@ export const stringFunctions = [
         .join('') + parts.slice(count).join(from)
     );
   }),
-  define('toUpper', ['text'], 'text', (_, text) => mapCase(text, 'toUpperCase')),
-  define('toLower', ['text'], 'text', (_, text) => mapCase(text, 'toLowerCase')),
-  define('contains', ['text', 'text'], 'boolean', (_, text, part) => text.includes(part)),
-  define('trimSuffix', ['text', 'text'], 'text', (_, text, suffix) =>
+  define('toUpper', ['string'], 'string', (_, text) => mapCase(text, 'toUpperCase')),
+  define('toLower', ['string'], 'string', (_, text) => mapCase(text, 'toLowerCase')),
+  define('contains', ['string', 'string'], 'boolean', (_, text, part) => text.includes(part)),
+  define('trimSuffix', ['string', 'string'], 'string', (_, text, suffix) =>
     text.endsWith(suffix) ? text.slice(0, text.length - suffix.length) : text,
   ),
-  define('trimPrefix', ['text', 'text'], 'text', (_, text, prefix) =>
+  define('trimPrefix', ['string', 'string'], 'string', (_, text, prefix) =>
     text.startsWith(prefix) ? text.slice(prefix.length) : text,
   ),
-  define('repeat', ['int', 'text'], 'text', (context, count, text) => {
+  define('repeat', ['int', 'string'], 'string', (context, count, text) => {
     if (count < 0) throw negativeCountError(context, `a count of ${count} is negative`);
     context.reserve(count * text.length);
     return text.repeat(count);
   }),
-  define('nospace', ['text'], 'text', (_, text) =>
+  define('nospace', ['string'], 'string', (_, text) =>
     text.replace(/[\t-\r \x85\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000]/g, ''),
   ),
-  define('snakecase', ['text'], 'text', (_, text) => lowerWords(text).join('_')),
-  define('kebabcase', ['text'], 'text', (_, text) => lowerWords(text).join('-')),
-  define('camelcase', ['text'], 'text', (_, text) =>
+  define('snakecase', ['string'], 'string', (_, text) => lowerWords(text).join('_')),
+  define('kebabcase', ['string'], 'string', (_, text) => lowerWords(text).join('-')),
+  define('camelcase', ['string'], 'string', (_, text) =>
     splitWords(text)
       .map((word, index) => {
         if (index === 0) return word.toLowerCase();
@@ -52,17 +52,22 @@ export const stringFunctions = [
       })
       .join(''),
   ),
-  define('indent', ['int', 'text'], 'text', (context, spaces, text) => indent(context, spaces, text)),
-  define('nindent', ['int', 'text'], 'text', (context, spaces, text) => `\n${indent(context, spaces, text)}`),
-  define('quote', ['text'], 'text', (_, text) => goQuote(text)),
+  define('indent', ['int', 'string'], 'string', (context, spaces, text) => indent(context, spaces, text)),
+  define(
+    'nindent',
+    ['int', 'string'],
+    'string',
+    (context, spaces, text) => `\n${indent(context, spaces, text)}`,
+  ),
+  define('quote', ['string'], 'string', (_, text) => goQuote(text)),
   // As in confd, this adds quotes without escaping anything; use shquote for a shell.
-  define('squote', ['text'], 'text', (_, text) => `'${text}'`),
-  define('shquote', ['text'], 'text', (_, text) => {
+  define('squote', ['string'], 'string', (_, text) => `'${text}'`),
+  define('shquote', ['string'], 'string', (_, text) => {
     if (text.includes('\0')) throw new FunctionError('a shell word cannot contain a NUL');
     return `'${text.replaceAll("'", `'\\''`)}'`;
   }),
   // The separators are the first arguments, so that text can be piped into the function.
-  define('splitToMap', ['text', 'text', 'text'], 'any', (_, pairSeparator, keySeparator, text) =>
+  define('splitToMap', ['string', 'string', 'string'], 'any', (_, pairSeparator, keySeparator, text) =>
     newMap(
       text
         .trim()

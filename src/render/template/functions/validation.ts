@@ -6,7 +6,7 @@ import { globPairs, missingKeyError } from './store.js';
 
 /** Functions that read the store like `gets`, `getv`, `ls` and `lsdir`, but skip what isn't safe to print. */
 export const validationFunctions = [
-  define('validGets', ['text', 'text'], 'pairs', (context, pattern, type) => {
+  define('validGets', ['string', 'string'], 'pairs', (context, pattern, type) => {
     const check = parseValueType(type);
     const literals = pattern.split('/').map((part) => (/[*?[\\]/.test(part) ? undefined : part));
     const pairs: KeyValue[] = [];
@@ -18,7 +18,7 @@ export const validationFunctions = [
     }
     return pairs;
   }),
-  define('validGetv', ['text', 'text', 'text?'], 'text', (context, key, type, fallback) => {
+  define('validGetv', ['string', 'string', 'string?'], 'string', (context, key, type, fallback) => {
     const check = parseValueType(type);
     const value = context.keys.get(key)?.value;
     const error = value === undefined ? undefined : check(value);
@@ -31,8 +31,10 @@ export const validationFunctions = [
     if (error !== undefined) context.skipped.add(key, error);
     return fallback;
   }),
-  define('validLs', ['text'], 'texts', (context, path) => validNames(context, path, context.keys.ls(path))),
-  define('validLsdir', ['text'], 'texts', (context, path) =>
+  define('validLs', ['string'], 'strings', (context, path) =>
+    validNames(context, path, context.keys.ls(path)),
+  ),
+  define('validLsdir', ['string'], 'strings', (context, path) =>
     validNames(context, path, context.keys.lsdir(path)),
   ),
 ];

@@ -4,7 +4,7 @@ import { ConfetdError } from '../../../../src/lib/errors.js';
 import { openSource } from '../../../../src/render/backends/registry.js';
 import { isUnreachable, withRetries } from '../../../../src/render/backends/retry.js';
 import { ManualClock, ManualSource } from '../engine/rig.js';
-import { ports as networkPorts } from './ports.js';
+import { deps as networkPorts } from './deps.js';
 
 /** Returns a source whose first loads fail, and the number of loads so far. */
 function failing(times: number, error: Error) {
@@ -20,7 +20,7 @@ function failing(times: number, error: Error) {
 const unreachable = new ConfetdError('source', 'etcdv3: away', {
   cause: new ConfetdError('unavailable', 'away'),
 });
-const ports = { clock: new ManualClock(), random: { uint32: () => 0, float: () => 1 } };
+const deps = { clock: new ManualClock(), random: { uint32: () => 0, float: () => 1 } };
 const signal = new AbortController().signal;
 
 async function settled(promise: Promise<unknown>, clock: ManualClock): Promise<unknown> {
@@ -41,7 +41,7 @@ describe('a load from an unreachable store', () => {
     const clock = new ManualClock();
     const { source, count } = failing(9, unreachable);
     const timing = { loadAttempts: 4, initialRetryMs: 100, maxRetryMs: 150 };
-    const retrying = withRetries(source, timing, { ...ports, clock });
+    const retrying = withRetries(source, timing, { ...deps, clock });
     const delays: number[] = [];
     const schedule = clock.schedule.bind(clock);
     clock.schedule = (delayMs, task) => {
@@ -54,18 +54,18 @@ describe('a load from an unreachable store', () => {
 
   it('returns the first successful attempt', async () => {
     const { source, count } = failing(2, unreachable);
-    const retrying = withRetries(source, { loadAttempts: 3 }, ports);
-    expect(await settled(retrying.load([], signal), ports.clock)).toMatchObject({ origin: 'c1' });
+    const retrying = withRetries(source, { loadAttempts: 3 }, deps);
+    expect(await settled(retrying.load([], signal), deps.clock)).toMatchObject({ origin: 'c1' });
     expect(count()).toBe(3);
   });
 
   it('is not retried after a permission error, or once the signal has aborted', async () => {
     const denied = new ConfetdError('source', 'vault: permission denied');
     const { source, count } = failing(9, denied);
-    await expect(withRetries(source, { loadAttempts: 3 }, ports).load([], signal)).rejects.toBe(denied);
+    await expect(withRetries(source, { loadAttempts: 3 }, deps).load([], signal)).rejects.toBe(denied);
     expect(count()).toBe(1);
     const other = failing(9, unreachable);
-    const load = withRetries(other.source, { loadAttempts: 3 }, ports).load([], AbortSignal.abort());
+    const load = withRetries(other.source, { loadAttempts: 3 }, deps).load([], AbortSignal.abort());
     await expect(load).rejects.toBe(unreachable);
     expect(other.count()).toBe(1);
     const late = new AbortController();
@@ -76,8 +76,8 @@ describe('a load from an unreachable store', () => {
       late.abort();
       throw new ConfetdError('source', 'cut off');
     };
-    const cut = withRetries(last.source, { loadAttempts: 3 }, ports).load([], late.signal);
-    expect(await settled(cut, ports.clock)).toBe(unreachable);
+    const cut = withRetries(last.source, { loadAttempts: 3 }, deps).load([], late.signal);
+    expect(await settled(cut, deps.clock)).toBe(unreachable);
   });
 });
 

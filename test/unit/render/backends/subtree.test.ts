@@ -5,7 +5,7 @@ import {
   inKeyRanges,
   inSubtree,
   keyRanges,
-  outermost,
+  outermostSubtrees,
   spanningRange,
 } from '../../../../src/render/backends/subtree.js';
 import { anyText } from '../../../support/any-text.js';
@@ -20,8 +20,8 @@ describe('subtrees', () => {
   });
 
   it('are dropped by outermost if another one contains them', () => {
-    expect(outermost(['/a/c', '/a-b', '/a', '/a'])).toEqual(['/a', '/a-b']);
-    expect(outermost(['/x', ''])).toEqual(['']);
+    expect(outermostSubtrees(['/a/c', '/a-b', '/a', '/a'])).toEqual(['/a', '/a-b']);
+    expect(outermostSubtrees(['/x', ''])).toEqual(['']);
   });
 });
 

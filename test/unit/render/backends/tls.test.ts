@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openSource, type SourceSpec } from '../../../../src/render/backends/registry.js';
 import { openTls } from '../../../../src/render/backends/tls.js';
 import { Certificates, type Pair } from '../../server/certificates.js';
-import { ports } from './ports.js';
+import { deps } from './deps.js';
 
 let files: Certificates;
 let authority: Pair;
@@ -57,7 +57,7 @@ test.each(['etcdv3', 'consul', 'redis', 'vault'] as const)(
       redis: { ...common, type: 'redis', nodes: [node], username: '', password: '', separator: '/' },
       vault: { ...common, type: 'vault', nodes: [`https://${node}`], login: { type: 'token', token: 't' } },
     };
-    const source = await openSource(specs[type], ports);
+    const source = await openSource(specs[type], deps);
     for (const _time of [1, 2]) {
       presented = [];
       await expect(source.load(['/secret/a'], AbortSignal.timeout(10_000))).rejects.toThrow();
@@ -72,20 +72,20 @@ test.each(['etcdv3', 'consul', 'redis', 'vault'] as const)(
 test('files that can’t be used are reported with their flag and path', async () => {
   const { certFile, keyFile } = await files.issue('client', authority, 'DNS:client');
   const none = files.path('none.pem');
-  await expect(openTls({ caFile: none }, ports)).rejects.toMatchObject({
+  await expect(openTls({ caFile: none }, deps)).rejects.toMatchObject({
     code: 'usage',
     message: expect.stringContaining(`--client-ca-keys ${none} can't be read`),
   });
   const text = files.path('text.pem');
   await writeFile(text, 'hello\n');
-  await expect(openTls({ caFile: text }, ports)).rejects.toThrow(
+  await expect(openTls({ caFile: text }, deps)).rejects.toThrow(
     `--client-ca-keys ${text} contains no certificate`,
   );
-  await expect(openTls({ certFile, keyFile: authority.keyFile }, ports)).rejects.toThrow(
+  await expect(openTls({ certFile, keyFile: authority.keyFile }, deps)).rejects.toThrow(
     `--client-key ${authority.keyFile} is not the key of --client-cert ${certFile}`,
   );
   await truncate(certFile, 400);
-  await expect(openTls({ certFile, keyFile }, ports)).rejects.toThrow(
+  await expect(openTls({ certFile, keyFile }, deps)).rejects.toThrow(
     `--client-cert ${certFile} is truncated`,
   );
 });

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import {
   type LoadOptions,
-  readCopies,
+  parseSavedCopies,
   readFiles,
   reservedDirectories,
 } from '../../../../src/render/confdir/load.js';
@@ -55,7 +55,7 @@ class Daemon {
       hooks: [],
       registers: [],
       problems: [],
-      files: readCopies(copies, root, options),
+      files: parseSavedCopies(copies, root, options),
     };
     return next;
   }

@@ -136,7 +136,7 @@ export class SimulatedHost implements Host {
     all: () => Promise.resolve([...this.running.values()]),
     children: (pid) => Promise.resolve([...this.running.values()].filter(({ parent }) => parent === pid)),
     commandLine: (pid) => Promise.resolve(this.running.get(pid)?.title ?? ''),
-    otherUser: (pid) => Promise.resolve(this.running.get(pid)?.user),
+    untrustedUid: (pid) => Promise.resolve(this.running.get(pid)?.user),
     workingDirectory: (pid) => Promise.resolve(this.running.get(pid)?.directory ?? '/'),
     errorFile: (pid) => Promise.resolve(this.running.get(pid)?.errorFile),
     hasOpen: (pid, path) => Promise.resolve(this.running.get(pid)?.files.has(path) ?? false),
@@ -175,7 +175,7 @@ export class SimulatedHost implements Host {
     read: async (path) => {
       const text = this.texts.get(path);
       const changedMs = this.clock.wallMs() - (this.ages.get(path) ?? 0);
-      return text === undefined ? undefined : { text, changedMs, otherUser: this.owners.get(path) };
+      return text === undefined ? undefined : { text, changedMs, untrustedUid: this.owners.get(path) };
     },
     size: (path) => Promise.resolve(this.texts.get(path)?.length ?? 0),
     tail: (path, from) => Promise.resolve(this.texts.get(path)?.slice(from) ?? ''),

@@ -24,23 +24,23 @@ import {
 /** Compiles an operand; returns undefined for a literal. */
 export type CompileOperand = (node: OperandNode) => Evaluate | undefined;
 
-/** A compiled call. `final` is the value of the pipeline's previous command; `receiver` is set for methods. */
-export type Call = (frame: Frame, final: Value, receiver?: Time) => Value;
+/** A compiled call. `piped` is the value of the pipeline's previous command; `receiver` is set for methods. */
+export type Call = (frame: Frame, piped: Value, receiver?: Time) => Value;
 
 /**
  * Compiles a call of `fn` with Go's rules: the number of arguments is checked first, then the type of each argument.
- * Errors of the function are reported at `errorNode`. `hasFinal` is true if a pipeline supplies the last argument.
+ * Errors of the function are reported at `errorNode`. `hasPiped` is true if a pipeline supplies the last argument.
  */
 export function compileCall(
   fn: GoFunction,
   errorNode: Node,
   operands: readonly OperandNode[],
-  hasFinal: boolean,
+  hasPiped: boolean,
   compile: CompileOperand,
 ): Call {
   const { name, fixed, variadic } = fn;
   const count = operands.length;
-  const totalCount = count + (hasFinal ? 1 : 0);
+  const totalCount = count + (hasPiped ? 1 : 0);
   if (variadic === undefined ? totalCount !== fixed.length : totalCount < fixed.length) {
     const got =
       variadic === undefined ? `${fixed.length} got ${totalCount}` : `at least ${fixed.length} got ${count}`;
@@ -48,12 +48,12 @@ export function compileCall(
   }
   const typeAt = (index: number): GoType => fixed[index] ?? variadic ?? 'value';
   const args = operands.map((operand, index) => compileArgument(operand, typeAt(index), compile));
-  const finalType = typeAt(count);
-  return (frame, final, receiver) => {
+  const pipedType = typeAt(count);
+  return (frame, piped, receiver) => {
     const { run } = frame;
     const values: Value[] = receiver === undefined ? [] : [receiver];
     for (const arg of args) values.push(arg(frame));
-    if (hasFinal) values.push(checkArgument(run, final, finalType));
+    if (hasPiped) values.push(checkArgument(run, piped, pipedType));
     run.beforeCall(values);
     try {
       const result = fn.run(run, values);
@@ -66,7 +66,7 @@ export function compileCall(
 }
 
 function throwCallError(run: GoRun, errorNode: Node, name: string, error: unknown): never {
-  // Errors that already have a position, request a lookup or come from a stack overflow are handled at the end of the
+  // Errors that already have a position, missing DNS or file lookups, and stack overflows are handled at the end of the
   // render.
   if (error instanceof ExecError || error instanceof MissingLookups || error instanceof ConfetdError)
     throw error;
@@ -81,21 +81,21 @@ export function compileShortCircuit(
   isDecisive: (value: Value) => boolean,
   name: string,
   operands: readonly OperandNode[],
-  hasFinal: boolean,
+  hasPiped: boolean,
   compile: CompileOperand,
 ): Call {
-  if (operands.length === 0 && !hasFinal) {
+  if (operands.length === 0 && !hasPiped) {
     return (frame) => frame.run.fail(`wrong number of args for ${name}: want at least 1 got 0`);
   }
   const args = operands.map((operand) => compileArgument(operand, 'value', compile));
-  return (frame, final) => {
+  return (frame, piped) => {
     frame.run.tick();
     let value: Value;
     for (const arg of args) {
       value = arg(frame);
       if (isDecisive(value)) return value;
     }
-    return hasFinal ? final : value;
+    return hasPiped ? piped : value;
   };
 }
 

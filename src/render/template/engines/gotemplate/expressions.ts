@@ -6,8 +6,11 @@ import { goFunctions } from './functions.js';
 import { type CommandNode, formatNode, type Node, type OperandNode, type PipeNode } from './parse/nodes.js';
 import type { Scope } from './scope.js';
 
-/** A compiled chain of fields, such as `.A.B`. Only the last field may be called with arguments. */
-type Chain = (frame: Frame, receiver: Value, boxed: boolean, final: Value) => Value;
+/**
+ * A compiled chain of fields, such as `.A.B`. Only the last field may be called with arguments. `boxed` says whether Go
+ * would hold the receiver in an `interface {}`; `piped` is the result of the pipeline's previous command.
+ */
+type Chain = (frame: Frame, receiver: Value, boxed: boolean, piped: Value) => Value;
 
 /**
  * Compiles the expressions of one template to closures. They set `run.node` to the node at which Go would report an
@@ -61,49 +64,49 @@ export class ExpressionCompiler {
     };
   }
 
-  #command(node: CommandNode, hasFinal: boolean): Command {
+  #command(node: CommandNode, hasPiped: boolean): Command {
     const [first, ...args] = node.operands;
     switch (first.type) {
       case 'field': {
-        const chain = this.#chain(first.fields, first, args, hasFinal);
-        return (frame, final) => {
+        const chain = this.#chain(first.fields, first, args, hasPiped);
+        return (frame, piped) => {
           frame.run.node = first;
-          return chain(frame, frame.dot, frame.dotBoxed, final);
+          return chain(frame, frame.dot, frame.dotBoxed, piped);
         };
       }
       case 'chain': {
-        const chain = this.#chain(first.fields, first, args, hasFinal);
+        const chain = this.#chain(first.fields, first, args, hasPiped);
         const operand = this.#operand(first.node) as Evaluate;
-        return (frame, final) => {
+        return (frame, piped) => {
           frame.run.node = first.node;
-          return chain(frame, unbox(operand(frame)), false, final);
+          return chain(frame, unbox(operand(frame)), false, piped);
         };
       }
       case 'identifier': {
-        const call = this.#call(first.name, node, args, hasFinal);
-        return (frame, final) => {
+        const call = this.#call(first.name, node, args, hasPiped);
+        return (frame, piped) => {
           frame.run.node = first;
-          return call(frame, final);
+          return call(frame, piped);
         };
       }
       case 'variable': {
         const read = this.#variable(first.name);
-        if (first.fields.length === 0) return this.#withoutArguments(first, args, hasFinal, read);
-        return this.#variableChain(first, read, args, hasFinal);
+        if (first.fields.length === 0) return this.#withoutArguments(first, args, hasPiped, read);
+        return this.#variableChain(first, read, args, hasPiped);
       }
       case 'pipe':
-        return this.#withoutArguments(first, args, hasFinal, this.pipeline(first));
+        return this.#withoutArguments(first, args, hasPiped, this.pipeline(first));
       case 'dot':
-        return this.#withoutArguments(first, args, hasFinal, (frame) => frame.dot);
+        return this.#withoutArguments(first, args, hasPiped, (frame) => frame.dot);
       case 'nil':
-        return this.#withoutArguments(first, args, hasFinal, (frame) =>
+        return this.#withoutArguments(first, args, hasPiped, (frame) =>
           frame.run.fail('nil is not a command'),
         );
       case 'bool':
       case 'number':
       case 'string': {
         const constant = untypedConstant(first);
-        return this.#withoutArguments(first, args, hasFinal, (frame) =>
+        return this.#withoutArguments(first, args, hasPiped, (frame) =>
           'error' in constant ? frame.run.fail(constant.error) : constant.value,
         );
       }
@@ -114,12 +117,12 @@ export class ExpressionCompiler {
   #withoutArguments(
     node: OperandNode,
     args: readonly OperandNode[],
-    hasFinal: boolean,
+    hasPiped: boolean,
     evaluate: Evaluate,
   ): Command {
     // As in Go, an error in a parenthesized pipeline is reported at the last node evaluated, not at the parentheses.
     const isPipe = node.type === 'pipe';
-    if (args.length > 0 || hasFinal) {
+    if (args.length > 0 || hasPiped) {
       return (frame) => {
         if (!isPipe) frame.run.node = node;
         if (node.type === 'variable') evaluate(frame);
@@ -147,14 +150,14 @@ export class ExpressionCompiler {
     return (frame) => command(frame, undefined);
   };
 
-  #call(name: string, errorNode: Node, args: readonly OperandNode[], hasFinal: boolean): Call {
+  #call(name: string, errorNode: Node, args: readonly OperandNode[], hasPiped: boolean): Call {
     if (name === 'and') {
-      return compileShortCircuit((value) => !isTruthy(value), name, args, hasFinal, this.#operand);
+      return compileShortCircuit((value) => !isTruthy(value), name, args, hasPiped, this.#operand);
     }
-    if (name === 'or') return compileShortCircuit(isTruthy, name, args, hasFinal, this.#operand);
+    if (name === 'or') return compileShortCircuit(isTruthy, name, args, hasPiped, this.#operand);
     const fn = goFunctions.get(name);
     if (fn === undefined) return (frame) => frame.run.fail(`"${name}" is not a defined function`);
-    return compileCall(fn, errorNode, args, hasFinal, this.#operand);
+    return compileCall(fn, errorNode, args, hasPiped, this.#operand);
   }
 
   #variable(name: string): Evaluate {
@@ -174,24 +177,24 @@ export class ExpressionCompiler {
     node: OperandNode & { readonly type: 'variable' },
     read: Evaluate,
     args: readonly OperandNode[],
-    hasFinal: boolean,
+    hasPiped: boolean,
   ): Command {
-    const chain = this.#chain(node.fields, node, args, hasFinal);
+    const chain = this.#chain(node.fields, node, args, hasPiped);
     const slot = this.#scope.findSlot(node.name) ?? 0;
-    return (frame, final) => {
+    return (frame, piped) => {
       frame.run.node = node;
-      return chain(frame, read(frame), frame.boxed[slot] === true, final);
+      return chain(frame, read(frame), frame.boxed[slot] === true, piped);
     };
   }
 
-  #chain(fields: readonly string[], node: Node, args: readonly OperandNode[], hasFinal: boolean): Chain {
+  #chain(fields: readonly string[], node: Node, args: readonly OperandNode[], hasPiped: boolean): Chain {
     const leading = fields.slice(0, -1);
     const last = fields.at(-1) ?? '';
-    const end = this.#lastField(last, node, args, hasFinal);
+    const end = this.#lastField(last, node, args, hasPiped);
     if (leading.length === 0) return end;
     // A time within the chain also has methods, which take no arguments.
     const steps = leading.map((name) => this.#lastField(name, node, [], false));
-    return (frame, receiver, boxed, final) => {
+    return (frame, receiver, boxed, piped) => {
       let value = receiver;
       let isBoxed = boxed;
       for (const step of steps) {
@@ -200,19 +203,19 @@ export class ExpressionCompiler {
         isBoxed = isMap(value);
         value = next;
       }
-      return end(frame, value, isBoxed, final);
+      return end(frame, value, isBoxed, piped);
     };
   }
 
-  #lastField(name: string, node: Node, args: readonly OperandNode[], hasFinal: boolean): Chain {
-    const hasArguments = args.length > 0 || hasFinal;
+  #lastField(name: string, node: Node, args: readonly OperandNode[], hasPiped: boolean): Chain {
+    const hasArguments = args.length > 0 || hasPiped;
     const method = timeMethods.get(name);
-    const call = method === undefined ? undefined : compileCall(method, node, args, hasFinal, this.#operand);
+    const call = method === undefined ? undefined : compileCall(method, node, args, hasPiped, this.#operand);
     if (!hasArguments && call === undefined) {
       return (frame, receiver, boxed) => evaluateField(frame.run, receiver, name, boxed);
     }
-    return (frame, receiver, boxed, final) => {
-      if (call !== undefined && receiver instanceof Time) return call(frame, final, receiver);
+    return (frame, receiver, boxed, piped) => {
+      if (call !== undefined && receiver instanceof Time) return call(frame, piped, receiver);
       const message = hasArguments ? argumentsError(receiver, name) : undefined;
       return message === undefined
         ? evaluateField(frame.run, receiver, name, boxed)

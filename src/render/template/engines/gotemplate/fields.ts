@@ -1,11 +1,12 @@
 import { structFields } from '../../fmt/format.js';
 import { formatTimeLayout } from '../../fmt/time.js';
-import { isMap, KeyValue, ServiceRecord, type Time, type Value } from '../../values.js';
+import { isMap, KeyValue, SrvRecord, type Time, type Value } from '../../values.js';
 import type { GoRun } from './run.js';
 import { formatValueType, type GoFunction, goFunction } from './signature.js';
 
 /**
  * Evaluates `.Name`: a struct's field, a map's entry (undefined if missing), or a method of a time without arguments.
+ * `boxed` says whether Go would hold the receiver in an `interface {}`, which changes only the error message.
  */
 export function evaluateField(run: GoRun, receiver: Value, name: string, boxed: boolean): Value {
   if (receiver === undefined) return undefined;
@@ -13,7 +14,7 @@ export function evaluateField(run: GoRun, receiver: Value, name: string, boxed: 
   if (receiver instanceof KeyValue) {
     if (name === 'Key') return receiver.key;
     if (name === 'Value') return receiver.value;
-  } else if (receiver instanceof ServiceRecord) {
+  } else if (receiver instanceof SrvRecord) {
     const field = structFields(receiver).find(([fieldName]) => fieldName === name);
     if (field !== undefined) return field[1];
   } else if (isMap(receiver)) {
@@ -24,7 +25,7 @@ export function evaluateField(run: GoRun, receiver: Value, name: string, boxed: 
 
 /** Returns Go's error for passing arguments to a field; undefined if the receiver has no such field. */
 export function argumentsError(receiver: Value, name: string): string | undefined {
-  if (receiver instanceof KeyValue || receiver instanceof ServiceRecord) {
+  if (receiver instanceof KeyValue || receiver instanceof SrvRecord) {
     if (receiver instanceof KeyValue && name !== 'Key' && name !== 'Value') return undefined;
     return `${name} has arguments but cannot be invoked as function`;
   }

@@ -4,7 +4,7 @@ import type { GoRun } from './run.js';
 /** Marks a variable that hasn't been declared yet. */
 export const UNSET = Symbol('not declared');
 
-/** The state of one template call: its dot and its variables. */
+/** The state of one template call: its dot (the value of `.`) and its variables. */
 export class Frame {
   readonly run: GoRun;
   dot: Value;
@@ -35,5 +35,5 @@ export const CONTINUE = 2;
 export type Step = (frame: Frame) => ControlFlow;
 /** A compiled expression. `undefined` means no value; `null` is Go's nil in an `interface {}`. */
 export type Evaluate = (frame: Frame) => Value;
-/** A compiled command of a pipeline; `final` is the value of the previous command. */
-export type Command = (frame: Frame, final: Value) => Value;
+/** A compiled command of a pipeline; `piped` is the value of the previous command. */
+export type Command = (frame: Frame, piped: Value) => Value;

@@ -8,7 +8,7 @@ import { textBuiltins } from './builtins/text.js';
 import type { GoFunction, GoType } from './signature.js';
 
 const GO_PARAM_TYPES: Readonly<Record<ParamType, GoType>> = {
-  text: 'string',
+  string: 'string',
   int: 'int',
   bool: 'bool',
   list: 'list',
@@ -28,7 +28,7 @@ const GO_SIGNATURES: Readonly<Record<string, readonly GoType[]>> = {
 
 /** Go types of the lists that functions return. */
 const GO_LIST_TYPES: Partial<Record<ResultType, string>> = {
-  texts: '[]string',
+  strings: '[]string',
   numbers: '[]int',
   pairs: '[]memkv.KVPair',
 };

@@ -3,7 +3,7 @@ import { messageOf, systemCode } from '../../../../lib/index.js';
 import { FunctionError } from '../../function.js';
 import type { TemplateDisk } from '../../types.js';
 import { allNodes } from './parse/nodes.js';
-import { ParseError, type Source } from './parse/token-stream.js';
+import { ParseError, type TemplateSource } from './parse/token-stream.js';
 import { Program } from './program.js';
 
 /** Limits for a directory whose files may be included by a computed name. */
@@ -123,7 +123,7 @@ export function cleanIncludePath(name: string): string | undefined {
 export interface IncludeCall {
   /** Undefined if the name is computed at render time. */
   readonly name: string | undefined;
-  readonly source: Source;
+  readonly source: TemplateSource;
   readonly offset: number;
 }
 

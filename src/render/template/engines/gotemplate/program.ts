@@ -2,7 +2,7 @@ import { goQuote } from '../../../../lib/text/index.js';
 import type { Value } from '../../values.js';
 import { Frame } from './frame.js';
 import { parseGoTemplate, type Trees } from './parse/parser.js';
-import type { Source } from './parse/token-stream.js';
+import type { TemplateSource } from './parse/token-stream.js';
 import type { ActiveTemplate, GoRun } from './run.js';
 import { type CallTemplate, type CompiledBody, compileBody } from './statements.js';
 
@@ -11,7 +11,7 @@ const MAX_DEPTH = 500;
 
 /** The compiled templates of one file. */
 export class Program {
-  readonly source: Source;
+  readonly source: TemplateSource;
   readonly trees: Trees;
   readonly #templates = new Map<
     string,
@@ -19,7 +19,7 @@ export class Program {
   >();
 
   /** @throws {ParseError} If the file doesn't parse. */
-  constructor(source: Source) {
+  constructor(source: TemplateSource) {
     this.source = source;
     this.trees = parseGoTemplate(source);
     const call: CallTemplate = (run, name, dot) => this.call(run, name, dot);
@@ -32,7 +32,7 @@ export class Program {
     return this.#templates.has(name);
   }
 
-  /** Runs one of the templates; its output is added to the run. */
+  /** Runs one of the templates; its output is appended to the output of `run`. */
   call(run: GoRun, name: string, dot: () => Value): void {
     const template = this.#templates.get(name);
     if (template === undefined) throw run.error(`template ${goQuote(name)} not defined`);

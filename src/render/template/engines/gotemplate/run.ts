@@ -4,7 +4,7 @@ import { RenderRun } from '../../render-run.js';
 import type { RenderContext } from '../../types.js';
 import type { Value } from '../../values.js';
 import { formatNode, type Node } from './parse/nodes.js';
-import { lineAt, type Source } from './parse/token-stream.js';
+import { lineAt, type TemplateSource } from './parse/token-stream.js';
 
 /** Maximum length of a node, or of the message, in an error. */
 const MAX_SHOWN_LENGTH = 8192;
@@ -24,10 +24,12 @@ export class ExecError extends Error {
 /** The template that is being executed: its name and its file. */
 export interface ActiveTemplate {
   readonly name: string;
-  readonly source: Source;
+  readonly source: TemplateSource;
 }
 
-/** Renders another template of the same file (`executeTemplate`) or another file (`include`), and returns its output. */
+/**
+ * Renders another template of the same file (`executeTemplate`) or another file (`include`), and returns its output.
+ */
 type IncludeTemplate = (run: GoRun, name: string, data: Value) => string;
 
 /** The state of one render of a Go template, including the output so far. */

@@ -1,4 +1,7 @@
-/** Constructors for the nodes of Handlebars' syntax tree that the strict pass inserts. */
+/**
+ * Constructors for the nodes of Handlebars' syntax tree that `makeStrict` inserts to route every access through a
+ * checked helper.
+ */
 
 const UNSTRIPPED = { open: false, close: false };
 
@@ -11,37 +14,37 @@ export function dataPath(name: string): hbs.AST.PathExpression {
   return { ...withoutLocation('PathExpression'), data: true, depth: 0, parts: [name], original: `@${name}` };
 }
 
-export function number(value: number): hbs.AST.NumberLiteral {
+export function numberLiteral(value: number): hbs.AST.NumberLiteral {
   return { ...withoutLocation('NumberLiteral'), value, original: value };
 }
 
-export function text(value: string): hbs.AST.StringLiteral {
+export function stringLiteral(value: string): hbs.AST.StringLiteral {
   return { ...withoutLocation('StringLiteral'), value, original: value };
 }
 
-/** `(helper site args…)`. */
+/** `(helper locationId args…)`. */
 export function call(
   helper: string,
-  site: number,
+  locationId: number,
   args: readonly hbs.AST.Expression[],
 ): hbs.AST.SubExpression {
   return {
     ...withoutLocation('SubExpression'),
     path: path(helper),
-    params: [number(site), ...args],
+    params: [numberLiteral(locationId), ...args],
     ...noHash(),
   };
 }
 
-/** `{{helper site args…}}`, which replaces another mustache and keeps its whitespace control. */
+/** `{{helper locationId args…}}`, which replaces another mustache and keeps its whitespace control. */
 export function mustache(
   original: hbs.AST.MustacheStatement,
   helper: string,
-  site: number,
+  locationId: number,
   arg: hbs.AST.Expression,
 ): hbs.AST.MustacheStatement {
   return {
-    ...call(helper, site, [arg]),
+    ...call(helper, locationId, [arg]),
     type: 'MustacheStatement',
     escaped: false,
     strip: original.strip ?? UNSTRIPPED,
@@ -50,7 +53,8 @@ export function mustache(
 
 /**
  * Creates a node without a location. Handlebars would otherwise pass the location to every helper call, which costs
- * more than the call itself. Errors get their position from the call's site instead (sites.ts).
+ * more than the call itself. Errors get their position from the call's `locationId`, an index into the `LocationTable`,
+ * instead.
  */
 function withoutLocation<T extends string>(type: T): { type: T; loc: hbs.AST.SourceLocation } {
   return { type } as { type: T; loc: hbs.AST.SourceLocation };

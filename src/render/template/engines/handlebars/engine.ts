@@ -2,12 +2,12 @@ import { isUtf8 } from 'node:buffer';
 import { invalidUtf8Position } from '../../../../lib/text/index.js';
 import type { Template, TemplateDisk, TemplateEngine } from '../../types.js';
 import { MAX_FILES, readTemplateFile } from '../files.js';
+import { LocationTable, type PartialReference, type SourceLocation, templateError } from './locations.js';
 import { parseHandlebars } from './parse.js';
-import { type PartialReference, type Site, Sites, templateError } from './sites.js';
 import { makeStrict } from './strict.js';
 import { handlebarsTemplate } from './template.js';
 
-/** The engine for `.hbs` files: a strict form of Handlebars (strict.ts). */
+/** The engine for `.hbs` files: Handlebars, but unknown names and mismatched types are errors (strict.ts). */
 export class HandlebarsEngine implements TemplateEngine {
   readonly extension = '.hbs';
   readonly #disk: TemplateDisk;
@@ -17,31 +17,41 @@ export class HandlebarsEngine implements TemplateEngine {
   }
 
   async compile(path: string, directory: string, role?: 'partial'): Promise<Template> {
-    const sites = new Sites();
+    const locations = new LocationTable();
     const rootType = role === 'partial' ? 'unknown' : 'root';
-    const main = makeStrict(parseHandlebars(await this.#read(path, undefined), path), path, sites, rootType);
+    const main = makeStrict(
+      parseHandlebars(await this.#read(path, undefined), path),
+      path,
+      locations,
+      rootType,
+    );
     const files = [path];
     const partials = new Map<string, hbs.AST.Program>();
     const queue: PartialReference[] = [...main.references];
     for (let reference = queue.shift(); reference !== undefined; reference = queue.shift()) {
-      const { name, site } = reference;
+      const { name, location } = reference;
       if (partials.has(name)) continue;
       if (partials.size >= MAX_FILES)
-        throw templateError(site, `the template includes more than ${MAX_FILES} files`);
+        throw templateError(location, `the template includes more than ${MAX_FILES} files`);
       const file = `${directory}/${name}.hbs`;
-      const partial = makeStrict(parseHandlebars(await this.#read(file, site), file), file, sites, 'unknown');
+      const partial = makeStrict(
+        parseHandlebars(await this.#read(file, location), file),
+        file,
+        locations,
+        'unknown',
+      );
       partials.set(name, partial.program);
       files.push(file);
       queue.push(...partial.references);
     }
-    return handlebarsTemplate(files, main.program, partials, sites);
+    return handlebarsTemplate(files, main.program, partials, locations);
   }
 
   /** `includedAt` is the position that includes this file; undefined for the main file. */
-  async #read(path: string, includedAt: Site | undefined): Promise<string> {
-    const site = includedAt ?? { file: path, line: 1, column: 1, text: '' };
+  async #read(path: string, includedAt: SourceLocation | undefined): Promise<string> {
+    const location = includedAt ?? { file: path, line: 1, column: 1, text: '' };
     const bytes = await readTemplateFile(this.#disk, path, (reason, cause) =>
-      templateError(site, `${path} ${reason}`, cause),
+      templateError(location, `${path} ${reason}`, cause),
     );
     if (isUtf8(bytes)) return bytes.toString('utf8');
     const invalidByte = { file: path, ...invalidUtf8Position(bytes), text: '' };

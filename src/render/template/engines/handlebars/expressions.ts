@@ -1,12 +1,17 @@
 import { didYouMean } from '../../../../lib/text/index.js';
 import type { ParamType, ResultType, TemplateFunction } from '../../function.js';
 import { functions } from '../../functions/registry.js';
-import { call, dataPath, path, text } from './ast.js';
+import { call, dataPath, path, stringLiteral } from './ast.js';
+import {
+  type LocationTable,
+  type PartialReference,
+  type SourceLocation,
+  templateError,
+} from './locations.js';
 import { validatePartialName } from './partial-name.js';
 import type { Binding, LoopVariable, Scope, StaticType } from './scope.js';
-import { type PartialReference, type Site, type Sites, templateError } from './sites.js';
 
-/** An expression after the strict pass. */
+/** An expression that has been type-checked and rewritten to call the checked helpers of helpers.ts. */
 export interface CompiledExpression {
   readonly node: hbs.AST.Expression;
   readonly type: StaticType;
@@ -24,13 +29,13 @@ interface CallNode {
 /** Compiles the expressions of one file: resolves names and checks calls. */
 export class ExpressionCompiler {
   readonly #file: string;
-  readonly #sites: Sites;
+  readonly #locations: LocationTable;
   readonly #references: PartialReference[];
   #depth = 0;
 
-  constructor(file: string, sites: Sites, references: PartialReference[]) {
+  constructor(file: string, locations: LocationTable, references: PartialReference[]) {
     this.#file = file;
-    this.#sites = sites;
+    this.#locations = locations;
     this.#references = references;
   }
 
@@ -38,7 +43,7 @@ export class ExpressionCompiler {
   expression(node: hbs.AST.Expression, scope: Scope, acceptsAbsent: boolean): CompiledExpression {
     switch (node.type) {
       case 'StringLiteral':
-        return { node, type: 'text', text: JSON.stringify((node as hbs.AST.StringLiteral).value) };
+        return { node, type: 'string', text: JSON.stringify((node as hbs.AST.StringLiteral).value) };
       case 'NumberLiteral': {
         const { value } = node as hbs.AST.NumberLiteral;
         if (Number.isInteger(value) && !Number.isSafeInteger(value)) {
@@ -82,13 +87,13 @@ export class ExpressionCompiler {
     return { node: bindingPath(scope.self), type: scope.self.type, text: 'this' };
   }
 
-  /** Registers a node's position for run-time errors, and returns the site's number. */
-  addSite(node: hbs.AST.Node, sourceText: string): number {
-    return this.#sites.add(this.position(node, sourceText));
+  /** Registers a node's position for run-time errors, and returns its ID in the location table. */
+  addLocation(node: hbs.AST.Node, sourceText: string): number {
+    return this.#locations.add(this.position(node, sourceText));
   }
 
-  position(node: hbs.AST.Node, sourceText: string): Site {
-    // Nodes that the strict pass inserts have no location, but errors never refer to them.
+  position(node: hbs.AST.Node, sourceText: string): SourceLocation {
+    // Generated nodes have no location, but errors never refer to them.
     const { line, column } = node.loc?.start ?? { line: 1, column: 0 };
     return { file: this.#file, line, column: column + 1, text: sourceText };
   }
@@ -138,11 +143,11 @@ export class ExpressionCompiler {
       );
     }
     const callText = count === 0 ? name : `(${name} ${args.map((arg) => arg.text).join(' ')})`;
-    const site = this.addSite(node.path, callText);
+    const locationId = this.addLocation(node.path, callText);
     return {
       node: call(
         `#call:${name}`,
-        site,
+        locationId,
         args.map((arg) => arg.node),
       ),
       type: toStaticType(fn.resultType),
@@ -160,7 +165,7 @@ export class ExpressionCompiler {
     }
     const name = validatePartialName((first as hbs.AST.StringLiteral).value);
     if (typeof name === 'object') throw this.#error(first, name.error);
-    this.#references.push({ name, site: this.position(first, name) });
+    this.#references.push({ name, location: this.position(first, name) });
   }
 
   #path(name: hbs.AST.PathExpression, scope: Scope): CompiledExpression {
@@ -170,7 +175,10 @@ export class ExpressionCompiler {
     if (param !== undefined) return this.#fields(name, bindingPath(param), param.type, rest);
     const outer = scope.up(name.depth);
     if (outer === undefined)
-      throw this.#error(name, `${name.original} leaves the template: there are ${scope.depth} blocks around`);
+      throw this.#error(
+        name,
+        `${name.original} leaves the template: there are ${scope.depth} enclosing blocks`,
+      );
     const { self } = outer;
     if (self.type === 'root') throw this.#unknownNameError(name, scope);
     return this.#fields(name, bindingPath(self), self.type, name.parts);
@@ -250,7 +258,7 @@ export class ExpressionCompiler {
           node === base && base.parts.length === 1
             ? path(...base.parts, field)
             : this.#field(name, node, field);
-        currentType = 'text';
+        currentType = 'string';
       } else if (currentType === 'unknown') {
         node = this.#field(name, node, field);
       } else {
@@ -266,11 +274,11 @@ export class ExpressionCompiler {
   #fieldHint(type: StaticType, name: hbs.AST.PathExpression, field: string): string {
     if (field === 'length' || field === 'size') return ': write (len …)';
     if (functions.has(name.original)) return '';
-    return type === 'text' && functions.has(field) ? `: write (${field} …)` : '';
+    return type === 'string' && functions.has(field) ? `: write (${field} …)` : '';
   }
 
   #field(name: hbs.AST.PathExpression, receiver: hbs.AST.Expression, field: string): hbs.AST.Expression {
-    return call('#field', this.addSite(name, name.original), [receiver, text(field)]);
+    return call('#field', this.addLocation(name, name.original), [receiver, stringLiteral(field)]);
   }
 
   #unknownFunctionError(name: hbs.AST.PathExpression, isBare: boolean): Error {
@@ -307,12 +315,12 @@ const MAX_DEPTH = 100;
 const LOOP_VARIABLES: readonly LoopVariable[] = ['index', 'key', 'first', 'last'];
 const DATA_VARIABLES = new Map<string, StaticType>([
   ['revision', 'number'],
-  ['src', 'text'],
-  ['dest', 'text'],
-  ['item', 'text'],
-  ['name', 'text'],
-  ['nl', 'text'],
-  ['tab', 'text'],
+  ['src', 'string'],
+  ['dest', 'string'],
+  ['item', 'string'],
+  ['name', 'string'],
+  ['nl', 'string'],
+  ['tab', 'string'],
 ]);
 
 function isLoopVariable(name: string): name is LoopVariable {
@@ -342,14 +350,14 @@ function toStaticType(resultType: ResultType): StaticType {
 function isAssignable(param: ParamType, type: StaticType): boolean {
   if (type === 'unknown' || param === 'any') return type !== 'root';
   switch (param) {
-    case 'text':
-      return type === 'text';
+    case 'string':
+      return type === 'string';
     case 'int':
-      return type === 'number' || type === 'text';
+      return type === 'number' || type === 'string';
     case 'bool':
       return type === 'boolean';
     case 'list':
-      return type === 'pairs' || type === 'texts' || type === 'numbers';
+      return type === 'pairs' || type === 'strings' || type === 'numbers';
     case 'map':
       return false;
   }
@@ -360,7 +368,7 @@ function abbreviate(sourceText: string): string {
 }
 
 const PARAM_DESCRIPTIONS: Record<ParamType, string> = {
-  text: 'text',
+  string: 'text',
   int: 'a whole number',
   bool: 'true or false',
   list: 'a list',
@@ -371,8 +379,8 @@ const PARAM_DESCRIPTIONS: Record<ParamType, string> = {
 export const TYPE_DESCRIPTIONS: Record<StaticType, string> = {
   pair: 'a pair',
   pairs: 'a list',
-  text: 'text',
-  texts: 'a list',
+  string: 'text',
+  strings: 'a list',
   number: 'a number',
   numbers: 'a list',
   boolean: 'true or false',

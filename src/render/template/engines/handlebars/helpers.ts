@@ -11,21 +11,22 @@ import {
   isMap,
   KeyValue,
   newMap,
-  ServiceRecord,
+  SrvRecord,
   Time,
   type Value,
 } from '../../values.js';
+import { type LocationTable, withPosition } from './locations.js';
 import type { HandlebarsRun } from './run.js';
-import { type Sites, withPosition } from './sites.js';
 
 /**
- * A helper, which the compiled template calls with the number of the site, the arguments, and finally Handlebars'
- * options.
+ * A helper, which the compiled template calls with the ID of the call's source location, the arguments, and finally
+ * Handlebars' options.
  */
-export type Helper = (this: unknown, site: number, ...rest: readonly never[]) => unknown;
+export type Helper = (this: unknown, locationId: number, ...rest: readonly never[]) => unknown;
 
 /**
- * All helpers that the strict pass calls. Templates can't call them, because no name in a template can begin with `#`.
+ * All helpers that a template calls once `makeStrict` has rewritten it. Its author can't call them directly, because no
+ * name in a template can begin with `#`.
  */
 export const helperNames: readonly string[] = [
   '#print',
@@ -43,7 +44,10 @@ export const helperNames: readonly string[] = [
  * Creates the helpers that all renders of one template share. The object has no prototype, so that only these names are
  * found.
  */
-export function createHelpers(currentRun: () => HandlebarsRun, sites: Sites): Record<string, Helper> {
+export function createHelpers(
+  currentRun: () => HandlebarsRun,
+  locations: LocationTable,
+): Record<string, Helper> {
   const helpers: Record<string, Helper> = Object.create(null);
   const block = (
     name: string,
@@ -51,14 +55,14 @@ export function createHelpers(currentRun: () => HandlebarsRun, sites: Sites): Re
   ): void => {
     helpers[`#${name}`] = function (
       this: unknown,
-      site: number,
+      locationId: number,
       value: Value,
       options: BlockOptions,
     ): string {
       try {
         return body(this, value, options);
       } catch (error) {
-        throw withPosition(error, sites.at(site), name);
+        throw withPosition(error, locations.at(locationId), name);
       }
     };
   };
@@ -71,42 +75,47 @@ export function createHelpers(currentRun: () => HandlebarsRun, sites: Sites): Re
 
   const printer =
     (print: (value: Value, sourceText: SourceText) => string) =>
-    (site: number, value: Value): string => {
+    (locationId: number, value: Value): string => {
       try {
         const run = currentRun();
-        const text = print(value, () => sites.at(site).text);
+        const text = print(value, () => locations.at(locationId).text);
         run.tick();
         run.countOutput(text.length);
         return text;
       } catch (error) {
-        throw withPosition(error, sites.at(site), '');
+        throw withPosition(error, locations.at(locationId), '');
       }
     };
   helpers['#print'] = printer(printLine);
   helpers['#raw'] = printer(printText);
-  helpers['#field'] = (site: number, receiver: Value, name: string): Value => {
+  helpers['#field'] = (locationId: number, receiver: Value, name: string): Value => {
     try {
       return getField(receiver, name);
     } catch (error) {
-      throw withPosition(error, sites.at(site), sites.at(site).text);
+      throw withPosition(error, locations.at(locationId), locations.at(locationId).text);
     }
   };
-  helpers['#enter'] = (site: number, ...rest: readonly Value[]): Value => {
+  helpers['#enter'] = (locationId: number, ...rest: readonly Value[]): Value => {
     try {
       // The last argument is Handlebars' options.
       const data = partialContext(rest[0], rest.slice(1, -1));
       currentRun().enterPartial();
       return data;
     } catch (error) {
-      throw withPosition(error, sites.at(site), sites.at(site).text);
+      throw withPosition(error, locations.at(locationId), locations.at(locationId).text);
     }
   };
-  for (const fn of functions.values()) helpers[`#call:${fn.name}`] = functionHelper(fn, currentRun, sites);
+  for (const fn of functions.values())
+    helpers[`#call:${fn.name}`] = functionHelper(fn, currentRun, locations);
   return helpers;
 }
 
-function functionHelper(fn: TemplateFunction, currentRun: () => HandlebarsRun, sites: Sites): Helper {
-  return (site: number, ...args: Value[]): Value => {
+function functionHelper(
+  fn: TemplateFunction,
+  currentRun: () => HandlebarsRun,
+  locations: LocationTable,
+): Helper {
+  return (locationId: number, ...args: Value[]): Value => {
     try {
       const run = currentRun();
       args.pop();
@@ -116,7 +125,7 @@ function functionHelper(fn: TemplateFunction, currentRun: () => HandlebarsRun, s
       run.afterCall(result);
       return result;
     } catch (error) {
-      throw withPosition(error, sites.at(site), fn.name);
+      throw withPosition(error, locations.at(locationId), fn.name);
     }
   };
 }
@@ -131,7 +140,7 @@ function getField(receiver: Value, name: string): Value {
   if (receiver instanceof KeyValue && name !== 'key' && name !== 'value') {
     throw new FunctionError(`a pair has .key and .value, and no .${name}`);
   }
-  if (isMap(receiver) || receiver instanceof KeyValue || receiver instanceof ServiceRecord) {
+  if (isMap(receiver) || receiver instanceof KeyValue || receiver instanceof SrvRecord) {
     return Object.hasOwn(receiver, name) ? (receiver as { readonly [name: string]: Value })[name] : undefined;
   }
   throw new FunctionError(`${describeValue(receiver)} has no field ${name}`);
@@ -165,7 +174,7 @@ function convertArgument(fn: TemplateFunction, index: number, value: Value): Val
   switch (fn.param(index)) {
     case 'any':
       return value;
-    case 'text':
+    case 'string':
       return typeof value === 'string' ? value : throwTypeError(index, 'text', value);
     case 'int':
       return toInteger(value) ?? throwTypeError(index, 'a whole decimal number', value);

@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import { type ConfetdError, messageOf } from '../../../../lib/index.js';
 import { positionAt } from '../../../../lib/text/index.js';
-import { templateError } from './sites.js';
+import { templateError } from './locations.js';
 
 /**
  * Parses a template. Whitespace control is left for compilation.
@@ -123,7 +123,7 @@ function findExcessiveNesting(source: string): number | undefined {
   return undefined;
 }
 
-/** Far above the limit of the strict pass, because this scan can misinterpret the source. */
+/** Far above the nesting limit that `makeStrict` enforces, because this scan can misinterpret the source. */
 const MAX_DEPTH = 400;
 
 /**

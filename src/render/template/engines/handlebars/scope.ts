@@ -1,6 +1,6 @@
 import type { ResultType } from '../../function.js';
 
-/** Static type of a value. `root` is the empty data with which a template begins. */
+/** The type of a value as known at compile time. `root` is the empty data with which a template begins. */
 export type StaticType = Exclude<ResultType, 'list' | 'operand' | 'any'> | 'root' | 'unknown';
 
 /** A value that can be accessed by name: a block parameter of the compiled template, or its context. */

@@ -1,11 +1,11 @@
 import { didYouMean } from '../../../../lib/text/index.js';
 import type { ResultType, TemplateFunction } from '../../function.js';
 import { functions } from '../../functions/registry.js';
-import { call, mustache, number, path, text } from './ast.js';
+import { call, mustache, numberLiteral, path, stringLiteral } from './ast.js';
 import { type CompiledExpression, ExpressionCompiler, isScoped, TYPE_DESCRIPTIONS } from './expressions.js';
+import { type LocationTable, type PartialReference, templateError } from './locations.js';
 import { partialName } from './partial-name.js';
 import { Scope, type StaticType } from './scope.js';
-import { type PartialReference, type Sites, templateError } from './sites.js';
 
 export interface StrictProgram {
   readonly program: hbs.AST.Program;
@@ -22,11 +22,11 @@ export interface StrictProgram {
 export function makeStrict(
   program: hbs.AST.Program,
   file: string,
-  sites: Sites,
+  locations: LocationTable,
   root: StaticType,
 ): StrictProgram {
-  const pass = new StrictPass(file, sites);
-  return { program: pass.program(program, Scope.root(root)), references: pass.references };
+  const rewriter = new StrictRewriter(file, locations);
+  return { program: rewriter.program(program, Scope.root(root)), references: rewriter.references };
 }
 
 /** Maximum nesting of blocks, which is safe for the call stack. */
@@ -34,13 +34,13 @@ const MAX_DEPTH = 100;
 
 type Block = 'each' | 'if' | 'unless' | 'with';
 
-class StrictPass {
+class StrictRewriter {
   readonly references: PartialReference[] = [];
   readonly #expressions: ExpressionCompiler;
   #nextBlockId = 0;
 
-  constructor(file: string, sites: Sites) {
-    this.#expressions = new ExpressionCompiler(file, sites, this.references);
+  constructor(file: string, locations: LocationTable) {
+    this.#expressions = new ExpressionCompiler(file, locations, this.references);
   }
 
   program(program: hbs.AST.Program, scope: Scope): hbs.AST.Program {
@@ -85,21 +85,26 @@ class StrictPass {
     if (unprintable !== undefined) throw this.#error(name, `${value.text} is ${unprintable}`);
     // `@nl` is printed raw, because its line break is intended.
     const raw = !node.escaped || name.original === '@nl';
-    return mustache(node, raw ? '#raw' : '#print', this.#expressions.addSite(name, value.text), value.node);
+    return mustache(
+      node,
+      raw ? '#raw' : '#print',
+      this.#expressions.addLocation(name, value.text),
+      value.node,
+    );
   }
 
   #block(node: hbs.AST.BlockStatement, scope: Scope): hbs.AST.Statement {
     if (scope.depth >= MAX_DEPTH) throw this.#error(node, `blocks are nested more than ${MAX_DEPTH} deep`);
     const name = node.path as hbs.AST.PathExpression;
     const { block, value } = this.#blockOperand(node, scope);
-    const site = this.#expressions.addSite(name, value.text);
+    const locationId = this.#expressions.addLocation(name, value.text);
     const names = this.#paramNames(node, block);
     const inner = this.#innerScope(block, names, value.type, scope);
     const program = node.program ? { program: this.program(node.program, inner) } : {};
     const rewritten = {
       ...node,
       path: path(`#${block}`),
-      params: [number(site), value.node],
+      params: [numberLiteral(locationId), value.node],
       hash: undefined,
       ...program,
       ...(node.inverse ? { inverse: this.program(node.inverse, scope.branch()) } : {}),
@@ -191,19 +196,19 @@ class StrictPass {
     if (typeof name === 'object') throw this.#error(nameNode, name.error);
     if (node.params.length > 1)
       throw this.#error(nameNode, `{{> ${name}}} takes 1 value at most, not ${node.params.length}`);
-    this.references.push({ name, site: this.#expressions.position(nameNode, name) });
+    this.references.push({ name, location: this.#expressions.position(nameNode, name) });
     const [param] = node.params;
     const data =
       param === undefined ? this.#expressions.self(scope) : this.#expressions.expression(param, scope, false);
     const fields = (node.hash?.pairs ?? []).flatMap((pair) => [
-      text(pair.key),
+      stringLiteral(pair.key),
       this.#expressions.expression(pair.value, scope, false).node,
     ]);
-    const site = this.#expressions.addSite(nameNode, `{{> ${name}}}`);
+    const locationId = this.#expressions.addLocation(nameNode, `{{> ${name}}}`);
     return withoutLocation({
       ...node,
       name: path(name),
-      params: [call('#enter', site, [data.node, ...fields])],
+      params: [call('#enter', locationId, [data.node, ...fields])],
       hash: undefined,
     });
   }
@@ -228,7 +233,7 @@ function withoutLocation<T extends object>(node: T): hbs.AST.Statement {
 /** The block that `{{#function …}}` stands for, by the function's result type. */
 const BLOCK_BY_RESULT_TYPE: Partial<Record<ResultType, Block>> = {
   pairs: 'each',
-  texts: 'each',
+  strings: 'each',
   numbers: 'each',
   list: 'each',
   boolean: 'if',
@@ -237,16 +242,16 @@ const BLOCK_BY_RESULT_TYPE: Partial<Record<ResultType, Block>> = {
 
 const ITEM_TYPES: Partial<Record<StaticType, StaticType>> = {
   pairs: 'pair',
-  texts: 'text',
+  strings: 'string',
   numbers: 'number',
 };
 
-const NON_ITERABLE_TYPES: readonly StaticType[] = ['pair', 'text', 'number', 'boolean'];
+const NON_ITERABLE_TYPES: readonly StaticType[] = ['pair', 'string', 'number', 'boolean'];
 
 const UNPRINTABLE: Partial<Record<StaticType, string>> = {
   pair: 'a pair: print its .key or its .value',
   pairs: 'a list: loop over it with {{#each …}}',
-  texts: 'a list: loop over it with {{#each …}}, or print (join … ",")',
+  strings: 'a list: loop over it with {{#each …}}, or print (join … ",")',
   numbers: 'a list: loop over it with {{#each …}}, or print (join … ",")',
   root: 'no value: a template starts without data',
 };

@@ -3,10 +3,10 @@ import { FunctionError } from '../../function.js';
 import type { RenderContext, RenderResult, Template } from '../../types.js';
 import { newMap } from '../../values.js';
 import { createHelpers, helperNames } from './helpers.js';
+import { type LocationTable, withPosition } from './locations.js';
 import { Handlebars } from './parse.js';
 import { validatePartialName } from './partial-name.js';
 import { HandlebarsRun } from './run.js';
-import { type Sites, withPosition } from './sites.js';
 
 /** Compiled code, in the form in which Handlebars calls partials. */
 type CompiledProgram = (context: unknown, options: object) => string;
@@ -24,7 +24,7 @@ const COMPILE_OPTIONS: CompileOptions = {
   explicitPartialContext: true,
 };
 
-/** Compiles a strict tree immediately instead of on first use. */
+/** Compiles a syntax tree immediately instead of on first use. */
 function compileProgram(program: hbs.AST.Program): CompiledProgram {
   const compiled = Handlebars.compile(program, COMPILE_OPTIONS) as unknown as CompiledProgram & {
     _setup(options: object): void;
@@ -33,12 +33,12 @@ function compileProgram(program: hbs.AST.Program): CompiledProgram {
   return compiled;
 }
 
-/** Compiles the strict syntax trees of a template and of its partials, which `programs` has by name. */
+/** Compiles the syntax trees that `makeStrict` returned for a template and, in `programs` by name, for its partials. */
 export function handlebarsTemplate(
   files: readonly string[],
   main: hbs.AST.Program,
   programs: ReadonlyMap<string, hbs.AST.Program>,
-  sites: Sites,
+  locations: LocationTable,
 ): Template {
   const start = { file: files[0] ?? '', line: 1, column: 1, text: '' };
   let activeRun: HandlebarsRun | undefined;
@@ -46,7 +46,7 @@ export function handlebarsTemplate(
     assert(activeRun !== undefined, 'a helper was called outside of a render');
     return activeRun;
   };
-  const helpers = createHelpers(currentRun, sites);
+  const helpers = createHelpers(currentRun, locations);
   const partials: Record<string, CompiledProgram> = Object.create(null);
   let code: CompiledProgram;
   try {

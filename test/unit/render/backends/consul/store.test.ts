@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { openSource } from '../../../../../src/render/backends/registry.js';
-import { ports } from '../ports.js';
+import { deps } from '../deps.js';
 import { Recorder } from '../recorder.js';
 import { type Exchange, type ReplayServer, replayServer } from '../replay-server.js';
 
@@ -23,7 +23,7 @@ const open = (nodes: readonly string[], { token = '', basicAuth, watch = true }:
       watch,
       intervalMs: 600_000,
     },
-    ports,
+    deps,
   );
 
 /** A key as Consul 1.17 returns it: values in base64, null for an empty one. */
@@ -108,7 +108,7 @@ test('without --watch there is no blocking query', async () => {
   const recorder = new Recorder();
   const subscription = source.subscribe(['/app'], recorder);
   await recorder.until(() => recorder.state.size === 1);
-  await ports.clock.yield();
+  await deps.clock.yield();
   expect(server.requests).toEqual(['GET /v1/kv/app?recurse=true']);
   await subscription.close();
   await source.close();
@@ -166,7 +166,7 @@ async function subscribeUntilMissing(
   const web = list('web', 12, pair('web/a', '1'));
   const server = await replayServer([list('app', 12, pair('app/a', '1')), web]);
   const spec = { type: 'consul', nodes: [server.node], scheme: 'http', token: '', watch: false } as const;
-  const source = await openSource({ ...spec, intervalMs: 50 }, ports);
+  const source = await openSource({ ...spec, intervalMs: 50 }, deps);
   onTestFinished(() => source.close());
   const recorder = new Recorder();
   source.subscribe(['/app', '/web'], recorder);

@@ -1,16 +1,16 @@
 import { expect, test } from 'vitest';
 import { openSource } from '../../../../../src/render/backends/registry.js';
-import type { VaultLogin } from '../../../../../src/render/backends/vault/session.js';
-import { ports } from '../ports.js';
+import type { VaultAuth } from '../../../../../src/render/backends/vault/session.js';
+import { deps } from '../deps.js';
 import { Recorder } from '../recorder.js';
 import { type Exchange, replayServer } from '../replay-server.js';
 
 const { signal } = new AbortController();
-const TOKEN: VaultLogin = { type: 'token', token: 's.T' };
+const TOKEN: VaultAuth = { type: 'token', token: 's.T' };
 const requestHeaders = { 'x-vault-token': 's.T' };
 
-const open = (node: string, login: VaultLogin = TOKEN, intervalMs = 600_000) =>
-  openSource({ type: 'vault', nodes: [`http://${node}`], login, watch: true, intervalMs }, ports);
+const open = (node: string, login: VaultAuth = TOKEN, intervalMs = 600_000) =>
+  openSource({ type: 'vault', nodes: [`http://${node}`], login, watch: true, intervalMs }, deps);
 
 /** A response as Vault 1.15 sends it. */
 const secret = (data: unknown) => ({
@@ -61,7 +61,7 @@ const KV2: readonly Exchange[] = [
   { request: 'GET /v1/secret/data/app/token', requestHeaders, body: version({ value: 'only' }) },
 ];
 
-async function keys(node: string, subtrees: readonly string[], login?: VaultLogin) {
+async function keys(node: string, subtrees: readonly string[], login?: VaultAuth) {
   const source = await open(node, login);
   try {
     const { pairs } = await source.load(subtrees, signal);
@@ -109,7 +109,7 @@ test('version 1: no data/ and metadata/ in its paths; a key may name one field',
   expect(await keys(server.node, ['/kv/app/user'])).toEqual({ '/kv/app/user': 'ann' });
 });
 
-test.each<[VaultLogin, string, unknown]>([
+test.each<[VaultAuth, string, unknown]>([
   [
     { type: 'app-role', path: 'approle', roleId: 'r', secretId: 's' },
     'POST /v1/auth/approle/login',

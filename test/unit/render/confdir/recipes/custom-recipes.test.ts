@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import {
   type LoadOptions,
-  readCopies,
+  parseSavedCopies,
   readFiles,
   reservedDirectories,
 } from '../../../../../src/render/confdir/load.js';
@@ -25,7 +25,7 @@ async function read(previous: readonly ConfdFile[] = []): Promise<Generation> {
 /** Simulates a restart, which starts from copies of the files that were in effect. */
 function restored({ files = [] }: Generation): readonly ConfdFile[] {
   const copies = files.map(({ name, text, env }) => ({ name, text, env }));
-  return readCopies(copies, root, options);
+  return parseSavedCopies(copies, root, options);
 }
 
 const reloads = ({ resources }: Generation) => resources.map(({ service }) => service?.reload);

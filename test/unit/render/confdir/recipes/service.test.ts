@@ -49,7 +49,7 @@ describe('service', () => {
     expect(found).toMatchObject({
       checkCmd: 'nginx -p /srv/x -t -c {{src|quoted}}',
       verifyCmd: undefined,
-      partHint:
+      mainFileHint:
         '/srv/x/nginx.conf is assumed to be the main file of nginx. If /etc/nginx/nginx.conf includes it, write service = { name = "nginx", config = "/etc/nginx/nginx.conf" }',
       service: {
         id: 'nginx config=/srv/x/nginx.conf pid_file=/srv/x/nginx.pid log_file=/srv/x/error.log unit= options=-p /srv/x',

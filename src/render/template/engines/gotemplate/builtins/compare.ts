@@ -7,7 +7,7 @@ import {
   Float64,
   isAbsent,
   KeyValue,
-  ServiceRecord,
+  SrvRecord,
   Time,
   Uint,
   type Value,
@@ -61,7 +61,7 @@ function sameStruct(a: Value, b: Value): boolean {
   }
   if (a instanceof KeyValue && b instanceof KeyValue) return a.key === b.key && a.value === b.value;
   if (a instanceof Time && b instanceof Time) return a.unixMs === b.unixMs;
-  if (a instanceof ServiceRecord) return a === b;
+  if (a instanceof SrvRecord) return a === b;
   throw new FunctionError(
     `non-comparable type ${sprintf('%s', [b], undefined, MAX_SHOWN_LENGTH).text}: ${typeName(b)}`,
   );
@@ -70,7 +70,7 @@ function sameStruct(a: Value, b: Value): boolean {
 /** Returns Go's reflect kind of a value that isn't of a basic type. */
 function reflectKind(value: Value): string {
   if (value instanceof KeyValue || value instanceof Time) return 'struct';
-  if (value instanceof ServiceRecord) return 'pointer';
+  if (value instanceof SrvRecord) return 'pointer';
   return Array.isArray(value) ? 'slice' : 'map';
 }
 

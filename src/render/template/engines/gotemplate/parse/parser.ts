@@ -1,7 +1,7 @@
 import { goQuote, unquote } from '../../../../../lib/text/index.js';
 import type { BranchNode, StatementNode, Statements, TemplateNode } from './nodes.js';
 import { PipelineParser } from './pipelines.js';
-import { MAX_NESTING, type Source, TokenStream } from './token-stream.js';
+import { MAX_NESTING, type TemplateSource, TokenStream } from './token-stream.js';
 
 /** The templates of a file by name; the file's own comes first. */
 export type Trees = ReadonlyMap<string, Statements>;
@@ -14,7 +14,7 @@ type EndKeyword = 'end' | 'else';
  *
  * @throws {ParseError} With Go's message.
  */
-export function parseGoTemplate(source: Source): Trees {
+export function parseGoTemplate(source: TemplateSource): Trees {
   const trees = new Map<string, Statements>();
   new TreeParser(new TokenStream(source), trees).parseFile();
   return trees;

@@ -3,7 +3,7 @@ import { tokenize } from './lexer.js';
 import { formatToken, type Token, type TokenType } from './tokens.js';
 
 /** A template file: its name in errors, and its text. */
-export interface Source {
+export interface TemplateSource {
   readonly name: string;
   readonly text: string;
 }
@@ -36,7 +36,7 @@ const AFTER_END: Token = { type: 'error', offset: -1, value: '' };
 
 /** The tokens of one file, with up to three tokens of lookahead. */
 export class TokenStream {
-  readonly source: Source;
+  readonly source: TemplateSource;
   /** Start of the current action; -1 outside of an action. */
   actionOffset = -1;
   readonly #lexer: Iterator<Token, undefined>;
@@ -45,7 +45,7 @@ export class TokenStream {
   /** The token that was read last. As in Go, errors name its line even if the token was put back. */
   #lastRead = AFTER_END;
 
-  constructor(source: Source) {
+  constructor(source: TemplateSource) {
     this.source = source;
     this.#lexer = tokenize(source.text);
   }

@@ -48,6 +48,7 @@ export function isKeyword(word: string): word is Keyword {
   return keywords.has(word);
 }
 
+/** One lexical token of a Go template. */
 export interface Token {
   readonly type: TokenType;
   /** Offset of the first character; -1 for a token after the end. */

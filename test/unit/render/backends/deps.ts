@@ -1,10 +1,10 @@
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../../src/lib/node/random.js';
-import type { SourcePorts } from '../../../../src/render/backends/registry.js';
+import type { SourceDeps } from '../../../../src/render/backends/registry.js';
 
-/** The ports for opening a backend that is reached over the network. */
-export const ports: SourcePorts = {
+/** The deps for opening a backend that is reached over the network. */
+export const deps: SourceDeps = {
   clock: new NodeClock(),
   random: new NodeRandom(),
   log: silentLog,
