@@ -13,7 +13,7 @@ export interface FleetHost {
   readonly files: readonly string[];
 }
 
-/** Parses the hosts from the keys and values below the reserved directory, and sorts them by name. */
+/** Parses the hosts from the keys and values under `/_confetd/`, and sorts them by name. */
 export function parseHosts(values: ReadonlyMap<string, string>): readonly FleetHost[] {
   const collator = new Intl.Collator('en', { numeric: true });
   // Many hosts have the same files, so they share one array.
@@ -37,7 +37,7 @@ export function parseHosts(values: ReadonlyMap<string, string>): readonly FleetH
     .sort((a, b) => collator.compare(a.name, b.name));
 }
 
-/** A host's state with respect to one change. */
+/** Whether a host has applied a given change. */
 export type Progress = 'up to date' | 'failed' | 'pending' | 'offline';
 
 /**
@@ -62,7 +62,7 @@ export interface FleetProblem {
   readonly dest: string | undefined;
   readonly state: 'failed' | 'held' | 'waiting';
   readonly reason: string;
-  /** The change that caused it, if the first host knows it. */
+  /** The key change that caused the problem, as the first of `hosts` reports it. */
   readonly cause: ProblemFile['cause'];
   readonly hosts: readonly string[];
   /** Number of hosts that report no problem with this file. */

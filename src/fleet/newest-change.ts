@@ -20,7 +20,9 @@ export class NewestChanges {
     this.#since = since;
   }
 
-  /** The newest revision, from `since` to `revision`, that changed a key in the subtrees; 0 if there is none. */
+  /**
+   * The newest revision, from `since` to `revision`, that changed a key under one of these paths; 0 if there is none.
+   */
   async in(subtrees: readonly string[]): Promise<number> {
     // The reserved keys, such as the reports themselves, affect no host's files.
     const revisions = keyRanges(subtrees)

@@ -28,7 +28,7 @@ export type ChangeSummary = Readonly<v.InferOutput<typeof ChangeSummarySchema>>;
 
 const PendingFileSchema = v.object({
   dest: v.string(),
-  /** The revision that the file in place was rendered from; 0 if there is none. */
+  /** The revision that the file on disk was rendered from; 0 if there is none. */
   revision: v.number(),
   /** After a failure, this includes the last lines of the command or the service. */
   reason: v.string(),
@@ -41,7 +41,7 @@ const ProblemFileSchema = v.object({
   state: v.picklist(['failed', 'held']),
   /** The newest change of a key that wasn't applied to the file, if the host knows it. */
   cause: v.optional(ChangeSummarySchema),
-  /** The keys that the file's template may read. */
+  /** The paths under which the file's template may read keys. */
   subtrees: StringsSchema,
 });
 export type ProblemFile = Readonly<v.InferOutput<typeof ProblemFileSchema>>;
@@ -51,14 +51,14 @@ const HostReportSchema = v.object({
   revision: v.number(),
   /** Number of the host's files. */
   total: v.number(),
-  /** The keys that the host's templates may read, as subtrees; '' is every key. */
+  /** The paths under which the host's templates may read keys; '' selects every key. */
   subtrees: StringsSchema,
   /** The keys that sensitive files and hooks may read, whose values the web page masks; absent if there are none. */
   sensitive: v.nullish(StringsSchema),
-  /** The first files that are failed or blocked. `troubled` is the number of all of them. */
+  /** The failed and blocked files, truncated to MAX_FILES. `problemCount` is their total number. */
   files: list(ProblemFileSchema),
-  troubled: v.number(),
-  /** The first files whose change is pending. `pending` is the number of all of them. */
+  problemCount: v.number(),
+  /** The files whose change is pending, truncated if there are many. `pending` is their total number. */
   waiting: list(PendingFileSchema),
   pending: v.number(),
   /** The first errors of conf.d, the templates and the source of the keys. */
@@ -79,7 +79,7 @@ const MAX_FILE_LIST_LENGTH = 100_000;
 
 /** Summarizes a host's status. A report has no timestamps or countdowns, so it only changes when the status does. */
 export function buildReport(status: ReportedStatus, revision: number): HostReport {
-  const troubled = status.resources.filter(hasProblem);
+  const problemFiles = status.resources.filter(hasProblem);
   const waiting = status.resources
     .filter((resource) => resource.state === 'pending' && !hasProblem(resource))
     .map(({ dest, appliedRevision, waiting }) => ({ dest, revision: appliedRevision, reason: waiting }));
@@ -92,7 +92,7 @@ export function buildReport(status: ReportedStatus, revision: number): HostRepor
     ...(status.sensitiveSubtrees.length > 0 && {
       sensitive: limitSubtrees(MAX_SUBTREES, status.sensitiveSubtrees),
     }),
-    files: troubled.slice(0, MAX_FILES).map((file) => ({
+    files: problemFiles.slice(0, MAX_FILES).map((file) => ({
       dest: file.dest,
       state: file.state === 'held' ? 'held' : 'failed',
       revision: file.appliedRevision,
@@ -100,7 +100,7 @@ export function buildReport(status: ReportedStatus, revision: number): HostRepor
       ...summarizeCause(file.cause),
       subtrees: limitSubtrees(MAX_FILE_SUBTREES, file.subtrees),
     })),
-    troubled: troubled.length,
+    problemCount: problemFiles.length,
     waiting: limitJsonLength(MAX_PENDING_LENGTH, waiting),
     pending: waiting.length,
     errors: errors.slice(0, MAX_ERRORS).map(truncateMiddle),
@@ -115,7 +115,7 @@ export function fingerprint({ files, waiting, errors, ...rest }: HostReport): st
   return JSON.stringify({
     ...rest,
     files: files.map((file) => ({ ...file, reason: withoutVolatile(file.reason) })),
-    // A file that only waits for its reload has the store's revision, which each report raises.
+    // A file that only waits for its reload has the store's latest revision, which writing a report would raise again.
     waiting: waiting.map(({ dest, reason }) => [dest, reason]),
     errors: errors.map(withoutVolatile),
   });

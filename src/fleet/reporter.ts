@@ -9,7 +9,7 @@ import type { RegistrationState } from './registration/state.js';
 import type { RegistrationStore } from './registration/store.js';
 import { buildReport, fingerprint, listFiles } from './report.js';
 
-export interface ReporterPorts {
+export interface ReporterDeps {
   readonly store: RegistrationStore;
   /** Returns the status of the host's renderer. */
   readonly status: () => Promise<RenderStatusResponse>;
@@ -45,12 +45,13 @@ export class FleetReporter {
   #name: string;
   /** Number of other hosts that are known to have the same name. */
   #nameCollisions = 0;
-  readonly #ports: ReporterPorts;
+  readonly #deps: ReporterDeps;
   /** The value of the `alive` key. It is random, because a registration takes over a key that has its own value. */
   readonly #instanceId: string;
-  /** Clock.monotonicMs() of the first report. */
+  /** The earliest time for the first report, by the monotonic clock. */
   readonly #startMs: number;
-  #presence: Registration | undefined;
+  /** Maintains the `alive` key, which also reserves this host's name. */
+  #aliveKey: Registration | undefined;
   /** The newest revision up to which every change has been applied or has failed. */
   #revision = 0;
   /** The fingerprint of the last value written, by key. */
@@ -64,21 +65,21 @@ export class FleetReporter {
   #failures = 0;
   #closed = false;
 
-  constructor(name: string, ports: ReporterPorts) {
+  constructor(name: string, deps: ReporterDeps) {
     this.#name = name;
-    this.#ports = ports;
-    this.#instanceId = String(ports.random.uint32());
-    this.#startMs = ports.clock.monotonicMs() + INITIAL_DELAY_MS;
+    this.#deps = deps;
+    this.#instanceId = String(deps.random.uint32());
+    this.#startMs = deps.clock.monotonicMs() + INITIAL_DELAY_MS;
   }
 
-  /** Unique in the cluster. */
+  /** The name under which this host reports. It gets a suffix if another host has the same name. */
   get name(): string {
     return this.#name;
   }
 
   /** The name, or '' while this host doesn't own it, in which case the report under that name may be another host's. */
   get reportedAs(): string {
-    return this.#presence?.state.status === 'registered' ? this.#name : '';
+    return this.#aliveKey?.state.status === 'registered' ? this.#name : '';
   }
 
   /** Called when the state of the host's files has changed, or when a newer revision has been processed. */
@@ -87,7 +88,7 @@ export class FleetReporter {
     this.#isDirty = true;
     this.#expectedChangeTimer?.cancel();
     if (this.#timer === undefined && this.#inFlight === undefined)
-      this.#schedule(this.#startMs - this.#ports.clock.monotonicMs());
+      this.#schedule(this.#startMs - this.#deps.clock.monotonicMs());
   }
 
   /**
@@ -97,7 +98,7 @@ export class FleetReporter {
   expectChange(): void {
     this.#expectedChangeTimer?.cancel();
     if (!this.#closed)
-      this.#expectedChangeTimer = this.#ports.clock.schedule(INTERVAL_MS, () => this.changed());
+      this.#expectedChangeTimer = this.#deps.clock.schedule(INTERVAL_MS, () => this.changed());
   }
 
   async close(): Promise<void> {
@@ -106,18 +107,18 @@ export class FleetReporter {
     this.#renameTimer?.cancel();
     this.#expectedChangeTimer?.cancel();
     await this.#inFlight;
-    await this.#presence?.remove(CLOSE_TIMEOUT_MS);
+    await this.#aliveKey?.remove(CLOSE_TIMEOUT_MS);
   }
 
   #schedule(delayMs: number): void {
     if (this.#closed) return;
-    this.#timer = this.#ports.clock.schedule(delayMs, () => {
+    this.#timer = this.#deps.clock.schedule(delayMs, () => {
       this.#timer = undefined;
       if (!this.#isDirty) return;
       this.#inFlight = this.#report()
         .catch(() => {
           this.#isDirty = true;
-          return backoffMs(this.#failures++, RETRY_BACKOFF, this.#ports.random);
+          return backoffMs(this.#failures++, RETRY_BACKOFF, this.#deps.random);
         })
         .then((nextDelayMs) => {
           this.#inFlight = undefined;
@@ -128,9 +129,9 @@ export class FleetReporter {
 
   /** Returns the time until the next report. */
   async #report(): Promise<number> {
-    const { isAlone, status, store, clock, random, leases } = this.#ports;
+    const { isAlone, status, store, clock, random, leases } = this.#deps;
     if (await isAlone()) return ALONE_POLL_MS;
-    this.#presence ??= new Registration(
+    this.#aliveKey ??= new Registration(
       {
         key: ALIVE_PREFIX + this.#name,
         value: this.#instanceId,
@@ -138,9 +139,9 @@ export class FleetReporter {
         check: undefined,
         checkIntervalMs: 0,
       },
-      { store, leases, clock, random, onChange: (state) => this.#presenceChanged(state) },
+      { store, leases, clock, random, onChange: (state) => this.#onAliveKeyChange(state) },
     );
-    if (this.#presence.state.status !== 'registered') return INTERVAL_MS;
+    if (this.#aliveKey.state.status !== 'registered') return INTERVAL_MS;
     this.#isDirty = false;
     const current = await status();
     const files = JSON.stringify(listFiles(current));
@@ -155,7 +156,7 @@ export class FleetReporter {
 
   /** Writes a key, unless its fingerprint is the same as at the last write. */
   async #write(key: string, value: string, newFingerprint: string): Promise<void> {
-    const { store } = this.#ports;
+    const { store } = this.#deps;
     if (this.#fingerprints.get(key) === newFingerprint) return;
     const stored = await store.read(key);
     const isSame = stored?.value.toString() === value;
@@ -164,8 +165,8 @@ export class FleetReporter {
     this.#fingerprints.set(key, newFingerprint);
   }
 
-  #presenceChanged({ status, reason }: RegistrationState): void {
-    const { log, clock } = this.#ports;
+  #onAliveKeyChange({ status, reason }: RegistrationState): void {
+    const { log, clock } = this.#deps;
     const host = this.#name;
     if (status === 'registered') {
       // An operator may have removed this host from the list while it was disconnected.
@@ -177,19 +178,19 @@ export class FleetReporter {
       this.#renameTimer?.cancel();
       this.#renameTimer = clock.schedule(RENAME_AFTER_MS, () => this.#rename());
     }
-    // A store that can't be reached is reported by whatever else needs it.
+    // An unreachable store isn't logged here, because the renderer already logs that.
     else if (status === 'rejected')
       log.warn({ host }, `\`confetctl fleet\` can't show this host: ${reason}; ${PERMISSION_HINT}`);
   }
 
   /** Switches to a name with a suffix, so that this host isn't missing from the list. */
   #rename(): void {
-    if (this.#presence?.state.status !== 'conflict') return;
+    if (this.#aliveKey?.state.status !== 'conflict') return;
     const host = this.#name;
-    void this.#presence.remove(0);
-    this.#presence = undefined;
+    void this.#aliveKey.remove(0);
+    this.#aliveKey = undefined;
     this.#name = `${host.replace(NAME_SUFFIX, '')}~${++this.#nameCollisions + 1}`;
-    this.#ports.log.warn(
+    this.#deps.log.warn(
       { host },
       `another confetd reports to the cluster as ${host}, so this one is shown as ${this.#name}: give one of them another --name`,
     );

@@ -8,9 +8,9 @@ export interface Backoff {
 }
 
 /**
- * Returns the delay in milliseconds before a retry; `retries` is the number of earlier ones. The delay doubles with each,
- * up to `maxMs`. With `jitter`, it is a random time between half and all of that, so that hosts that failed together don't
- * retry together.
+ * Returns the delay in milliseconds before a retry; `retries` is the number of earlier retries. The delay doubles with
+ * each retry, up to `maxMs`. With `jitter`, it is a random time between half and all of that, so that hosts that failed
+ * together don't retry together.
  */
 export function backoffMs(retries: number, { initialMs, maxMs }: Backoff, jitter?: Random): number {
   const full = Math.min(maxMs, initialMs * 2 ** Math.min(retries, 30));

@@ -12,7 +12,7 @@ export class Mutex {
     return this.#limit(task);
   }
 
-  /** Resolves when all tasks that have been queued so far have ended. */
+  /** Resolves when all tasks that have been queued so far have settled. */
   idle(): Promise<void> {
     return this.#limit(() => {});
   }

@@ -45,7 +45,7 @@ export function formatDuration(ms: number): string {
   return hours === 0 ? `${sign}${minutes}m${seconds}` : `${sign}${hours}h${minutes % 60}m${seconds}`;
 }
 
-/** Formats a duration for a sentence: in seconds with one decimal, or two below 0.1 s, such as `0.2 s` and `0.04 s`. */
+/** Formats a duration for a message: in seconds with one decimal, or two below 0.1 s, such as `0.2 s` and `0.04 s`. */
 export function formatSeconds(ms: number): string {
   return `${Number((ms / 1000).toFixed(ms < 95 ? 2 : 1))} s`;
 }

@@ -46,7 +46,7 @@ export function codeOfStatus(status: number): ErrorCode {
   return codes.find((code) => GRPC_STATUS[code] === status) ?? 'unknown';
 }
 
-/** The only error class: a code for programs, a message for users, and the cause. */
+/** The base class of errors that users see: a code for programs, a message for users, and the cause. */
 export class ConfetdError extends Error {
   override readonly name = 'ConfetdError';
   readonly code: ErrorCode;

@@ -99,7 +99,7 @@ function parse(pattern: string): { readonly literal: string; readonly chunks: re
       if (isRange) at++;
       const high = isRange ? classChar() : low;
       // A range such as `z-a` matches nothing.
-      if (codeOf(low) <= codeOf(high)) ranges += `${escaped(low)}-${escaped(high)}`;
+      if (codePoint(low) <= codePoint(high)) ranges += `${escaped(low)}-${escaped(high)}`;
     } while (chars[at] !== ']');
     at++;
     return `[${negated ? '^' : ''}${ranges}]`;
@@ -127,11 +127,11 @@ function parse(pattern: string): { readonly literal: string; readonly chunks: re
   return { literal, chunks };
 }
 
-function codeOf(char: string): number {
+function codePoint(char: string): number {
   return char.codePointAt(0) as number;
 }
 
 /** A character in a regular expression. */
 function escaped(char: string): string {
-  return `\\u{${codeOf(char).toString(16)}}`;
+  return `\\u{${codePoint(char).toString(16)}}`;
 }

@@ -1,6 +1,6 @@
 /**
- * Work that is divided into slices: at each `yield`, the event loop may run other tasks. The result depends neither on
- * whether it does, nor on where the slices end.
+ * Long-running work as a generator, for cooperative scheduling. A slice is the work between two `yield`s; between
+ * slices, the event loop may run other tasks. The result depends neither on that, nor on where the slices end.
  */
 export type Sliced<T> = Generator<void, T, void>;
 
@@ -29,7 +29,7 @@ async function runRemaining<T>(work: Sliced<T>, yieldToLoop: () => Promise<void>
   }
 }
 
-/** Number of bytes that take as long to process as one row. */
+/** Number of bytes that take as long to process as one row (a database record). */
 const ROW_BYTES = 4 * 1024;
 
 /**

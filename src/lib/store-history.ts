@@ -2,7 +2,8 @@ import { crc32c } from './crc32c.js';
 
 /**
  * A restored cluster keeps its ID, and its revisions soon exceed those of the lost one. Raft's term tells every client
- * that the history was replaced: each restore starts in its own range of terms.
+ * that the history was replaced: each restore starts in its own range of terms. A history is the sequence of revisions
+ * between two restores.
  */
 const TERMS_PER_HISTORY = 1_000_000_000;
 const HISTORIES = 1_000_000;

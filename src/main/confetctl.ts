@@ -27,7 +27,7 @@ const deps: CliDeps = {
   snapshots: async () => (await import('./adapters/snapshot-files.js')).snapshotFiles,
   // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
   serviceHost: async () => (await import('../render/service/linux/host.js')).linuxHost(clock),
-  services: async () => (await import('./adapters/service-ports.js')).servicePorts,
+  services: async () => (await import('./adapters/service-deps.js')).serviceDeps,
   execute,
   interruption,
 };

@@ -23,7 +23,7 @@ Flags can be written as -x or --x, or set with the environment variables CONFETD
 /** How long the process may continue after the daemon has closed everything. */
 const EXIT_TIMEOUT_MS = 5_000;
 
-/** Even `process.exit()` waits for I/O on an unresponsive disk, such as a network share. Only a signal gets past that. */
+/** Even `process.exit()` waits for I/O on an unresponsive disk, such as a network share. Only SIGKILL interrupts it. */
 function scheduleForcedExit(): void {
   setTimeout(() => process.kill(process.pid, 'SIGKILL'), EXIT_TIMEOUT_MS).unref();
 }
@@ -85,9 +85,9 @@ async function run(): Promise<number> {
 }
 
 /**
- * The exit code after a failed start or a member that halted. 2: usage error. 78 (EX_CONFIG): the data directory needs
- * an operator, and a restart would only repeat the error, so packaging/confetd.service doesn't restart. 1: any other
- * error, which may be temporary.
+ * The exit code after a startup failure or a fatal error of the member. 2: usage error. 78 (EX_CONFIG): the data
+ * directory needs an operator, and a restart would only repeat the error, so packaging/confetd.service doesn't restart.
+ * 1: any other error, which may be temporary.
  */
 function exitCodeForError(error: unknown): number {
   const code = codeOf(error);

@@ -4,7 +4,7 @@ import { cleanKey, containsSubtree, inSubtrees } from '../render/backends/index.
 import { decodeUtf8 } from './model/bytes.js';
 import { cluster, hosts, localStatus, session } from './state.js';
 
-/** The subtrees that a sensitive file or hook of any host may read. */
+/** The key paths that any host's sensitive files or hooks (those that may contain secrets) may read. */
 const sensitive = computed((): readonly string[] => {
   const canReadReports = session.value?.access.readable.some((range) => isInRange(RESERVED, range)) === true;
   // Without their reports, any key may be sensitive for the other members.

@@ -27,7 +27,7 @@ export const session = signal<Session | undefined>(undefined);
 export const cluster = signal<Cluster | undefined>(undefined);
 /** The status of the serving host's renderer; undefined if it has none, or if the user isn't signed in. */
 export const localStatus = signal<LocalStatus | undefined>(undefined);
-/** The values below the reserved directory, by their keys. */
+/** The keys under `/_confetd/` and their values: the hosts' reports and the rollouts. */
 export const reports = signal<ReadonlyMap<string, string>>(new Map());
 /** The newest changes of keys; undefined until they are loaded. */
 export const changes = signal<readonly Change[] | undefined>(undefined);
@@ -49,5 +49,5 @@ export function isServingHost(name: string): boolean {
 }
 export const rollouts = computed(() => parseRollouts(reports.value));
 export const problems = computed(() => findProblems(hosts.value));
-const isRollingOut = computed(() => rollouts.value.some(({ holders }) => holders.length > 0));
+const isRollingOut = computed(() => rollouts.value.some(({ slotHolders }) => slotHolders.length > 0));
 export const heading = computed(() => summarizeFleet(hosts.value, problems.value, isRollingOut.value));

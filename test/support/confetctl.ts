@@ -102,11 +102,11 @@ export class RunningCommand {
       readFile: () => Promise.reject(Object.assign(new Error('ENOENT'), { code: 'ENOENT' })),
       snapshots: async () => (await import('../../src/main/adapters/snapshot-files.js')).snapshotFiles,
       services: async () => {
-        const { servicePorts } = await import('../../src/main/adapters/service-ports.js');
+        const { serviceDeps } = await import('../../src/main/adapters/service-deps.js');
         const onSignal = (listener: (signal: NodeJS.Signals) => void): void => {
           this.#signalled = listener;
         };
-        return { ...servicePorts, onSignal };
+        return { ...serviceDeps, onSignal };
       },
       serviceHost: () => Promise.reject(new Error('this test has no host')),
       execute: (command, variables) => captured(command, variables, onOutput),

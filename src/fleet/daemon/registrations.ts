@@ -14,8 +14,8 @@ export interface RegistrationsOptions {
 }
 
 /**
- * The daemon's registrations. They run on the main thread, because a slow template in the renderer's thread must not
- * cost a healthy service its lease.
+ * The daemon's service registrations: keys that exist while a service is healthy. They run on the main thread, because
+ * a slow template in the renderer's thread must not cost a healthy service its lease.
  */
 export class Registrations {
   readonly #options: RegistrationsOptions;
@@ -29,11 +29,11 @@ export class Registrations {
   }
 
   /** Applies the `[[register]]` tables of conf.d. */
-  set(registers: readonly RegistrationSpec[]): void {
-    if (registers.length === 0 && this.#opening === undefined) return;
-    this.#specs = registers;
+  set(specs: readonly RegistrationSpec[]): void {
+    if (specs.length === 0 && this.#opening === undefined) return;
+    this.#specs = specs;
     this.#opening ??= this.#open();
-    this.#registrations?.set(registers);
+    this.#registrations?.set(specs);
   }
 
   status(): RegistrationStatus[] {
@@ -59,9 +59,9 @@ export class Registrations {
       );
       return;
     }
-    const ports = await store.open();
-    if (ports === undefined || this.#isClosed) return;
-    this.#registrations = new RegistrationSet({ ...ports, log, check: probeCheckFactory(ports.clock) });
+    const deps = await store.open();
+    if (deps === undefined || this.#isClosed) return;
+    this.#registrations = new RegistrationSet({ ...deps, log, check: probeCheckFactory(deps.clock) });
     this.#registrations.set(this.#specs);
   }
 }

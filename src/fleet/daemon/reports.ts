@@ -16,7 +16,9 @@ export interface FleetReportsOptions {
   readonly log: Log;
 }
 
-/** Reports the status of this host's renderer to the fleet. The store is opened at the renderer's first event. */
+/**
+ * Publishes the state of this host's files for `confetctl fleet`. The store is opened at the renderer's first event.
+ */
 export class FleetReports {
   readonly #options: FleetReportsOptions;
   #hasOpened = false;
@@ -53,10 +55,10 @@ export class FleetReports {
   async #open(): Promise<void> {
     this.#hasOpened = true;
     const { store, name, member, render, log } = this.#options;
-    const ports = await store.open();
-    if (ports === undefined || this.#isClosed) return;
+    const deps = await store.open();
+    if (deps === undefined || this.#isClosed) return;
     this.#reporter = new FleetReporter(name, {
-      ...ports,
+      ...deps,
       status: () => render.status(),
       isAlone: async () => member !== undefined && (await isAlone(member)),
       log,

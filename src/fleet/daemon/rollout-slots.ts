@@ -20,7 +20,10 @@ export function fleetHostName(name: string): string {
   return name === 'default' ? hostname() : name;
 }
 
-/** This host's rollout slots. The store is opened when a resource with a rollout has changed. */
+/**
+ * Acquires and releases this host's rollout slots. A slot is the permission to apply a change, which only a few hosts
+ * have at a time. The store is opened when the first slot is needed.
+ */
 export class FleetSlots implements RolloutSlots {
   readonly #options: FleetSlotsOptions;
   #opening: Promise<SlotCoordinator | undefined> | undefined;
@@ -69,9 +72,9 @@ export class FleetSlots implements RolloutSlots {
       log.error({}, message);
       return undefined;
     }
-    const ports = await store.open();
-    if (ports === undefined) return undefined;
-    this.#coordinator = new SlotCoordinator(name, ports);
+    const deps = await store.open();
+    if (deps === undefined) return undefined;
+    this.#coordinator = new SlotCoordinator(name, deps);
     this.#coordinator.onAvailable((rollout) => this.#listener(rollout));
     return this.#coordinator;
   }

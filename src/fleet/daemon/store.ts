@@ -12,7 +12,7 @@ import { openTls } from '../../render/backends/index.js';
 import { currentProcess, ProcessLeases } from '../registration/process-leases.js';
 import type { KeysAndLeases } from '../registration/store.js';
 import { remoteKeys } from '../registration/store.js';
-import type { SlotPorts } from '../rollout/slot-coordinator.js';
+import type { SlotDeps } from '../rollout/slot-coordinator.js';
 import type { SlotStore } from '../rollout/slot-store.js';
 import { slotStore } from '../rollout/slot-store.js';
 
@@ -43,7 +43,7 @@ export class FleetStore {
   readonly #options: FleetStoreOptions;
   readonly #random = new NodeRandom();
   readonly #abort = new AbortController();
-  #opening: Promise<SlotPorts | undefined> | undefined;
+  #opening: Promise<SlotDeps | undefined> | undefined;
   #client: Client | undefined;
 
   constructor(options: FleetStoreOptions) {
@@ -60,7 +60,7 @@ export class FleetStore {
    * Opens the store, and retries with backoff if that fails, for example because a certificate can't be read yet. Resolves
    * with undefined if the backend is unsupported, or if `close` is called first.
    */
-  open(): Promise<SlotPorts | undefined> {
+  open(): Promise<SlotDeps | undefined> {
     this.#opening ??= this.#open();
     return this.#opening;
   }
@@ -71,10 +71,10 @@ export class FleetStore {
     this.#client?.close();
   }
 
-  async #open(): Promise<SlotPorts | undefined> {
+  async #open(): Promise<SlotDeps | undefined> {
     const { member, source, clock, log } = this.#options;
     const { signal } = this.#abort;
-    if (member !== undefined) return slotPorts(member, clock);
+    if (member !== undefined) return slotDeps(member, clock);
     if (source.type !== 'etcdv3') return undefined;
     let lastMessage = '';
     for (let failures = 0; !signal.aborted; failures++) {
@@ -88,7 +88,7 @@ export class FleetStore {
           ...(credentials === undefined ? {} : { credentials }),
           ...(tls === undefined ? {} : { tls: await openTls(tls, { clock, log }) }),
         });
-        return slotPorts(clientKeys(this.#client, clock), clock);
+        return slotDeps(clientKeys(this.#client, clock), clock);
       } catch (error) {
         const message = messageOf(error);
         if (message !== lastMessage)
@@ -139,8 +139,8 @@ export function clientKeys(client: Client, clock: Clock): FleetKeys {
   };
 }
 
-/** The ports of rollout slots. Registrations and reports use a subset of them. */
-function slotPorts(keys: FleetKeys, clock: Clock): SlotPorts {
+/** The dependencies of the slot coordinator. Registrations and reports use a subset of them. */
+function slotDeps(keys: FleetKeys, clock: Clock): SlotDeps {
   const random = new NodeRandom();
   const leases = new ProcessLeases(currentProcess(), random.uint32());
   return { store: slotStore(keys), leases, clock, random };

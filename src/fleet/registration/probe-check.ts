@@ -3,7 +3,10 @@ import type { Probe } from '../../render/service/index.js';
 import { linuxHost, probe } from '../../render/service/index.js';
 import type { HealthCheck } from './health.js';
 
-/** Returns a function that turns a probe into a health check. A check is a single attempt: the registration counts failures. */
+/**
+ * Returns a function that turns a probe (as in Kubernetes) into a health check. Each check is a single attempt; the
+ * caller counts the failures.
+ */
 export function probeCheckFactory(clock: Clock): (spec: Probe) => HealthCheck {
   const host = linuxHost(clock);
   const { signal } = new AbortController();

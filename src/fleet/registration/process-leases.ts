@@ -21,8 +21,8 @@ export interface ProcessIdentity {
 
 /**
  * Generates lease IDs that encode their holder: 24 bits for the host, 22 for the PID and 17 for a counter. After a
- * crash, a registration can thus see that the key's previous holder has exited, and reclaim the key without waiting for
- * the lease to expire.
+ * crash, a restarted process can thus see that the key's previous holder has exited, and reclaim the key without
+ * waiting for the lease to expire.
  */
 export class ProcessLeases {
   readonly #process: ProcessIdentity;

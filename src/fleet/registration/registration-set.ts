@@ -4,17 +4,17 @@ import type { Log } from '../../lib/io/index.js';
 import type { RegistrationSpec } from '../../render/confdir/index.js';
 import type { Probe } from '../../render/service/index.js';
 import type { HealthCheck } from './health.js';
-import { Registration, type RegistrationPorts } from './registration.js';
+import { Registration, type RegistrationDeps } from './registration.js';
 import type { RegistrationState } from './state.js';
 import { describeFailedRemoval, describeRegistration } from './state.js';
 
-interface RegistrationSetPorts extends Omit<RegistrationPorts, 'onChange'> {
+interface RegistrationSetDeps extends Omit<RegistrationDeps, 'onChange'> {
   readonly log: Log;
   readonly check: (probe: Probe) => HealthCheck;
 }
 
 interface ActiveRegistration {
-  readonly register: RegistrationSpec;
+  readonly spec: RegistrationSpec;
   readonly registration: Registration;
 }
 
@@ -22,25 +22,27 @@ interface ActiveRegistration {
 const REMOVE_TIMEOUT_MS = 5_000;
 const DETACH_TIMEOUT_MS = 1_000;
 
-/** The registrations for the `[[register]]` tables of conf.d. */
+/**
+ * Runs one {@link Registration}, a key that exists while a service is healthy, for each `[[register]]` table of conf.d.
+ */
 export class RegistrationSet {
-  readonly #ports: RegistrationSetPorts;
+  readonly #deps: RegistrationSetDeps;
   /** By key. */
   readonly #active = new Map<string, ActiveRegistration>();
   readonly #mutex = new Mutex();
 
-  constructor(ports: RegistrationSetPorts) {
-    this.#ports = ports;
+  constructor(deps: RegistrationSetDeps) {
+    this.#deps = deps;
   }
 
   /**
    * Replaces the registrations. Unchanged ones keep running, and a key whose value has changed is updated without a
    * gap.
    */
-  set(registers: readonly RegistrationSpec[]): void {
+  set(specs: readonly RegistrationSpec[]): void {
     this.#mutex
-      .run(() => this.#replace(registers))
-      .catch((error) => this.#ports.log.error({}, `registrations: ${messageOf(error)}`));
+      .run(() => this.#replace(specs))
+      .catch((error) => this.#deps.log.error({}, `registrations: ${messageOf(error)}`));
   }
 
   states(): readonly (RegistrationState & Pick<RegistrationSpec, 'key'>)[] {
@@ -65,35 +67,35 @@ export class RegistrationSet {
   }
 
   async #remove(key: string, registration: Registration, message: string): Promise<void> {
-    const { log } = this.#ports;
+    const { log } = this.#deps;
     if ((await registration.remove(REMOVE_TIMEOUT_MS)) !== undefined) log.info({ key }, message);
     else log.warn({ key }, describeFailedRemoval(registration.state));
   }
 
-  async #replace(registers: readonly RegistrationSpec[]): Promise<void> {
-    const wanted = new Map(registers.map((register) => [register.key, register]));
+  async #replace(specs: readonly RegistrationSpec[]): Promise<void> {
+    const wanted = new Map(specs.map((spec) => [spec.key, spec]));
     await Promise.all(
-      [...this.#active].map(async ([key, { register, registration }]) => {
+      [...this.#active].map(async ([key, { spec, registration }]) => {
         const next = wanted.get(key);
-        if (next !== undefined && haveSameSettings(register, next)) return;
+        if (next !== undefined && haveSameSettings(spec, next)) return;
         this.#active.delete(key);
         if (next !== undefined) await registration.detach(DETACH_TIMEOUT_MS);
         else await this.#remove(key, registration, 'removed, because conf.d no longer registers it');
       }),
     );
-    for (const [key, register] of wanted) {
-      if (!this.#active.has(key)) this.#active.set(key, { register, registration: this.#start(register) });
+    for (const [key, spec] of wanted) {
+      if (!this.#active.has(key)) this.#active.set(key, { spec, registration: this.#start(spec) });
     }
   }
 
   #start({ key, value, ttl, probe, checkIntervalMs }: RegistrationSpec): Registration {
-    const { log, check } = this.#ports;
+    const { log, check } = this.#deps;
     const onChange = (state: RegistrationState): void => {
       log[state.status === 'registered' ? 'info' : 'warn']({ key }, describeRegistration(state));
     };
     return new Registration(
       { key, value, ttl, check: probe && check(probe), checkIntervalMs },
-      { ...this.#ports, onChange },
+      { ...this.#deps, onChange },
     );
   }
 }

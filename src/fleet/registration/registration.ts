@@ -13,14 +13,14 @@ import type { RegistrationStore, StoredKey } from './store.js';
 export interface RegistrationOptions {
   readonly key: string;
   readonly value: string;
-  /** Seconds after which the key disappears if this process or its host does. */
+  /** Seconds after which the key disappears if this process or its host dies. */
   readonly ttl: number;
   /** Without a check, the service counts as healthy. */
   readonly check: HealthCheck | undefined;
   readonly checkIntervalMs: number;
 }
 
-export interface RegistrationPorts {
+export interface RegistrationDeps {
   readonly store: RegistrationStore;
   readonly leases: ProcessLeases;
   readonly clock: Clock;
@@ -42,7 +42,7 @@ const CONFLICT_POLL_MS = 1_000;
  */
 export class Registration {
   readonly #options: RegistrationOptions;
-  readonly #ports: RegistrationPorts;
+  readonly #deps: RegistrationDeps;
   readonly #checks = new AbortController();
   /** Whether the key should exist. */
   #isWanted: boolean;
@@ -61,14 +61,14 @@ export class Registration {
   #wake = (): void => undefined;
   readonly #done: Promise<void>;
 
-  constructor(options: RegistrationOptions, ports: RegistrationPorts) {
+  constructor(options: RegistrationOptions, deps: RegistrationDeps) {
     this.#options = options;
-    this.#ports = ports;
+    this.#deps = deps;
     const { check, checkIntervalMs: intervalMs } = options;
     this.#isWanted = check === undefined;
     if (check !== undefined) {
       const onChange = (error: string | undefined): void => this.#healthChanged(error);
-      void watchHealth({ check, intervalMs, clock: ports.clock, onChange }, this.#checks.signal);
+      void watchHealth({ check, intervalMs, clock: deps.clock, onChange }, this.#checks.signal);
     }
     this.#done = this.#run();
   }
@@ -96,7 +96,7 @@ export class Registration {
     this.#checks.abort();
     this.#wake();
     const isDone = this.#done.then(() => true);
-    if (await withTimeout(this.#ports.clock, timeoutMs, isDone)) return true;
+    if (await withTimeout(this.#deps.clock, timeoutMs, isDone)) return true;
     // Without a lease there is nothing left to do.
     this.#lease = undefined;
     this.#wake();
@@ -112,7 +112,7 @@ export class Registration {
   }
 
   async #run(): Promise<void> {
-    const { random, store } = this.#ports;
+    const { random, store } = this.#deps;
     for (let failures = 0; ; ) {
       const isWanted = this.#isWanted;
       let delayMs: number;
@@ -138,7 +138,7 @@ export class Registration {
 
   /** Renews the lease, and puts the key if it is missing. Returns the delay until the next renewal. */
   async #keepAlive(): Promise<number> {
-    const { store, clock, leases } = this.#ports;
+    const { store, clock, leases } = this.#deps;
     const { key, ttl } = this.#options;
     const startMs = clock.monotonicMs();
     if (this.#lease !== undefined && !(await store.renew(this.#lease))) this.#lease = undefined;
@@ -166,7 +166,7 @@ export class Registration {
   async #put(lease: bigint, modRevision: number): Promise<boolean> {
     const { key, value } = this.#options;
     try {
-      const isPut = await this.#ports.store.put(key, value, lease, modRevision);
+      const isPut = await this.#deps.store.put(key, value, lease, modRevision);
       this.#mayExist ||= isPut;
       return isPut;
     } catch (error) {
@@ -178,7 +178,7 @@ export class Registration {
   async #remove(): Promise<number> {
     if (this.#lease !== undefined) {
       try {
-        const revision = await this.#ports.store.revoke(this.#lease);
+        const revision = await this.#deps.store.revoke(this.#lease);
         if (this.#mayExist) this.#removalRevision = revision;
       } catch (error) {
         if (codeOf(error) !== 'not_found') throw error;
@@ -197,7 +197,7 @@ export class Registration {
       if (isSame) return undefined;
       return `the key has the value ${text} without a lease, so it doesn't belong to a registration: delete it to register this service`;
     }
-    const holder = this.#ports.leases.holder(lease);
+    const holder = this.#deps.leases.holder(lease);
     // An equal value means the same service, whose previous registration may have been on a host that crashed. But two
     // live registrations must not take the key from each other forever, so the later one keeps it.
     if (holder === undefined || (isSame && !this.#hasOwnedKey)) return undefined;
@@ -215,13 +215,13 @@ export class Registration {
     // matters.
     const isReasonSignificant = reason === '' || state.status === 'conflict' || state.status === 'rejected';
     if (state.status !== status || (isReasonSignificant && state.reason !== reason))
-      this.#ports.onChange?.(state);
+      this.#deps.onChange?.(state);
   }
 
-  /** Ends early if {@link #wake} is called. */
+  /** Sleeps for `ms`, or until {@link #wake} is called. */
   #sleep(ms: number): Promise<void> {
     return new Promise((resolve) => {
-      const timer = ms === Number.POSITIVE_INFINITY ? undefined : this.#ports.clock.schedule(ms, resolve);
+      const timer = ms === Number.POSITIVE_INFINITY ? undefined : this.#deps.clock.schedule(ms, resolve);
       this.#wake = () => {
         timer?.cancel();
         resolve();

@@ -19,7 +19,10 @@ export interface StoredKey {
   readonly modRevision: number;
 }
 
-/** The store operations that a registration needs. Each call rejects if the store can't be reached in time. */
+/**
+ * The store operations that are needed to keep a key alive under a lease. Each call rejects if the store can't be
+ * reached in time.
+ */
 export interface RegistrationStore {
   read(key: string): Promise<StoredKey | undefined>;
   /** Creates a lease. Fails with `failed_precondition` if it exists already. */

@@ -18,16 +18,18 @@ const RolloutRecordSchema = v.object({
   /** The host on which the change failed, which may retry it; empty if an operator has halted the rollout. */
   failed: v.optional(CoercedString, ''),
   /** The hosts that hold a slot. A host whose slot key has expired no longer counts. */
-  holders: v.pipe(v.array(CoercedString), v.readonly()),
+  slotHolders: v.pipe(v.array(CoercedString), v.readonly()),
   /** Number of slots granted so far, which distinguishes this record from earlier ones that are otherwise equal. */
-  turns: v.optional(v.pipe(v.unknown(), v.transform(Number)), 0),
+  slotsGranted: v.optional(v.pipe(v.unknown(), v.transform(Number)), 0),
 });
-/** The state of a rollout, which all hosts share under `rollouts/NAME`. */
+/**
+ * The state of a rollout, which all hosts share under `rollouts/NAME`. A host applies the change only while it holds
+ * one of the rollout's slots, which act as a distributed semaphore.
+ */
 export type RolloutRecord = Readonly<v.InferOutput<typeof RolloutRecordSchema>>;
 
 export const ROLLOUTS_PREFIX = `${RESERVED_DIRECTORY}rollouts/`;
-/** In the store, slots are called turns: in this prefix, and in the field `turns` of a record. */
-const SLOTS_PREFIX = `${RESERVED_DIRECTORY}turns/`;
+const SLOTS_PREFIX = `${RESERVED_DIRECTORY}slots/`;
 
 /** The key that exists while a host holds a slot. Its lease limits how long that can be. */
 export function slotKey(rollout: string, host: string): string {
@@ -48,7 +50,7 @@ export interface Rollout extends RolloutRecord {
 }
 
 /**
- * Parses the rollouts from the keys and values below the reserved directory. Holders whose slots have expired are
+ * Parses the rollouts from the keys and values under `/_confetd/`. Hosts whose slots have expired are
  * omitted.
  */
 export function parseRollouts(values: ReadonlyMap<string, string>): readonly Rollout[] {
@@ -56,7 +58,9 @@ export function parseRollouts(values: ReadonlyMap<string, string>): readonly Rol
     const record = key.startsWith(ROLLOUTS_PREFIX) ? parseRollout(value) : undefined;
     if (record === undefined) return [];
     const name = key.slice(ROLLOUTS_PREFIX.length);
-    return [{ name, ...record, holders: record.holders.filter((host) => values.has(slotKey(name, host))) }];
+    return [
+      { name, ...record, slotHolders: record.slotHolders.filter((host) => values.has(slotKey(name, host))) },
+    ];
   });
 }
 

@@ -9,7 +9,7 @@ import { type RolloutRecord, slotKey, updateRollout } from './record.js';
 import type { SlotStore } from './slot-store.js';
 import { SlotWatcher } from './slot-watcher.js';
 
-export interface SlotPorts {
+export interface SlotDeps {
   readonly store: SlotStore;
   readonly leases: ProcessLeases;
   readonly clock: Clock;
@@ -17,13 +17,13 @@ export interface SlotPorts {
 }
 
 const RETRY_MS = 1_000;
-/** Retry interval despite the watch, which may be broken, and doesn't show a host that has died in its slot. */
+/** Polling interval while the rollout is watched: the watch may be broken, and it doesn't report an expired slot. */
 const WATCHED_RETRY_MS = 15_000;
 const RELEASE_BACKOFF: Backoff = { initialMs: RETRY_MS, maxMs: 10_000 };
 const MAX_REASON_LENGTH = 1_000;
 const CLOSE_TIMEOUT_MS = 1_000;
 
-/** A slot that a host holds. */
+/** A host's permission to apply the change of a rollout. The slots of a rollout act as a distributed semaphore. */
 interface Slot {
   /** The host's name when the slot was granted. */
   readonly host: string;
@@ -42,7 +42,7 @@ interface Slot {
  */
 export class SlotCoordinator implements RolloutSlots {
   readonly #name: () => string;
-  readonly #ports: SlotPorts;
+  readonly #deps: SlotDeps;
   readonly #watcher: SlotWatcher;
   /** By rollout. */
   readonly #slots = new Map<string, Slot>();
@@ -51,10 +51,10 @@ export class SlotCoordinator implements RolloutSlots {
   readonly #closing = new AbortController();
 
   /** `name` returns this host's name, which changes after a name collision. */
-  constructor(name: () => string, ports: SlotPorts) {
+  constructor(name: () => string, deps: SlotDeps) {
     this.#name = name;
-    this.#ports = ports;
-    this.#watcher = new SlotWatcher(ports);
+    this.#deps = deps;
+    this.#watcher = new SlotWatcher(deps);
   }
 
   onAvailable(listener: (rollout: string) => void): void {
@@ -65,7 +65,7 @@ export class SlotCoordinator implements RolloutSlots {
   async close(): Promise<void> {
     this.#watcher.close();
     this.#closing.abort();
-    await withTimeout(this.#ports.clock, CLOSE_TIMEOUT_MS, Promise.all(this.#releasing.values()));
+    await withTimeout(this.#deps.clock, CLOSE_TIMEOUT_MS, Promise.all(this.#releasing.values()));
   }
 
   async acquire(request: SlotRequest): Promise<SlotDecision> {
@@ -80,7 +80,7 @@ export class SlotCoordinator implements RolloutSlots {
 
   async #acquire(request: SlotRequest): Promise<SlotDecision> {
     const { rollout, revision, parallel } = request;
-    const { store } = this.#ports;
+    const { store } = this.#deps;
     const host = this.#name();
     const isWatched = this.#watcher.open();
     // If the pending release were recorded later, it would release the new slot.
@@ -105,10 +105,10 @@ export class SlotCoordinator implements RolloutSlots {
     }
     if (record.state === 'paused') return wait('blocked', `the rollout is paused; ${resumeHint}`);
     if (record.state === 'open') return { status: 'granted', revision: 0 };
-    const holders = await this.#otherSlots(host, rollout, record.holders);
-    const others = holders.map((other) => other.host);
+    const otherSlots = await this.#otherSlots(host, rollout, record.slotHolders);
+    const others = otherSlots.map((other) => other.host);
     // Two changes never overlap: the next one starts when all slots of the previous one have been released.
-    if (others.length >= parallel || holders.some(({ revision: earlier }) => earlier !== record.revision))
+    if (others.length >= parallel || otherSlots.some(({ revision: earlier }) => earlier !== record.revision))
       return wait('pending', waitingReason(rollout));
     return (await this.#checkKeys(request, record)) ?? (await this.#claim(request, record, host, others));
   }
@@ -121,7 +121,7 @@ export class SlotCoordinator implements RolloutSlots {
     { rollout, observedRevision, watchedSince, subtrees, keyCount, hasKeyChange }: SlotRequest,
     record: RolloutRecord,
   ): Promise<SlotDecision | undefined> {
-    const { store } = this.#ports;
+    const { store } = this.#deps;
     const { revision } = record;
     // The host has received all changes since then, and none of them affects the files.
     if (watchedSince <= revision && revision <= observedRevision) return undefined;
@@ -153,7 +153,7 @@ export class SlotCoordinator implements RolloutSlots {
     host: string,
     others: readonly string[],
   ): Promise<SlotDecision> {
-    const { store, leases } = this.#ports;
+    const { store, leases } = this.#deps;
     const key = slotKey(rollout, host);
     const stored = await store.read(key);
     if (stored !== undefined && leases.holder(stored.lease) !== undefined)
@@ -170,7 +170,9 @@ export class SlotCoordinator implements RolloutSlots {
       await updateRollout(store, rollout, (current) => {
         // Another host may have claimed the slot, or superseded the rollout.
         isClaimed = isSameRecord(current, record);
-        return isClaimed ? { ...record, holders: [...others, host], turns: record.turns + 1 } : undefined;
+        return isClaimed
+          ? { ...record, slotHolders: [...others, host], slotsGranted: record.slotsGranted + 1 }
+          : undefined;
       });
       if (isClaimed) {
         this.#slots.set(rollout, { host, lease, revision });
@@ -197,7 +199,7 @@ export class SlotCoordinator implements RolloutSlots {
   }
 
   async #release(rollout: string, failure: string | undefined): Promise<void> {
-    const { store, clock, random } = this.#ports;
+    const { store, clock, random } = this.#deps;
     const granted = this.#slots.get(rollout);
     this.#slots.delete(rollout);
     for (let failures = 0; !this.#closing.signal.aborted; failures++) {
@@ -223,7 +225,7 @@ export class SlotCoordinator implements RolloutSlots {
     { host, revision }: Slot,
     failure: string | undefined,
   ): RolloutRecord | undefined {
-    const next = { ...record, holders: record.holders.filter((holder) => holder !== host) };
+    const next = { ...record, slotHolders: record.slotHolders.filter((holder) => holder !== host) };
     const isCurrent = record.revision === revision;
     if (isCurrent && failure !== undefined && failure !== '') {
       const reason = `${host}: ${failure}`.slice(0, MAX_REASON_LENGTH);
@@ -231,7 +233,7 @@ export class SlotCoordinator implements RolloutSlots {
     }
     if (isCurrent && failure === '' && record.state === 'halted' && record.failed === host)
       return { ...next, state: 'running', reason: '', failed: '' };
-    return next.holders.length === record.holders.length ? undefined : next;
+    return next.slotHolders.length === record.slotHolders.length ? undefined : next;
   }
 
   /**
@@ -247,32 +249,32 @@ export class SlotCoordinator implements RolloutSlots {
   }
 
   async #readSlot(host: string, rollout: string): Promise<Slot | undefined> {
-    const key = await this.#ports.store.read(slotKey(rollout, host));
+    const key = await this.#deps.store.read(slotKey(rollout, host));
     return key && { host, lease: key.lease, revision: Number(key.value.toString()) };
   }
 
   /** Whether another host reports under this name. Until one of them is renamed, neither may act for the other. */
   async #hasNameCollision(host: string): Promise<boolean> {
-    const { store, leases } = this.#ports;
+    const { store, leases } = this.#deps;
     const alive = await store.read(ALIVE_PREFIX + host);
     return alive !== undefined && leases.holder(alive.lease) !== undefined;
   }
 
   /** The slots of other hosts that haven't expired. */
-  async #otherSlots(self: string, rollout: string, holders: readonly string[]): Promise<readonly Slot[]> {
-    const others = holders.filter((host) => host !== self);
+  async #otherSlots(self: string, rollout: string, slotHolders: readonly string[]): Promise<readonly Slot[]> {
+    const others = slotHolders.filter((host) => host !== self);
     const slots = await Promise.all(others.map((host) => this.#readSlot(host, rollout)));
     return slots.filter((slot) => slot !== undefined);
   }
 
-  /** A decision with a short retry delay, for conditions whose end the watch doesn't show. */
+  /** A decision with a short retry delay, for conditions that can clear without a watch event. */
   #retry(reason: string): SlotDecision {
     return { status: 'pending', reason, retryMs: this.#withJitter(RETRY_MS) };
   }
 
   /** Returns between one and two times `ms`, so that waiting hosts don't retry at the same time. */
   #withJitter(ms: number): number {
-    return ms * (1 + this.#ports.random.float());
+    return ms * (1 + this.#deps.random.float());
   }
 }
 
@@ -298,7 +300,7 @@ function supersede(before: RolloutRecord | undefined, revision: number): Rollout
     state,
     reason: '',
     failed: '',
-    holders: before?.holders ?? [],
-    turns: before?.turns ?? 0,
+    slotHolders: before?.slotHolders ?? [],
+    slotsGranted: before?.slotsGranted ?? 0,
   };
 }

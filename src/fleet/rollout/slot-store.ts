@@ -12,11 +12,11 @@ export interface SlotStore extends RegistrationStore {
    * Whether the subtrees have the same keys and values at `revision` as at `known.observedRevision`. Fails with
    * `out_of_range` if either revision is compacted.
    */
-  hasSameKeys(subtrees: readonly string[], known: KnownKeys, revision: number): Promise<boolean>;
+  hasSameKeys(subtrees: readonly string[], known: ObservedKeys, revision: number): Promise<boolean>;
 }
 
 /** A revision, and the number of keys in the subtrees at that revision. */
-export interface KnownKeys {
+export interface ObservedKeys {
   readonly observedRevision: number;
   readonly keyCount: number;
 }

@@ -63,7 +63,10 @@ function ofKind<Flag extends FlagSpec>(kind: Flag['kind'], empty: Flag['default'
 const duration = ofKind<DurationFlag>('duration', 0);
 const list = ofKind<ListFlag>('list', []);
 
-/** Functions that declare a flag by its usage text. Unless `options` say otherwise, the default is empty, false or 0. */
+/**
+ * Functions that declare a flag, given its usage text. Unless `options` say otherwise, the default is empty, false or
+ * 0.
+ */
 export const flag = {
   string: ofKind<StringFlag>('string', ''),
   boolean: ofKind<BooleanFlag>('boolean', false),

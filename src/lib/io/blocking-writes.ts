@@ -1,23 +1,23 @@
 /** Larger writes always go through the thread pool. */
 const MAX_BYTES = 4 * 1024;
-/** A disk that needs less time for a write is fast. */
+/** A write that takes less than this counts as fast. */
 const FAST_MS = 0.3;
-/** After a slow write of t ms, the pause is this many times t² ms. */
-const PAUSE_FACTOR = 20;
-const MAX_PAUSE_MS = 60_000;
+/** After a slow write of t ms, the cooldown is this many times t² ms. */
+const COOLDOWN_FACTOR = 20;
+const MAX_COOLDOWN_MS = 60_000;
 
 /**
- * Decides which small writes a thread makes itself instead of leaving them to the thread pool: those of the log, and
- * those of the files that are rendered. That saves two thread switches for each write, but a slow disk would block
- * the event loop. So it is only done after a write has shown that the disk is fast, until a write of this thread is
- * slow. Then the thread pool writes during a pause, and after it until a write is fast again.
+ * Decides whether a small write to the WAL or to a rendered file is done synchronously instead of in the thread pool. A
+ * synchronous write saves two thread switches for each write, but a slow disk would block the event loop. So writes are
+ * synchronous only after one in the thread pool was fast. A slow synchronous write starts a cooldown: writes use the
+ * thread pool until the cooldown has passed and one of them is fast again.
  *
- * The pause grows with the square of the time for which the event loop was blocked: writes of 1 ms can block it for 5 %
- * of the time, writes of 10 ms for 0.5 %, and a disk that is always slow blocks it once.
+ * The cooldown grows with the square of the time for which the event loop was blocked: writes of 1 ms can block it for
+ * 5 % of the time, writes of 10 ms for 0.5 %, and a disk that is always slow blocks it once.
  */
 export class BlockingWritePolicy {
   #isFast = false;
-  #pausedUntilMs = 0;
+  #cooldownUntilMs = 0;
 
   allows(bytes: number): boolean {
     return this.#isFast && bytes <= MAX_BYTES;
@@ -27,11 +27,11 @@ export class BlockingWritePolicy {
   recordBlocking(durationMs: number, nowMs: number): void {
     if (durationMs < FAST_MS) return;
     this.#isFast = false;
-    this.#pausedUntilMs = nowMs + Math.min(PAUSE_FACTOR * durationMs ** 2, MAX_PAUSE_MS);
+    this.#cooldownUntilMs = nowMs + Math.min(COOLDOWN_FACTOR * durationMs ** 2, MAX_COOLDOWN_MS);
   }
 
   /** Records a write in the thread pool that has just completed. */
   recordPooled(durationMs: number, nowMs: number): void {
-    this.#isFast = durationMs < FAST_MS && nowMs >= this.#pausedUntilMs;
+    this.#isFast = durationMs < FAST_MS && nowMs >= this.#cooldownUntilMs;
   }
 }

@@ -2,8 +2,8 @@
  * The file system operations that the WAL, the member and the renderer's state need. Paths are absolute, or relative as
  * the implementation defines. Errors are Node system errors (`code` is `ENOENT`, `ENOSPC`, …).
  *
- * Durability is exactly what POSIX guarantees: data survives a power loss after `sync` of its file, and a name
- * (created, renamed or removed) after `syncDirectory` of its directory.
+ * Durability is exactly what POSIX guarantees: data survives a power loss after `sync` of its file, and a directory
+ * entry (created, renamed or removed) after `syncDirectory` of its directory.
  */
 export interface Disk {
   /** Names in a directory, sorted. */
@@ -45,10 +45,10 @@ export interface DiskFile {
   close(): Promise<void>;
 }
 
-/** Syncing a file of gigabytes at once would block the log's syncs on the same disk for the whole time. */
+/** Syncing a file of gigabytes at once would block the WAL's syncs on the same disk for the whole time. */
 const SYNC_BYTES = 4 * 1024 * 1024;
 
-/** Writes a new file and syncs it. Its name is durable only after `syncDirectory`. */
+/** Writes a new file and syncs it. Its directory entry is durable only after `syncDirectory`. */
 export async function writeFile(
   disk: Pick<Disk, 'open'>,
   path: string,

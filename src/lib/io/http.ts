@@ -1,4 +1,7 @@
-/* The port through which HTTP requests are sent, so that tests can replace the network. node/http.ts implements it. */
+/**
+ * The interface through which HTTP requests are sent, so that tests can replace the network. node/http.ts implements
+ * it.
+ */
 
 export interface HttpRequest {
   readonly method: 'GET' | 'PUT';

@@ -1,15 +1,15 @@
 import type { Clock, Timer } from './clock.js';
 
 export interface KeepAliveLimits {
-  /** How long a peer may be silent before it is pinged; 0 disables pings. */
+  /** How long a peer may be idle before it is pinged; 0 disables pings. */
   readonly intervalMs: number;
   /** How long it may take to respond. */
   readonly timeoutMs: number;
 }
 
 /**
- * Pings a silent peer, and reports a timeout if it doesn't respond: after a power failure or in a broken network, no packet
- * signals the end of a connection.
+ * Pings an idle peer, and reports a timeout if it doesn't respond: after a power failure or in a broken network, no
+ * packet signals the end of a connection.
  */
 export class KeepAlive {
   readonly #clock: Clock;

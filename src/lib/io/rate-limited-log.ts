@@ -8,8 +8,8 @@ const MAX_REPEATS = 5;
 const MAX_DISTINCT_LINES = 1_000;
 
 /**
- * Wraps a log for events that others can trigger repeatedly, such as a peer that connects and fails many times a
- * second: only the first few identical lines in a minute keep their level, and the rest are logged at debug level.
+ * Wraps a log for events that remote parties can trigger repeatedly, such as a peer that connects and fails many times
+ * a second: only the first few identical lines in a minute keep their level, and the rest are logged at debug level.
  */
 export function rateLimitedLog(log: Log, clock: Clock): Log {
   const counts = new Map<string, number>();

@@ -13,7 +13,7 @@ const MAX_HELD_MS = 5_000;
 
 const lock = sharedLock();
 
-/** Descriptors belong to the process, so all its threads share one lock: a new thread gets this thread's data. */
+/** Descriptors belong to the process, so all its threads share one lock: a new worker inherits the environment data. */
 function sharedLock(): Int32Array {
   const shared = getEnvironmentData(NAME);
   if (shared instanceof Int32Array) return shared;
@@ -23,9 +23,9 @@ function sharedLock(): Int32Array {
 }
 
 /**
- * Runs `task`, which starts a child process, or opens a file and then marks it as not to be inherited. Only one thread
+ * Runs `task`, which starts a child process, or opens a file and then marks it close-on-exec. Only one thread
  * does either at a time: a child that started between opening and marking would inherit the file. The daemon starts
- * every child process in here. Calls can't be nested.
+ * every child process under this lock. Calls can't be nested.
  */
 export function withChildStartLock<T>(task: () => T): T {
   const token = acquire();

@@ -136,7 +136,7 @@ declare const WebAssembly: {
 
 /**
  * Reads a file from beginning to end, bypassing the page cache if possible (O_DIRECT). With the cache, the kernel reads
- * ahead of a sequential reader, by 8 MiB on some machines, and a concurrent sync of the log has to wait for that, 10 ms
+ * ahead of a sequential reader, by 8 MiB on some machines, and a concurrent sync of the WAL has to wait for that, 10 ms
  * and more. It would also fill the cache with data that isn't read again.
  */
 async function* streamFile(path: string): AsyncGenerator<Buffer, void, undefined> {

@@ -15,7 +15,7 @@ const DEFAULT_MAX_RESPONSE_BYTES = 1 << 20;
 const MAX_REDIRECTS = 10;
 
 /** The TLS settings of an outgoing connection. Certificates and keys are in PEM format. */
-export interface ConnectingTls
+export interface ClientTlsOptions
   extends Pick<
     ConnectionOptions,
     'minVersion' | 'maxVersion' | 'ciphers' | 'servername' | 'checkServerIdentity'
@@ -31,7 +31,7 @@ export interface ConnectingTls
 
 export interface HttpTransportOptions {
   /** Called before each https:// request. Renewed certificates lead to a new connection. */
-  readonly tls?: (() => Promise<ConnectingTls>) | undefined;
+  readonly tls?: (() => Promise<ClientTlsOptions>) | undefined;
   /** The URL of an HTTP proxy, which may contain credentials. Connections through it aren't reused. */
   readonly proxy?: URL | undefined;
   /** If set, connections are reused, and closed after this much idle time; 0 keeps them open. */
@@ -136,7 +136,7 @@ export class HttpTransport {
     return createRequest(url, { ...options, createConnection, defaultPort: 443 });
   }
 
-  /** Counts it in {@link idleDisconnects} if the server closes this connection between two requests. */
+  /** Increments {@link idleDisconnects} if the server closes this connection between two requests. */
   #observe(socket: Socket, agent: http.Agent): void {
     if (this.#observed.has(socket)) return;
     this.#observed.add(socket);
@@ -154,7 +154,7 @@ export class HttpTransport {
 }
 
 /** Returns a client for infrequent requests: each has its own connection, and its response may have up to 1 MiB. */
-export function httpClient(proxy?: URL, tls?: () => Promise<ConnectingTls>): SendHttp {
+export function httpClient(proxy?: URL, tls?: () => Promise<ClientTlsOptions>): SendHttp {
   const transport = new HttpTransport({ proxy, tls });
   return async (request, signal) => {
     const timeout = AbortSignal.timeout(request.timeoutMs);

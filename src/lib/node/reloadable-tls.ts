@@ -7,7 +7,7 @@ import type { Log } from '../io/log.js';
 /** How long a handshake waits for the files to be checked: a stalled file system must not block connections. */
 const CHECK_TIMEOUT_MS = 1_000;
 
-export interface ReloadableTlsPorts<Tls> {
+export interface ReloadableTlsDeps<Tls> {
   readonly clock: Clock;
   readonly log: Log;
   /** Reads and checks the files. Rejects if they can't be used. */
@@ -23,7 +23,7 @@ export interface ReloadableTlsPorts<Tls> {
  */
 export async function loadReloadableTls<Tls extends { readonly cert?: Buffer }>(
   paths: readonly string[],
-  { clock, log, read }: ReloadableTlsPorts<Tls>,
+  { clock, log, read }: ReloadableTlsDeps<Tls>,
 ): Promise<() => Promise<Tls>> {
   // Determine the version first, so that a change while the files are read is detected at the next handshake.
   let known = await versionOf(paths);

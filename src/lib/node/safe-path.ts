@@ -39,12 +39,15 @@ const hasDescriptorPaths = process.platform === 'linux' && existsSync(DESCRIPTOR
 export interface Entry {
   /** Absolute, without links. */
   readonly path: string;
-  /** The path to give to the system. Its last component may become a link at any time, so that must not be followed. */
+  /**
+   * The path to pass to system calls; it may go through /proc/self/fd. Its last component may become a link at any
+   * time, so that must not be followed.
+   */
   readonly handle: string;
   readonly directory: Directory;
   /** Undefined if there is no such file. */
   readonly stats: Stats | undefined;
-  /** The symbolic links whose target it is. */
+  /** The symbolic links that resolve to this entry. */
   readonly links: readonly Link[];
 }
 
@@ -63,11 +66,12 @@ export interface WalkOptions {
 }
 
 /**
- * Resolves a path and calls `use`, which must be synchronous. For a path that ends in `/.`, the entry's handle leads to
- * that very directory.
+ * Resolves a path and calls `use`, which must be synchronous. For a path that ends in `/.`, the entry's handle refers
+ * to the resolved directory itself.
  *
  * A symbolic link is followed only if no other account could have placed or renamed it, or if that account owns its
- * target; otherwise this fails with `config`. Other errors are the system's. ENOENT has the missing directory as `path`.
+ * target; otherwise this fails with `config`. Other failures are system errors. ENOENT has the missing directory as
+ * `path`.
  */
 export function withEntry<T>(path: string, options: WalkOptions, use: (entry: Entry) => T): T {
   const opened = new Map<number, string>();
@@ -96,9 +100,9 @@ export interface OpenFile {
 }
 
 /**
- * Opens an existing regular file, by the rule of {@link withEntry}, which also applies to a file with several hard
- * links. Fails with ENOENT if there is none, with EISDIR for another type of file, and with ELOOP for a link that isn't
- * to be followed.
+ * Opens an existing regular file, with the ownership check that {@link withEntry} makes for symbolic links. That check
+ * also applies to a file with several hard links. Fails with ENOENT if there is none, with EISDIR for another type of
+ * file, and with ELOOP for a link that isn't to be followed.
  */
 export function openFile(path: string, flags: number, options: WalkOptions = { follow: true }): OpenFile {
   return withEntry(path, options, (entry) => {
@@ -112,7 +116,7 @@ export function openFile(path: string, flags: number, options: WalkOptions = { f
 }
 
 /**
- * Calls `use` with a path that keeps referring to the Unix socket at `path`, which is found by the rule of
+ * Calls `use` with a path that keeps referring to the Unix socket at `path`, which is resolved with the checks of
  * {@link openFile}. Needs /proc.
  */
 export async function withSocket<T>(
@@ -154,7 +158,9 @@ export function renameFile(from: string, to: string): void {
   );
 }
 
-/** Applies the rule again to the file that was really opened, since the entry may have been exchanged. */
+/**
+ * Opens an entry and repeats the ownership checks on the open file, since the entry may have been replaced meanwhile.
+ */
 function openEntry(entry: Entry, flags: number): OpenFile {
   if (entry.stats === undefined) throw missing(entry.path);
   checkHardLinks(entry, entry.stats);
@@ -176,8 +182,8 @@ function openEntry(entry: Entry, flags: number): OpenFile {
   }
 }
 
-/** Adds the directories that it opens to `opened`, with their paths. */
-function walk(whole: string, options: WalkOptions, opened: Map<number, string>): Entry {
+/** Resolves a path one component at a time. Adds the directories that it opens to `opened`, with their paths. */
+function walk(fullPath: string, options: WalkOptions, opened: Map<number, string>): Entry {
   const { follow, create, root: top = '' } = options;
   const root: Directory = {
     path: '/',
@@ -186,8 +192,10 @@ function walk(whole: string, options: WalkOptions, opened: Map<number, string>):
     parent: undefined,
     writers: [],
   };
-  // A link follows the components of its target, so that it is checked when the target has been reached.
-  const steps: (string | Link)[] = namesIn(whole.startsWith('/') ? whole : `${process.cwd()}/${whole}`);
+  // A link is queued after the components of its target, so that it is checked when the target has been reached.
+  const steps: (string | Link)[] = namesIn(
+    fullPath.startsWith('/') ? fullPath : `${process.cwd()}/${fullPath}`,
+  );
   let directory = root;
   let followed = 0;
   for (let step = steps.shift(); step !== undefined; step = steps.shift()) {
@@ -202,7 +210,7 @@ function walk(whole: string, options: WalkOptions, opened: Map<number, string>):
       if (stats === undefined) checkLinks(steps.filter(isLink), directory.path, directory.stats);
 
       if (stats?.isSymbolicLink() === true && (follow || !isLast)) {
-        if (++followed > MAX_LINKS) throw systemError('ELOOP', `too many links: ${whole}`);
+        if (++followed > MAX_LINKS) throw systemError('ELOOP', `too many links: ${fullPath}`);
         const target = unlessReplaced(path, () => readlinkSync(handle));
         const isVolume = directory.stats.uid === 0 && stats.uid === 0 && isVolumeLink(step, target);
         steps.unshift(...namesIn(target), { path, writers: isVolume ? [] : writersOf(directory, stats) });

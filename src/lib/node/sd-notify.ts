@@ -64,7 +64,7 @@ export class SdNotify {
     );
   }
 
-  /** The start is complete: units that are ordered after this one can start. */
+  /** Reports that startup is complete, so that units that are ordered after this one can start. */
   ready(status: string): Promise<void> {
     return this.#send('READY=1', `STATUS=${statusLine(status)}`);
   }

@@ -50,13 +50,13 @@ interface Endpoint {
  */
 export function socketOwner(connection: Socket): ConnectionOwner {
   if (process.platform !== 'linux') return { kind: 'unknown', reason: 'this system is not Linux' };
-  // Node has no public way to the descriptor, and it caches the addresses of a connection that has been reset since.
+  // Node has no public API for the descriptor, and it caches the addresses of a connection that has been reset since.
   const fd = (connection as Socket & { _handle?: { fd?: number } | null })._handle?.fd ?? -1;
   try {
-    const [ours, theirs] = [endpoint(getsockname, fd), endpoint(getpeername, fd)];
+    const [local, peer] = [endpoint(getsockname, fd), endpoint(getpeername, fd)];
     const device = boundDevice(fd);
-    const uid = uidOf(theirs, ours, device);
-    const isLocal = uid !== undefined || [...new Set([0, device])].some((at) => isOwnAddress(theirs, at));
+    const uid = uidOf(peer, local, device);
+    const isLocal = uid !== undefined || [...new Set([0, device])].some((at) => isOwnAddress(peer, at));
     // Fails if the connection has been reset. Then what was found may be another client's, which has reused the port.
     endpoint(getpeername, fd);
     if (!isLocal) return { kind: 'remote' };
@@ -118,7 +118,7 @@ function isOwnAddress(to: Endpoint, device: number): boolean {
   view.setUint16(20, 4 + address.length, IS_LITTLE_ENDIAN);
   view.setUint16(22, RTA_DST, IS_LITTLE_ENDIAN);
   request.set(address, 24);
-  // With routing by source address, there may be no route to a client on another host. An own address always has one.
+  // With routing by source address, there may be no route to a client on another host. A local address always has one.
   const route = netlink(NETLINK_ROUTE, RTM_GETROUTE, request, ['ENETUNREACH', 'EHOSTUNREACH']);
   return route !== undefined && route.getUint8(7) !== RTN_UNICAST;
 }

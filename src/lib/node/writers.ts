@@ -2,22 +2,22 @@ import type { Stats } from 'node:fs';
 import { groupName, userName } from './name-service.js';
 import { hasAcl } from './xattr.js';
 
-// Which other accounts can change what a name in a directory refers to. Root and the process's own user aren't others.
+// Finds the untrusted accounts that can replace a directory entry. Only root and this process's user are trusted.
 
 /** A directory that a path leads through. */
 export interface Directory {
   /** Absolute, without links. */
   readonly path: string;
-  /** A path that leads to this very directory, whatever other accounts rename meanwhile. */
+  /** A path that keeps referring to this directory, even if other accounts rename it or its ancestors. */
   readonly handle: string;
   readonly stats: Stats;
   /** Undefined for the root directory. */
   readonly parent: Directory | undefined;
-  /** Who could have put this directory, or one above it, in its place. */
+  /** The untrusted accounts that could have replaced this directory or one of its ancestors. */
   readonly writers: readonly Writer[];
 }
 
-/** Other accounts that may write to a directory. */
+/** An untrusted account, or set of accounts, that may write to a directory. */
 export type Writer = { readonly directory: string } & (
   | { readonly type: 'user'; readonly uid: number }
   /** Its group, or the accounts in its ACL: the mode has the same bits for both. */
@@ -33,16 +33,19 @@ export function isTrusted(uid: number): boolean {
   return uid === 0 || uid === process.geteuid?.();
 }
 
-/** Who could have placed or renamed an entry of a directory. Without `entry`, it is one that this process creates. */
+/**
+ * The untrusted accounts that could have created or renamed an entry. Omit `entry` for one that this process creates.
+ */
 export function writersOf(directory: Directory, entry?: Stats): readonly Writer[] {
   const { path, stats } = directory;
   const writers = [...directory.writers];
   if (!isTrusted(stats.uid)) writers.push({ type: 'user', uid: stats.uid, directory: path });
   const isShared = (stats.mode & (GROUP_WRITE | OTHER_WRITE)) !== 0;
-  // The owner of a link has made it, perhaps while the directory was still open to them.
+  // The owner of a link has created it, perhaps while the directory was still writable for that account.
   if (entry !== undefined && !isTrusted(entry.uid) && (isShared || entry.isSymbolicLink()))
     writers.unshift({ type: 'user', uid: entry.uid, directory: path });
-  // The sticky bit protects an entry from all but its owner. A hard link has the owner of its file, whoever made it.
+  // The sticky bit protects an entry from all but its owner. A hard link has the owner of its file, whoever created the
+  // link.
   const isProtected = (stats.mode & STICKY) !== 0 && !(entry !== undefined && isHardLinked(entry));
   if (!isShared || isProtected) return writers;
   if ((stats.mode & OTHER_WRITE) !== 0) writers.push({ type: 'everybody', directory: path });
@@ -50,7 +53,9 @@ export function writersOf(directory: Directory, entry?: Stats): readonly Writer[
   return writers;
 }
 
-/** Whether a file's owner may be any account that came first, as in /tmp. The rule of Linux's fs.protected_regular. */
+/**
+ * Whether an untrusted account may have pre-created the file in a directory like /tmp (Linux's fs.protected_regular).
+ */
 export function mayBePlanted({ stats }: Directory, { uid }: Stats): boolean {
   const isPublic = (stats.mode & STICKY) !== 0 && (stats.mode & OTHER_WRITE) !== 0;
   return isPublic && !isTrusted(uid) && uid !== stats.uid;

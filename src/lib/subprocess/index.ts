@@ -1,6 +1,6 @@
 /**
- * Runs one command to its end: a check, a reload or a hook. A run never rejects, keeps a bounded amount of output, and
- * kills the command's whole process group at a timeout. Start with run.ts.
+ * Runs one command until it exits: a check, a reload or a hook. A run never rejects, keeps a bounded amount of output,
+ * and kills the command's whole process group at a timeout. Start with run.ts.
  */
 
 export { commandEnvironment, fitsEnvironmentVariable, searchPath } from './environment.js';

@@ -78,8 +78,8 @@ export class OutputPipe {
   close(): void {
     if (this.#drain() === 'closed' || this.#startSink()) this.#reader.destroy();
     else {
-      // Without a sink, the background processes have a reader at least as long as this process runs. The failed start has
-      // made the descriptor blocking.
+      // `cat` didn't start, so this process keeps reading for the background processes. The failed spawn has made the
+      // descriptor blocking.
       this.#calls.setNonBlocking(this.#readEnd);
       this.#reader.off('data', this.#onOutput).resume().unref();
     }

@@ -14,7 +14,7 @@ const DEFAULT_KILL_GRACE_MS = 2_000;
 
 type Exit = { readonly exitCode: number | null; readonly signal: string | null };
 type StopReason = 'timeout' | 'cancelled';
-type Outcome = Pick<CommandResult, 'outcome' | 'exitCode' | 'isUnavailable'>;
+type RunOutcome = Pick<CommandResult, 'outcome' | 'exitCode' | 'isUnavailable'>;
 
 /**
  * The real {@link RunCommand}. The child leads its own process group, so that a timeout also kills the processes that it
@@ -43,7 +43,7 @@ async function run(
   options: CommandOptions,
   onOutput: (chunk: Buffer) => void,
   clock: Clock,
-): Promise<Outcome> {
+): Promise<RunOutcome> {
   const [spawn, pipeCalls] = await Promise.all([loadSpawn(), loadPipeCalls()]);
   if (options.signal?.aborted === true) return withoutExitCode('cancelled');
   const [program = '', ...args] = typeof spec === 'string' ? ['/bin/sh', '-c', spec] : spec;
@@ -81,7 +81,7 @@ async function run(
   }
 }
 
-function withoutExitCode(outcome: string): Outcome {
+function withoutExitCode(outcome: string): RunOutcome {
   return { outcome, exitCode: undefined };
 }
 
@@ -97,7 +97,7 @@ async function stopOrExit(
   return signal?.aborted === true ? 'cancelled' : 'timeout';
 }
 
-function spawnFailure(spec: CommandSpec, error: unknown): Outcome {
+function spawnFailure(spec: CommandSpec, error: unknown): RunOutcome {
   const code = systemCode(error);
   const program = typeof spec === 'string' ? '/bin/sh' : (spec[0] ?? '');
   if (code === 'ENOENT') return { ...withoutExitCode(`not found: ${program}`), isUnavailable: true };

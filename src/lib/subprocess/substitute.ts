@@ -47,7 +47,7 @@ export function commandText(spec: CommandSpec): string {
   return typeof spec === 'string' ? spec : spec.join(' ');
 }
 
-/** Names a command in a sentence: a script by the comment at its beginning, or else by its first line. */
+/** A short name of a command for messages. For a script, this is its leading comment or else its first line. */
 export function commandTitle(spec: CommandSpec): string {
   const [first = '', ...more] = commandText(spec).trim().split('\n');
   if (more.length === 0) return first;

@@ -6,12 +6,12 @@ import { isUtf8 } from 'node:buffer';
  * to. So the original bytes can be restored, and text that was split in the middle of a character can be joined again.
  * If such text is encoded by anything but {@link bytesOf}, these bytes become U+FFFD.
  */
-const LONE = /(?<![\ud800-\udbff])[\udc80-\udcff]/;
-const LONE_RUNS = /(?<![\ud800-\udbff])[\udc80-\udcff]+/g;
+const LONE_BYTE = /(?<![\ud800-\udbff])[\udc80-\udcff]/;
+const LONE_BYTE_RUNS = /(?<![\ud800-\udbff])[\udc80-\udcff]+/g;
 const ANY_SURROGATE = /[\ud800-\udfff]/;
 
 export function hasLoneBytes(text: string): boolean {
-  return ANY_SURROGATE.test(text) && LONE.test(text);
+  return ANY_SURROGATE.test(text) && LONE_BYTE.test(text);
 }
 
 /** Encodes a text as bytes. */
@@ -21,7 +21,7 @@ export function bytesOf(text: string): Buffer {
   const bytes = Buffer.allocUnsafe(Buffer.byteLength(text));
   let size = 0;
   let from = 0;
-  for (const { 0: run, index } of text.matchAll(LONE_RUNS)) {
+  for (const { 0: run, index } of text.matchAll(LONE_BYTE_RUNS)) {
     size += bytes.write(text.slice(from, index), size);
     for (let at = 0; at < run.length; at++) bytes[size++] = run.charCodeAt(at) & 0xff;
     from = index + run.length;
@@ -45,16 +45,16 @@ export function byteText(bytes: Uint8Array | readonly number[]): string {
   // The input itself may contain U+FFFD.
   if (!text.includes('\ufffd') || isUtf8(buffer)) return text;
   let result = '';
-  let good = 0;
+  let validFrom = 0;
   for (let at = 0; at < buffer.length; ) {
     const size = characterSize(buffer, at);
     if (size === 0) {
-      result += buffer.toString('utf8', good, at) + String.fromCharCode(0xdc00 + (buffer[at] as number));
-      good = at + 1;
+      result += buffer.toString('utf8', validFrom, at) + String.fromCharCode(0xdc00 + (buffer[at] as number));
+      validFrom = at + 1;
     }
     at += size || 1;
   }
-  return result + buffer.toString('utf8', good);
+  return result + buffer.toString('utf8', validFrom);
 }
 
 /** The length of the UTF-8 character at `at`; 0 if there is none. */
@@ -90,5 +90,5 @@ export function hasSurrogates(text: string): boolean {
  * Replaces each byte that isn't part of a character with U+FFFD, for display and for consumers that need valid UTF-8.
  */
 export function wellFormed(text: string): string {
-  return hasLoneBytes(text) ? text.replace(LONE_RUNS, (run) => '\ufffd'.repeat(run.length)) : text;
+  return hasLoneBytes(text) ? text.replace(LONE_BYTE_RUNS, (run) => '\ufffd'.repeat(run.length)) : text;
 }

@@ -8,23 +8,25 @@ export function formatFloat(number: number, verb: FloatVerb, precision: number):
   if (Number.isNaN(number)) return 'NaN';
   if (!Number.isFinite(number)) return number > 0 ? '+Inf' : '-Inf';
   const sign = number < 0 || Object.is(number, -0) ? '-' : '';
-  const size = Math.abs(number);
+  const magnitude = Math.abs(number);
   switch (verb) {
     case 'f':
-      return sign + fixed(size, precision);
+      return sign + fixed(magnitude, precision);
     case 'e':
     case 'E':
-      return sign + caseOf(verb, scientific(digitsOf(size, precision < 0 ? -1 : precision + 1), precision));
+      return (
+        sign + caseOf(verb, scientific(digitsOf(magnitude, precision < 0 ? -1 : precision + 1), precision))
+      );
     case 'g':
     case 'G':
-      return sign + caseOf(verb, general(size, precision));
+      return sign + caseOf(verb, general(magnitude, precision));
     case 'b': {
-      const { mantissa, power } = binary(size);
+      const { mantissa, power } = binary(magnitude);
       return `${sign}${mantissa}p${power < 0 ? '-' : '+'}${Math.abs(power)}`;
     }
     case 'x':
     case 'X':
-      return sign + caseOf(verb, hexadecimal(size, precision));
+      return sign + caseOf(verb, hexadecimal(magnitude, precision));
   }
 }
 
@@ -39,16 +41,16 @@ interface Decimal {
 }
 
 /** Rounds half to even to `count` significant digits; -1 selects the fewest that read back as the same number. */
-function digitsOf(size: number, count: number): Decimal {
-  if (size === 0) return { digits: '0', point: 1 };
-  if (count >= 0) return rounded(exact(size), count);
-  const [mantissa = '', power = '0'] = size.toExponential().split('e');
+function digitsOf(magnitude: number, count: number): Decimal {
+  if (magnitude === 0) return { digits: '0', point: 1 };
+  if (count >= 0) return rounded(exact(magnitude), count);
+  const [mantissa = '', power = '0'] = magnitude.toExponential().split('e');
   return { digits: mantissa.replace('.', ''), point: Number(power) + 1 };
 }
 
 /** Returns the exact decimal digits of a double, at most 767. */
-function exact(size: number): Decimal {
-  const { mantissa, power } = binary(size);
+function exact(magnitude: number): Decimal {
+  const { mantissa, power } = binary(magnitude);
   const digits = power >= 0 ? String(mantissa << BigInt(power)) : String(mantissa * 5n ** BigInt(-power));
   return { digits: digits.replace(/(?<=.)0+$/, ''), point: digits.length + Math.min(power, 0) };
 }
@@ -65,9 +67,9 @@ function rounded({ digits, point }: Decimal, count: number): Decimal {
   return { digits: more, point: point + (more.length - count) };
 }
 
-function fixed(size: number, precision: number): string {
-  if (precision < 0 || size === 0) return positional(digitsOf(size, -1), precision);
-  const all = exact(size);
+function fixed(magnitude: number, precision: number): string {
+  if (precision < 0 || magnitude === 0) return positional(digitsOf(magnitude, -1), precision);
+  const all = exact(magnitude);
   return positional(rounded(all, all.point + precision), precision);
 }
 
@@ -87,19 +89,19 @@ function scientific({ digits, point }: Decimal, precision: number): string {
   return `${digits[0]}${fraction === '' ? '' : `.${fraction}`}e${exponent}`;
 }
 
-function general(size: number, precision: number): string {
+function general(magnitude: number, precision: number): string {
   const wanted = precision === 0 ? 1 : precision;
-  const decimal = digitsOf(size, wanted);
+  const decimal = digitsOf(magnitude, wanted);
   const digits = decimal.digits.replace(/(?<=.)0+$/, '');
-  const power = size === 0 ? 0 : decimal.point - 1;
+  const power = magnitude === 0 ? 0 : decimal.point - 1;
   // The shortest form uses the exponent rule for 6 digits: 100000, but 1e+06.
   const notation = power < -4 || power >= (wanted < 0 ? 6 : wanted) ? scientific : positional;
   return notation({ digits, point: decimal.point }, -1);
 }
 
 /** Returns the mantissa of a double and its power of two. */
-function binary(size: number): { mantissa: bigint; power: number } {
-  VIEW.setFloat64(0, size);
+function binary(magnitude: number): { mantissa: bigint; power: number } {
+  VIEW.setFloat64(0, magnitude);
   const bits = VIEW.getBigUint64(0);
   const fraction = bits & ((1n << 52n) - 1n);
   const biased = Number(bits >> 52n);
@@ -108,9 +110,9 @@ function binary(size: number): { mantissa: bigint; power: number } {
 }
 
 /** Formats a number such as `0x1.8p+01`. */
-function hexadecimal(size: number, precision: number): string {
-  if (size === 0) return `0x0${precision > 0 ? `.${'0'.repeat(precision)}` : ''}p+00`;
-  let { mantissa, power } = binary(size);
+function hexadecimal(magnitude: number, precision: number): string {
+  if (magnitude === 0) return `0x0${precision > 0 ? `.${'0'.repeat(precision)}` : ''}p+00`;
+  let { mantissa, power } = binary(magnitude);
   while (mantissa < 1n << 52n) {
     mantissa <<= 1n;
     power--;

@@ -21,7 +21,7 @@ export function goQuoteRune(code: number, ascii = false): string {
 
 function escaped(char: string, quote: string, ascii: boolean): string {
   if (char === quote || char === '\\') return `\\${char}`;
-  const short = SHORT.get(char);
+  const short = SHORT_ESCAPES.get(char);
   if (short !== undefined) return short;
   const code = char.codePointAt(0) as number;
   // A byte that isn't valid UTF-8 (see byte-text.ts).
@@ -34,7 +34,7 @@ function escaped(char: string, quote: string, ascii: boolean): string {
   return `\\U${code.toString(16).padStart(8, '0')}`;
 }
 
-const SHORT = new Map([
+const SHORT_ESCAPES = new Map([
   ['\x07', '\\a'],
   ['\b', '\\b'],
   ['\f', '\\f'],
@@ -99,17 +99,17 @@ function readChar(text: string, at: number, quote: string): Char | undefined {
   const char = String.fromCodePoint(code);
   if (char === quote) return undefined;
   if (char !== '\\') return { code, byte: false, end: at + char.length };
-  const mark = text[at + 1] ?? '';
-  const simple = SIMPLE.get(mark);
+  const escapeChar = text[at + 1] ?? '';
+  const simple = SIMPLE_ESCAPES.get(escapeChar);
   if (simple !== undefined) return { code: simple, byte: false, end: at + 2 };
-  if (mark === quote) return { code: mark.charCodeAt(0), byte: false, end: at + 2 };
-  const digits = HEX_DIGITS.get(mark);
+  if (escapeChar === quote) return { code: escapeChar.charCodeAt(0), byte: false, end: at + 2 };
+  const digits = HEX_DIGITS.get(escapeChar);
   if (digits !== undefined) {
     const hex = text.slice(at + 2, at + 2 + digits);
     if (hex.length !== digits || !/^[0-9a-fA-F]+$/.test(hex)) return undefined;
     const value = Number.parseInt(hex, 16);
-    if (mark !== 'x' && (value > 0x10ffff || (value >= 0xd800 && value <= 0xdfff))) return undefined;
-    return { code: value, byte: mark === 'x', end: at + 2 + digits };
+    if (escapeChar !== 'x' && (value > 0x10ffff || (value >= 0xd800 && value <= 0xdfff))) return undefined;
+    return { code: value, byte: escapeChar === 'x', end: at + 2 + digits };
   }
   const octal = /^[0-7]{3}/.exec(text.slice(at + 1, at + 4))?.[0];
   if (octal === undefined) return undefined;
@@ -117,7 +117,7 @@ function readChar(text: string, at: number, quote: string): Char | undefined {
   return value > 255 ? undefined : { code: value, byte: true, end: at + 4 };
 }
 
-const SIMPLE = new Map([
+const SIMPLE_ESCAPES = new Map([
   ['a', 7],
   ['b', 8],
   ['f', 12],

@@ -3,13 +3,16 @@ import type { EmbeddedFeed } from '../../render/backends/index.js';
 import type { Member } from '../../store/index.js';
 import { rangeQuery } from '../../store/mvcc/index.js';
 
-/** The part of a member that a feed needs. */
+/** The part of a member that {@link memberFeed} needs. */
 export type FeedMember = Pick<
   Member,
   'identity' | 'term' | 'leader' | 'nameOf' | 'caughtUp' | 'linearizable' | 'readApplied' | 'watch'
 >;
 
-/** This process's member as the renderer's key source. It reads the applied state and needs no quorum. */
+/**
+ * Returns the feed through which the renderer reads and watches the keys of this process's member. It reads the applied
+ * state and needs no quorum.
+ */
 export function memberFeed(member: FeedMember): EmbeddedFeed {
   return {
     get origin() {

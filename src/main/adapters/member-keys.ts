@@ -6,7 +6,10 @@ import { INTERNAL_PRINCIPAL } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
 import type { Watcher } from '../../store/mvcc/index.js';
 
-/** This process's member as the fleet's store. The member itself is the author, so no user is needed with authentication. */
+/**
+ * Lets host reports, registrations and rollouts use this process's member as their store. The requests are internal, so
+ * they need no credentials.
+ */
 export function memberKeys(member: MemberService): LocalMember {
   return {
     clusterSize: async () =>

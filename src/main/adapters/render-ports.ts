@@ -6,7 +6,7 @@ import { hostAccounts, isWorldReadable, NodeRenderFiles } from '../../render/ind
 import { createServices, linuxHost } from '../../render/service/index.js';
 import { nodeResolver } from '../../render/template/index.js';
 
-/** The renderer's real ports on this machine. */
+/** The real implementations of the renderer's injected dependencies ("ports" as in ports and adapters). */
 export function renderPorts(clock: Clock, log: Log): RenderPorts {
   const run = commandRunner(clock);
   const files = new NodeRenderFiles(clock, log);

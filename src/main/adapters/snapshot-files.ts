@@ -13,7 +13,7 @@ import {
 } from '../../store/snapshot/index.js';
 import { DEFAULT_QUOTA_BYTES } from '../flags/flags.js';
 import { readMemberIdentity } from '../flags/member-identity.js';
-import { lmdbStatePorts } from './lmdb-state.js';
+import { lmdbStateDeps } from './lmdb-state.js';
 
 const disk = new NodeDisk();
 
@@ -46,13 +46,13 @@ export const snapshotFiles: SnapshotFiles = {
       const lock = await lockDirectory(directory);
       try {
         const quotaBytes = Math.max(DEFAULT_QUOTA_BYTES, 2 * file.database.bytes);
-        const ports = { ...lmdbStatePorts(disk, quotaBytes), clock: new NodeClock(), log: silentLog };
-        if ((await findUnusedMember(directory, ports)) !== undefined)
-          await archiveUnusedMember(directory, ports);
+        const deps = { ...lmdbStateDeps(disk, quotaBytes), clock: new NodeClock(), log: silentLog };
+        if ((await findUnusedMember(directory, deps)) !== undefined)
+          await archiveUnusedMember(directory, deps);
         const revision = await restoreMember(
           file.database,
           { directory, cluster, clusterToken, bumpRevision, dropAuth },
-          { ...ports, random: new NodeRandom() },
+          { ...deps, random: new NodeRandom() },
         );
         return { directory, revision };
       } finally {

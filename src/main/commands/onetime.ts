@@ -64,7 +64,10 @@ export async function onetime(config: Config): Promise<number> {
   }
 }
 
-/** Requests the keys now, so that they arrive while the renderer's modules are loaded. Returns a source with these keys. */
+/**
+ * Requests the keys for the loaded configuration (`Generation`) now, so that they arrive while the renderer's modules
+ * are loaded. Returns a source with these keys.
+ */
 function prefetch(
   source: Source,
   { resources }: Generation,

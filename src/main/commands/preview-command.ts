@@ -1,4 +1,4 @@
-// The parts that `confetd render` and `confetd validate` share.
+// The code that `confetd render` and `confetd validate` share.
 
 import type { FlagSet } from '../../lib/flags/index.js';
 import { flagLines } from '../../lib/flags/index.js';

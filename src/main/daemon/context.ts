@@ -17,7 +17,7 @@ import { Lifecycle } from './lifecycle.js';
 import { untrustedDirectoryWarnings } from './privilege-warnings.js';
 import { connectToSystemd, withStateDirectory } from './systemd.js';
 
-/** The configuration and the services that all parts of the daemon share. */
+/** The configuration and the services that all components of the daemon share. */
 export interface DaemonContext {
   readonly config: Config;
   /** Short for `config.flags`. */
@@ -27,7 +27,7 @@ export interface DaemonContext {
   readonly rendererLogLevel: LogLevel;
   /** Whether standard output and standard error are a terminal, on which rendered files and their diffs are shown. */
   readonly isInteractive: boolean;
-  /** The standard streams that were a terminal at the start. `isatty` returns false for them once it is closed. */
+  /** The standard streams that were a terminal at startup. `isatty` returns false for them once it is closed. */
   readonly terminalFds: readonly number[];
   readonly progress: DaemonProgress;
   readonly systemd: SdNotify;

@@ -6,7 +6,7 @@ import { logsIn, sourceSpec } from '../flags/source-spec.js';
 import type { RendererClient } from '../threads/renderer/client.js';
 import type { DaemonContext } from './context.js';
 import { createContext } from './context.js';
-import { StartInterrupted } from './lifecycle.js';
+import { StartupInterruptedError } from './lifecycle.js';
 import { metricsUrls } from './listeners.js';
 import { chooseMode, startServer } from './mode.js';
 import { createRenderer } from './renderer.js';
@@ -14,10 +14,10 @@ import type { DaemonServer } from './server.js';
 import { isResponsive, unitStatus } from './systemd.js';
 
 /**
- * Runs the daemon until a signal or the supervised command stops it, and returns the exit code. Each part registers with
- * the lifecycle when it starts, and the parts are closed in reverse order. `onSignalsHandled` is called as soon as the
- * daemon has its own signal listeners.
- * @throws the error of a failed start, or of a member that has halted.
+ * Runs the daemon until a signal or the supervised command stops it, and returns the exit code. Each component
+ * registers with the lifecycle when it starts, and the components are closed in reverse order. `onSignalsHandled` is
+ * called as soon as the daemon has its own signal listeners.
+ * @throws the error that made startup fail, or a fatal error of the member.
  */
 export async function daemon(config: Config, onSignalsHandled: () => void): Promise<number> {
   const context = await createContext(config);
@@ -33,7 +33,7 @@ export async function daemon(config: Config, onSignalsHandled: () => void): Prom
     await startRenderer(server, renderer, context);
     return await context.lifecycle.exitCode;
   } catch (error) {
-    if (error instanceof StartInterrupted) return error.exitCode;
+    if (error instanceof StartupInterruptedError) return error.exitCode;
     throw error;
   } finally {
     await shutDown(context);

@@ -1,5 +1,6 @@
 // The bootstrap flags apply only to a member's first start. If the data directory already has a member that they don't
-// describe, that member is archived if it was never used. Otherwise it is kept, and the conflicts are reported.
+// describe, that member is archived (moved aside) if it was never used. Otherwise it is kept, and the conflicts are
+// reported.
 import { join } from 'node:path';
 import { codeOf, messageOf } from '../../lib/index.js';
 import { lockDirectory } from '../../lib/node/index.js';
@@ -20,25 +21,25 @@ import { dataDirectory } from '../flags/member-config.js';
  * Archives a member that never had keys or users, if the flags ask for a proxy or for another cluster.
  * @throws `data_dir_in_use`, or `usage` if --initial-cluster is malformed.
  */
-export async function archiveMemberIfUnused(flags: DaemonFlags, ports: UnusedMemberDeps): Promise<void> {
+export async function archiveMemberIfUnused(flags: DaemonFlags, deps: UnusedMemberDeps): Promise<void> {
   const { proxy, discovery, 'discovery-srv': domain, 'initial-cluster': initial } = flags;
   const hasClusterSettings = proxy !== 'off' || discovery !== '' || domain !== '' || initial !== '';
   if (!hasClusterSettings || flags['force-new-cluster']) return;
   const directory = dataDirectory(flags);
-  if (!(await ports.disk.exists(join(directory, 'member')))) return;
+  if (!(await deps.disk.exists(join(directory, 'member')))) return;
   const lock = await lockDirectory(directory);
   try {
-    const identity = await findUnusedMember(directory, ports);
-    if (identity === undefined || describesLoneMember(flags, identity)) return;
-    const path = await archiveUnusedMember(directory, ports);
-    ports.log.info({ path }, 'moved the previous member aside, which never had keys or users');
+    const identity = await findUnusedMember(directory, deps);
+    if (identity === undefined || describesSingleMember(flags, identity)) return;
+    const path = await archiveUnusedMember(directory, deps);
+    deps.log.info({ path }, 'moved the previous member aside, which never had keys or users');
   } finally {
     await lock.release();
   }
 }
 
-/** Whether the cluster settings are those that created this lone member. */
-function describesLoneMember(flags: DaemonFlags, identity: DirectoryIdentity): boolean {
+/** Whether the cluster settings are those that created this single-member cluster. */
+function describesSingleMember(flags: DaemonFlags, identity: DirectoryIdentity): boolean {
   if (flags.proxy !== 'off' || flags['discovery-srv'] !== '') return false;
   if (flags.discovery !== '') return identity.clusterTokenDigest.equals(hashClusterToken(flags.discovery));
   const listed = [...parseMembers(flags['initial-cluster']).values()];
@@ -46,15 +47,12 @@ function describesLoneMember(flags: DaemonFlags, identity: DirectoryIdentity): b
 }
 
 /** For a daemon with an external backend: returns a warning if --data-dir has a member with data, which nothing serves. */
-export async function abandonedMemberWarnings(
-  flags: DaemonFlags,
-  ports: UnusedMemberDeps,
-): Promise<string[]> {
+export async function abandonedMemberWarnings(flags: DaemonFlags, deps: UnusedMemberDeps): Promise<string[]> {
   const path = join(dataDirectory(flags), 'member');
-  if (flags['data-dir'] === '' || !(await ports.disk.exists(path))) return [];
+  if (flags['data-dir'] === '' || !(await deps.disk.exists(path))) return [];
   try {
     const lock = await lockDirectory(dataDirectory(flags));
-    const unused = await findUnusedMember(dataDirectory(flags), ports);
+    const unused = await findUnusedMember(dataDirectory(flags), deps);
     await lock.release();
     if (unused !== undefined) return [];
   } catch (error) {
@@ -67,8 +65,8 @@ export async function abandonedMemberWarnings(
 }
 
 /**
- * Returns a warning, with a remedy, for each setting that the member's data overrides. It is no conflict if the membership
- * has changed since --initial-cluster, or if the cluster was restored with other members.
+ * Returns a warning, with a remedy, for each setting that the member's data overrides. There is no conflict if the
+ * membership has changed since --initial-cluster, or if the cluster was restored with other members.
  */
 export function settingsConflicts(
   config: Pick<Config, 'flags' | 'peerUrlsGiven'>,
@@ -135,7 +133,7 @@ function otherClusterSetting(flags: DaemonFlags, stored: StoredCluster): string 
     // A restore may choose other members, and the list with which a member has joined may include proxies.
     const knowsPeer = [...listed].some((entry) => entry[0] !== flags.name && isMember(entry));
     if (members.length > 1 && knowsPeer && (isRestored || identity.joinedExistingCluster)) return undefined;
-    // Only the IDs of removed members are stored, so each removal explains any one name.
+    // Only the IDs of removed members are stored, so each of them may account for one unknown name.
     if (unknown.length <= removed) return undefined;
     return `--initial-cluster has no effect: ${unknown.map(([name]) => name).join(', ')} never joined this member`;
   } catch (error) {

@@ -24,7 +24,7 @@ interface Closable {
 const DUPLICATE_SIGNAL_MS = 500;
 
 /** The daemon was stopped while it was still starting. */
-export class StartInterrupted extends Error {
+export class StartupInterruptedError extends Error {
   readonly exitCode: number;
 
   constructor(exitCode: number) {
@@ -34,8 +34,8 @@ export class StartInterrupted extends Error {
 }
 
 /**
- * Decides when the daemon stops, and closes its parts. The first SIGTERM or SIGINT stops it gracefully, and the second one
- * exits immediately. SIGHUP counts as one of them on a terminal; otherwise it requests a reload.
+ * Decides when the daemon stops, and closes its components. The first SIGTERM or SIGINT stops it gracefully, and the
+ * second one exits immediately. SIGHUP counts as one of them on a terminal; otherwise it requests a reload.
  */
 export class Lifecycle {
   /** Resolves when the daemon is to stop. Rejects if that is because of an error. */
@@ -45,7 +45,7 @@ export class Lifecycle {
   /** Stops the daemon because of this error, which is the last thing that it prints. */
   fail: (error: Error) => void = () => {};
   readonly #log: Log;
-  readonly #parts: Closable[] = [];
+  readonly #components: Closable[] = [];
   #reload: (() => void) | undefined;
 
   constructor(process: SignalTarget, clock: Clock, { onTerminal, log }: LifecycleOptions) {
@@ -54,7 +54,7 @@ export class Lifecycle {
       this.stop = resolve;
       this.fail = reject;
     });
-    // An error may occur during the start, when nothing awaits the exit code yet.
+    // An error may occur during startup, when nothing awaits the exit code yet.
     this.exitCode.catch(() => {});
     let first: { readonly signal: string; readonly atMs: number } | undefined;
     const stopOn = (signal: string) => () => {
@@ -80,12 +80,14 @@ export class Lifecycle {
   }
 
   /**
-   * Runs a step of the start that may take long.
-   * @throws {@link StartInterrupted} as soon as the daemon is stopped, without waiting for the aborted step.
+   * Runs a startup step that may take long.
+   * @throws {@link StartupInterruptedError} as soon as the daemon is stopped, without waiting for the aborted step.
    */
   async interruptibly<Result>(step: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
     const abort = new AbortController();
-    const interrupted = this.exitCode.then((exitCode) => Promise.reject(new StartInterrupted(exitCode)));
+    const interrupted = this.exitCode.then((exitCode) =>
+      Promise.reject(new StartupInterruptedError(exitCode)),
+    );
     try {
       return await Promise.race([step(abort.signal), interrupted]);
     } finally {
@@ -93,15 +95,18 @@ export class Lifecycle {
     }
   }
 
-  /** Registers a part for {@link closeAll}, and returns it. */
-  add<Part extends Closable>(part: Part): Part {
-    this.#parts.push(part);
-    return part;
+  /** Registers a component for {@link closeAll}, and returns it. */
+  add<Component extends Closable>(component: Component): Component {
+    this.#components.push(component);
+    return component;
   }
 
-  /** Closes the parts one at a time, in reverse order, so that a part can use earlier ones to the end. Never rejects. */
+  /**
+   * Closes the components one at a time, in reverse order, so that each can still use those that were added before it.
+   * Never rejects.
+   */
   async closeAll(): Promise<void> {
-    for (const part of this.#parts.splice(0).reverse())
-      await part.close().catch((error) => this.#log.error({}, `while stopping: ${messageOf(error)}`));
+    for (const component of this.#components.splice(0).reverse())
+      await component.close().catch((error) => this.#log.error({}, `while stopping: ${messageOf(error)}`));
   }
 }

@@ -19,8 +19,10 @@ import { Passwords } from '../../store/auth/index.js';
 import { formatId } from '../../store/cluster/index.js';
 import type { Member, MemberOptions } from '../../store/index.js';
 import { prepareDirectory, setRootPassword, startMember } from '../../store/index.js';
+
 import { ScheduledSnapshots, type ScheduledSnapshotsDeps, Snapshots } from '../../store/snapshot/index.js';
-import { lmdbStatePorts } from '../adapters/lmdb-state.js';
+import { lmdbStateDeps } from '../adapters/lmdb-state.js';
+
 import { createTokens, readRootPassword } from '../flags/auth-flags.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import type { MemberConfig } from '../flags/member-config.js';
@@ -39,7 +41,7 @@ const DEFAULT_PROGRESS_INTERVAL_MS = 600_000;
 
 /**
  * Locks the data directory, serves peers, and starts the member. `flags` include the result of discovery. If the member
- * halts later, the daemon stops with that error.
+ * later has a fatal error, the daemon stops with that error.
  * @throws `port_in_use`, and the errors of `lockDirectory` and `startMember`.
  */
 export async function startMemberServer(
@@ -92,7 +94,7 @@ export async function startMemberServer(
     return await startMember(
       { ...config, ...memberOptions(flags), peerListener, reportedVersion: versions.server },
       {
-        ...lmdbStatePorts(disk, quotaBytes),
+        ...lmdbStateDeps(disk, quotaBytes),
         clock,
         random,
         log,
@@ -206,15 +208,12 @@ function clientApiOptions(flags: DaemonFlags) {
 }
 
 /** Returns undefined without --snapshot-dir. */
-function scheduleSnapshots(
-  flags: DaemonFlags,
-  ports: ScheduledSnapshotsDeps,
-): ScheduledSnapshots | undefined {
+function scheduleSnapshots(flags: DaemonFlags, deps: ScheduledSnapshotsDeps): ScheduledSnapshots | undefined {
   if (flags['snapshot-dir'] === '') return undefined;
   const directory = resolve(flags['snapshot-dir']);
   return new ScheduledSnapshots(
     { directory, everyMs: flags['snapshot-every'], keep: flags['snapshot-keep'] },
-    ports,
+    deps,
   );
 }
 

@@ -2,7 +2,7 @@
 
 import { httpClient, NodeDisk, nodeDns } from '../../lib/node/index.js';
 import { probeAddress, waitForAddresses } from '../../server/index.js';
-import { lmdbStatePorts } from '../adapters/lmdb-state.js';
+import { lmdbStateDeps } from '../adapters/lmdb-state.js';
 import type { MemberConfig } from '../flags/member-config.js';
 import { memberConfig, quotaBytes } from '../flags/member-config.js';
 import type { DaemonContext } from './context.js';
@@ -23,14 +23,14 @@ export type DaemonMode =
   | { readonly kind: 'render-only'; readonly conflicts: readonly string[] };
 
 /**
- * Chooses the mode from the flags and the data directory. A member that was never used may be archived first.
+ * Chooses the mode from the flags and the data directory. A member that was never used may be moved aside first.
  * @throws `usage` if the cluster flags are invalid, and the errors of `lockDirectory`.
  */
 export async function chooseMode({ config, flags, clock, log }: DaemonContext): Promise<DaemonMode> {
-  const ports = { ...lmdbStatePorts(new NodeDisk(), quotaBytes(flags)), clock, log };
+  const deps = { ...lmdbStateDeps(new NodeDisk(), quotaBytes(flags)), clock, log };
   if (flags.backend !== 'embedded')
-    return { kind: 'render-only', conflicts: await abandonedMemberWarnings(flags, ports) };
-  await archiveMemberIfUnused(flags, ports);
+    return { kind: 'render-only', conflicts: await abandonedMemberWarnings(flags, deps) };
+  await archiveMemberIfUnused(flags, deps);
   const proxy = proxyConfig(config);
   return proxy === undefined ? { kind: 'member', member: memberConfig(config) } : { kind: 'proxy', proxy };
 }

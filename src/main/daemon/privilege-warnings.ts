@@ -11,7 +11,7 @@ import { dataDirectory } from '../flags/member-config.js';
  * Returns a listener for the renderer's events. When the first file is rendered, it warns if this daemon runs as root and
  * every local account can change the keys through the client port.
  */
-export function openToLocalUsersWarner(
+export function localAccessWarningListener(
   flags: DaemonFlags,
   {
     uid,

@@ -10,27 +10,32 @@ import { RendererClient } from '../threads/renderer/client.js';
 import type { DaemonContext } from './context.js';
 import { demoHint } from './demo.js';
 import { localClientUrl } from './listeners.js';
-import { openToLocalUsersWarner } from './privilege-warnings.js';
+import { localAccessWarningListener } from './privilege-warnings.js';
 import type { DaemonServer } from './server.js';
 import { SupervisedCommand } from './supervised-command.js';
 import { readyStatus, unitStatus } from './systemd.js';
 
 /**
- * Connects a renderer to the server, the fleet, the supervised command, systemd and the terminal, without starting it. The
- * renderer is registered last, so it is closed first: a reload command that is still running may need all the others.
+ * Connects a renderer to the server, the coordination with other hosts, the supervised command, systemd and the
+ * terminal, without starting it. The renderer is registered last, so it is closed first: a reload command that is still
+ * running may need all the others.
  */
 export function createRenderer(server: DaemonServer, context: DaemonContext): RendererClient {
   const { config, flags, clock, log, lifecycle, isInteractive, progress } = context;
   const { member } = server;
   const command =
     config.exec && lifecycle.add(new SupervisedCommand(config.exec, { clock, log, onExit: lifecycle.stop }));
-  const { registrations, slots, reports } = joinFleet(server, { status: () => renderer.status() }, context);
+  const { registrations, slots, reports } = createFleetComponents(
+    server,
+    { status: () => renderer.status() },
+    context,
+  );
   const show = isInteractive
     ? terminal({ write: progress.write, color: true, cwd: process.cwd() })
     : undefined;
   // A proxy can read from a cluster with authentication only if it logs in.
   const isAuthEnabled = () => member?.authRules.isEnabled ?? logsIn(flags);
-  const warnIfOpen = openToLocalUsersWarner(flags, { uid: process.geteuid?.(), isAuthEnabled, log });
+  const warnIfOpen = localAccessWarningListener(flags, { uid: process.geteuid?.(), isAuthEnabled, log });
   const renderer: RendererClient = new RendererClient({
     flags: server.rendererFlags,
     dataDirectory: server.dataDirectory,
@@ -58,8 +63,8 @@ export function createRenderer(server: DaemonServer, context: DaemonContext): Re
   return lifecycle.add(renderer);
 }
 
-/** Creates the parts that write this host's keys to the store: its registrations, rollout slots and reports. */
-function joinFleet(
+/** Creates the components that coordinate with other hosts: service registrations, rollout slots and status reports. */
+function createFleetComponents(
   server: DaemonServer,
   render: Pick<RenderControl, 'status'>,
   { config, flags, clock, log, lifecycle }: DaemonContext,
@@ -81,7 +86,7 @@ function joinFleet(
   return { registrations, slots, reports };
 }
 
-/** Every file has been rendered, or has failed, once. */
+/** Tells systemd and the terminal that every file has been rendered, or has failed, once. */
 function announceReady(
   event: RenderEvent & { type: 'ready' },
   server: DaemonServer,

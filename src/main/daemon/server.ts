@@ -3,7 +3,7 @@ import type { Exposure, ListenerTls, RenderControl } from '../../server/index.js
 import type { Member } from '../../store/index.js';
 import type { DaemonFlags } from '../flags/flags.js';
 
-/** The part of the daemon that serves clients: a member, a proxy, or just the renderer's API. */
+/** The component of the daemon that serves clients: a member, a proxy, or just the renderer's API. */
 export interface DaemonServer {
   /** Undefined unless the daemon is a member. */
   readonly member?: Member;
@@ -15,6 +15,7 @@ export interface DaemonServer {
   readonly rendererFlags: DaemonFlags;
   /** The certificates for https:// client and metrics URLs; undefined if there is no such URL. */
   readonly tls: (() => Promise<ListenerTls>) | undefined;
+  /** Tracks the listeners that other machines can reach, to warn about unprotected ones. */
   readonly exposure: Exposure;
   /** Returns warnings about settings that contradict the data directory. `member add` or `member update` may resolve one. */
   conflicts(): readonly string[];

@@ -4,7 +4,7 @@ import type { RenderEvent } from '../../render/index.js';
 import type { ExecSettings } from '../../render/service/index.js';
 import { childStarter, FORWARDED_SIGNALS, Supervisor, shellExitCode } from '../../render/service/index.js';
 
-export interface SupervisedCommandPorts {
+export interface SupervisedCommandDeps {
   readonly clock: Clock;
   readonly log: Log;
   /** Called if the command exits by itself. */
@@ -17,7 +17,7 @@ export class SupervisedCommand {
   readonly #kill = (): void => void this.#supervisor.kill();
   readonly #forward = (signal: NodeJS.Signals): void => this.#supervisor.signal(signal);
 
-  constructor(settings: ExecSettings, { clock, log, onExit }: SupervisedCommandPorts) {
+  constructor(settings: ExecSettings, { clock, log, onExit }: SupervisedCommandDeps) {
     this.#supervisor = new Supervisor(settings, {
       clock,
       log,
@@ -26,7 +26,7 @@ export class SupervisedCommand {
     });
     void this.#supervisor.exited.then((exit) => onExit(shellExitCode(exit)));
     for (const signal of FORWARDED_SIGNALS) process.on(signal, this.#forward);
-    // The command runs in its own process group, so it would outlive this process. Only SIGKILL bypasses this.
+    // The command runs in its own process group, so it would outlive this process. Only SIGKILL skips the listener.
     process.on('exit', this.#kill);
   }
 

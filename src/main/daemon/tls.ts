@@ -20,7 +20,7 @@ import { requiresPeerCertificate, tlsProtocol } from '../flags/tls-settings.js';
 export async function loadClientTls(
   flags: DaemonFlags,
   directory: string,
-  ports: TlsDeps,
+  deps: TlsDeps,
 ): Promise<(() => Promise<ListenerTls>) | undefined> {
   if (![...flags['listen-client-urls'], ...flags['listen-metrics-urls']].some(isSecure)) return undefined;
   const trustedCaFile = flags['trusted-ca-file'];
@@ -31,7 +31,7 @@ export async function loadClientTls(
           directory,
           clientHosts(flags),
           flags['self-signed-cert-validity'],
-          ports.clock,
+          deps.clock,
         )
       : { certFile: flags['cert-file'], keyFile: flags['key-file'] };
   const files = {
@@ -46,7 +46,7 @@ export async function loadClientTls(
     },
     protocol: tlsProtocol(flags),
   };
-  return await renewableTls(files, '', ports);
+  return await renewableTls(files, '', deps);
 }
 
 function isSecure(url: string): boolean {
@@ -70,7 +70,7 @@ function clientHosts(flags: DaemonFlags): readonly string[] {
 export async function loadUpstreamTls(
   flags: DaemonFlags,
   peerTls: (() => Promise<PeerTls>) | undefined,
-  ports: TlsDeps,
+  deps: TlsDeps,
 ): Promise<(() => Promise<PeerTls>) | undefined> {
   const caFile = flags['trusted-ca-file'];
   const keyPair = clientCertificate(flags);
@@ -80,7 +80,7 @@ export async function loadUpstreamTls(
     ...(caFile === '' ? {} : { caFile }),
     ...(flags['auto-tls'] && caFile === '' ? { skipVerify: true } : {}),
   };
-  const current = await openTls(files, ports, { cert: 'cert-file', key: 'key-file', ca: 'trusted-ca-file' });
+  const current = await openTls(files, deps, { cert: 'cert-file', key: 'key-file', ca: 'trusted-ca-file' });
   return async () => nodeTlsOptions(await current());
 }
 
@@ -107,7 +107,7 @@ export interface PeerTlsProviders {
 export async function loadPeerTls(
   flags: DaemonFlags,
   directory: string,
-  ports: TlsDeps,
+  deps: TlsDeps,
 ): Promise<PeerTlsProviders | undefined> {
   const selfSigned = flags['peer-auto-tls'] && flags['peer-cert-file'] === '';
   const keyPair = selfSigned
@@ -116,7 +116,7 @@ export async function loadPeerTls(
         directory,
         peerHosts(flags),
         flags['self-signed-cert-validity'],
-        ports.clock,
+        deps.clock,
       )
     : { certFile: flags['peer-cert-file'], keyFile: flags['peer-key-file'] };
   const protocol = tlsProtocol(flags);
@@ -128,9 +128,9 @@ export async function loadPeerTls(
     allowed: { commonNames: flags['peer-cert-allowed-cn'], hosts: flags['peer-cert-allowed-hostname'] },
     protocol,
   };
-  const listening = await renewableTls(files, 'peer-', ports);
+  const listening = await renewableTls(files, 'peer-', deps);
   if (listening === undefined) return undefined;
-  const peerClientCertificate = await loadPeerClientCertificate(flags, ports);
+  const peerClientCertificate = await loadPeerClientCertificate(flags, deps);
   return {
     listening,
     connecting: async () => {
@@ -151,11 +151,11 @@ export async function loadPeerTls(
 }
 
 /** Loads --peer-client-cert-file; returns undefined if it isn't set. */
-async function loadPeerClientCertificate(flags: DaemonFlags, ports: TlsDeps) {
+async function loadPeerClientCertificate(flags: DaemonFlags, deps: TlsDeps) {
   const certFile = flags['peer-client-cert-file'];
   if (certFile === '') return undefined;
   const names = { cert: 'peer-client-cert-file', key: 'peer-client-key-file', ca: 'peer-trusted-ca-file' };
-  return await openTls({ certFile, keyFile: flags['peer-client-key-file'] }, ports, names);
+  return await openTls({ certFile, keyFile: flags['peer-client-key-file'] }, deps, names);
 }
 
 function peerHosts(flags: DaemonFlags): readonly string[] {

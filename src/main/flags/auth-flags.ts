@@ -21,11 +21,11 @@ const DEFAULT_TTL = '5m';
  */
 export async function createTokens(
   flags: Pick<DaemonFlags, 'auth-token' | 'auth-token-ttl'>,
-  ports: { readonly clock: Clock; readonly random: Random },
+  deps: { readonly clock: Clock; readonly random: Random },
 ): Promise<TokenProvider> {
   const [kind, ...settings] = flags['auth-token'].split(',');
   // Other values are tokens for vault or consul, which have no effect here.
-  if (kind !== 'jwt') return new SimpleTokens({ ...ports, ttlMs: flags['auth-token-ttl'] * 1000 });
+  if (kind !== 'jwt') return new SimpleTokens({ ...deps, ttlMs: flags['auth-token-ttl'] * 1000 });
   const {
     'sign-method': algorithm = '',
     'pub-key': publicKeyFile,
@@ -55,7 +55,7 @@ export async function createTokens(
     throw jwtError('pub-key and priv-key do not belong together');
   // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
   const { JwtTokens } = await import('../../store/auth/jwt-tokens.js');
-  return new JwtTokens({ clock: ports.clock, algorithm, verifyWith, signWith, ttlMs });
+  return new JwtTokens({ clock: deps.clock, algorithm, verifyWith, signWith, ttlMs });
 }
 
 function parseJwtSettings(settings: readonly string[]): JwtSettings {

@@ -94,7 +94,7 @@ export const CONFD_FLAGS = {
   diff: flag.boolean('alias of confetd render --diff'),
   reveal: flag.boolean('show the content and errors of sensitive files too; not for a daemon'),
   'diff-context': flag.integer('lines of context in diffs', { default: 3, min: 0, max: 1000 }),
-  // In the active fork this flag takes no value.
+  // In the fork abtreece/confd, this flag takes no value.
   color: flag.string('when to color diffs', { default: 'auto', oneOf: COLOR_CHOICES, bare: 'always' }),
   'sync-only': flag.boolean('do not run check, verify and reload commands'),
   'render-timeout': flag.seconds('time limit for rendering a template, unless the resource sets one', 10),

@@ -35,7 +35,7 @@ export interface Config {
   readonly warnings: readonly string[];
 }
 
-/** Flags of confd and its active fork that stand for `confetd render` or `confetd validate`. */
+/** Flags of confd and its fork abtreece/confd that stand for `confetd render` or `confetd validate`. */
 export const PREVIEW_ALIASES = ['noop', 'diff', 'check-config', 'validate', 'preflight'] as const;
 
 /** Flags with which the program does one thing and exits. */
@@ -169,7 +169,7 @@ export function confdirOptions(flags: DaemonFlags): LoadOptions {
   };
 }
 
-/** The flags that affect each pass of the renderer. */
+/** The flags that affect each pass of the renderer, in which it renders, checks and replaces files. */
 export function passOptions(flags: DaemonFlags) {
   return {
     skipsUnavailable: flags.demo,

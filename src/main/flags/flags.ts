@@ -93,7 +93,7 @@ export const DAEMON_FLAGS = {
   ...CONFD_FORK_FLAGS,
   strict: flag.boolean('exit at startup if conf.d or a template has a problem'),
   timeout: flag.seconds('how long --onetime waits for the backend', 10, {
-    // The name of this flag in confd's active fork.
+    // The name of this flag in the fork abtreece/confd.
     aliases: ['backend-timeout'],
   }),
   demo: flag.boolean('render the samples; commands are skipped if their service is not installed'),

@@ -29,7 +29,7 @@ export function quotaBytes(flags: DaemonFlags): number {
 /**
  * The member that the flags describe. As in etcd, --initial-cluster, its state and its token apply only to the first
  * start and are ignored once there is data. Separate from `readConfig`, so that a one-shot run doesn't spend 20 ms on
- * loading the protocol.
+ * loading the protobuf code.
  */
 export function memberConfig(
   { flags, peerUrlsGiven }: Config,

@@ -4,7 +4,10 @@ import type { MemberIdentity } from '../../cli/index.js';
 import { ConfetdError } from '../../lib/index.js';
 import { readConfig } from './config.js';
 
-/** The package's units read this configuration file, unless their EnvironmentFile names another. */
+/**
+ * The systemd units of the distribution package read this configuration file, unless their EnvironmentFile names
+ * another.
+ */
 const PACKAGE_CONFIG = '/etc/confetd/confetd.yaml';
 const PACKAGE_ENVIRONMENT = '/etc/default/confetd';
 

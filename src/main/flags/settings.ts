@@ -54,7 +54,10 @@ export function readSettings(given: GivenFlags, env: NodeJS.ProcessEnv, forkSynt
 
 const CONFIG_FILE = 'confd.toml';
 
-/** Prefers the file in the default confdir. Both directories are searched, because a file that sets `confdir` may be alone. */
+/**
+ * Prefers the file in the default confdir. Both directories are searched, because one may contain nothing but a file
+ * that sets `confdir`.
+ */
 function defaultConfigFile(): string {
   const preferred = join(defaultDirectory().directory, CONFIG_FILE);
   const others = [CONFETD_DIRECTORY, CONFD_DIRECTORY].map((directory) => join(directory, CONFIG_FILE));
@@ -68,7 +71,7 @@ function defaultConfdir(
   if (demo) return { directory: PACKAGE_ROOT, warnings: [] };
   const { directory, warnings } = defaultDirectory();
   if (noRender) return { directory, warnings: [] };
-  // The package's service has its own configuration file, also on a host that has run confd.
+  // The systemd unit of the distribution package has its own configuration file, also on a host that has run confd.
   const ignoredFile = join(directory, CONFIG_FILE);
   if (ignoredFile === configFile || !existsSync(ignoredFile)) return { directory, warnings };
   const warning = `${ignoredFile} is ignored, because the configuration file is ${configFile}: move its settings there, or select it with --config-file`;
@@ -91,8 +94,8 @@ function parseBackend(name: string): Backend {
 }
 
 /**
- * Rewrites `confetd env --onetime`, which the active fork of confd accepts, as `confetd --backend=env --onetime`. Returns
- * `argv` itself if it doesn't have that form.
+ * Rewrites `confetd env --onetime`, which the fork abtreece/confd accepts, as `confetd --backend=env --onetime`.
+ * Returns `argv` itself if it doesn't have that form.
  */
 export function withBackendAsFlag(flags: FlagSet, argv: readonly string[]): readonly string[] {
   const given = parseFlags(flags, argv);

@@ -169,7 +169,7 @@ function vaultSpec(flags: DaemonFlags, env: NodeJS.ProcessEnv): SourceSpec {
 export function onetimeSourceSpec(flags: DaemonFlags, env: NodeJS.ProcessEnv = process.env): SourceSpec {
   const effective = flags.backend === 'embedded' ? { ...flags, backend: 'etcdv3' } : flags;
   const isEtcd = effective.backend === 'etcd' || effective.backend === 'etcdv3';
-  // With three attempts this is as long as confd waits for an etcd that is down.
+  // Three attempts with this timeout take as long as confd waits for an etcd that is down.
   return sourceSpec(
     isEtcd && effective['dial-timeout'] === 0
       ? { ...effective, 'dial-timeout': ONETIME_DIAL_TIMEOUT_MS }

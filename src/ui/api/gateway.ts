@@ -12,7 +12,7 @@ export class RpcError extends Error {
 }
 
 const TIMEOUT_MS = 10_000;
-/** The serving host's time minus the browser's. */
+/** The time of the host that serves this page, minus the browser's. */
 let clockOffsetMs = 0;
 let token = '';
 

@@ -11,7 +11,7 @@ import { toBase64 } from '../model/bytes.js';
 import { call, type GatewayJson, toNumber } from './gateway.js';
 import type { KeyWrite } from './kv.js';
 
-/** The status of the serving host's renderer. */
+/** The status of the renderer on the host that serves this page. */
 export interface LocalStatus extends ReportedStatus {
   readonly revision: number;
   /** The name under which the host writes its reports; '' if it writes none. */

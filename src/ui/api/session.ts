@@ -28,17 +28,17 @@ export interface Session {
   readonly deniedError?: RpcError;
 }
 
-/** The login's key in sessionStorage, which the browser clears when the tab is closed. */
+/** The key of the user's token in sessionStorage, which the browser clears when the tab is closed. */
 const STORAGE_KEY = 'confetd';
 
-interface UserCredentials {
+interface StoredToken {
   readonly user: string;
   readonly token: string;
 }
 
-function storedLogin(): UserCredentials | undefined {
+function readStoredToken(): StoredToken | undefined {
   const text = sessionStorage.getItem(STORAGE_KEY);
-  return text === null ? undefined : (JSON.parse(text) as UserCredentials);
+  return text === null ? undefined : (JSON.parse(text) as StoredToken);
 }
 
 export function signOut(): void {
@@ -49,14 +49,14 @@ export function signOut(): void {
 /** @throws {RpcError} If the user name or the password is wrong. */
 export async function signIn(user: string, password: string): Promise<void> {
   const { token = '' } = await call<AuthenticateResponse>('/auth/authenticate', { name: user, password });
-  sessionStorage.setItem(STORAGE_KEY, JSON.stringify({ user, token } satisfies UserCredentials));
+  sessionStorage.setItem(STORAGE_KEY, JSON.stringify({ user, token } satisfies StoredToken));
 }
 
 /** Determines as which user the page's requests are authenticated, and that user's permissions. */
 export async function fetchSession(): Promise<Session> {
-  const login = storedLogin();
-  const user = login?.user;
-  setAuthToken(login?.token ?? '');
+  const stored = readStoredToken();
+  const user = stored?.user;
+  setAuthToken(stored?.token ?? '');
   // While authentication is on, only root may call this method, so its result also tells whether the user is root.
   const authStatus = call<AuthStatusResponse>('/auth/status');
   authStatus.catch(() => {});
@@ -68,7 +68,7 @@ export async function fetchSession(): Promise<Session> {
     const signedOut = { isAuthEnabled: true, user: undefined, access: accessFromPermissions([]) };
     // A missing or expired token has other codes.
     if (error.code === GRPC_CODE.permissionDenied) return { ...signedOut, deniedError: error };
-    return { ...signedOut, isExpired: login !== undefined };
+    return { ...signedOut, isExpired: stored !== undefined };
   }
   try {
     const { enabled = false } = await authStatus;

@@ -1,17 +1,20 @@
-/** The state that the page displays for a file or a host. Each has its own icon, and a CSS class of the same name. */
-export type Badge = 'ok' | 'wait' | 'bad' | 'hand' | 'held' | 'gone';
+/**
+ * The state that the page displays for a file or a host. Each has its own icon, and a CSS class of the same name.
+ * `edited`: the file was modified on its host. `held`: a safety check or an operator blocks its update.
+ */
+export type Badge = 'ok' | 'pending' | 'failed' | 'edited' | 'held' | 'offline';
 
 export const BADGE_LABELS: Readonly<Record<Badge, string>> = {
   ok: 'in sync',
-  wait: 'waiting',
-  bad: 'failed',
-  hand: 'edited by hand',
+  pending: 'waiting',
+  failed: 'failed',
+  edited: 'edited by hand',
   held: 'held',
-  gone: 'silent',
+  offline: 'silent',
 };
 
 /** The most severe badge comes first. */
-export const BADGES_BY_SEVERITY: readonly Badge[] = ['bad', 'gone', 'hand', 'held', 'wait', 'ok'];
+export const BADGES_BY_SEVERITY: readonly Badge[] = ['failed', 'offline', 'edited', 'held', 'pending', 'ok'];
 
 export function mostSevere(badges: Iterable<Badge>): Badge {
   const all = new Set(badges);
@@ -22,6 +25,6 @@ const EDITED_BY_HAND = /^(?:it was )?edited by hand/;
 
 /** Returns the badge of a file that its host reports as a problem. */
 export function fileBadge({ state, reason }: { readonly state: string; readonly reason: string }): Badge {
-  if (state === 'held') return EDITED_BY_HAND.test(reason) ? 'hand' : 'held';
-  return state === 'failed' || reason !== '' ? 'bad' : 'ok';
+  if (state === 'held') return EDITED_BY_HAND.test(reason) ? 'edited' : 'held';
+  return state === 'failed' || reason !== '' ? 'failed' : 'ok';
 }

@@ -90,10 +90,10 @@ export function gridRows(
   const rowsBySignature = new Map<string, Row>();
   for (const row of rows) {
     const hasNoProblems = row.cells.every(
-      (cell) => cell === undefined || cell.badge === 'ok' || cell.badge === 'wait',
+      (cell) => cell === undefined || cell.badge === 'ok' || cell.badge === 'pending',
     );
     const signature =
-      hasNoProblems && row.badge !== 'gone'
+      hasNoProblems && row.badge !== 'offline'
         ? JSON.stringify([row.badge, row.cells.map((cell) => cell?.badge)])
         : (row.hosts[0]?.host.name ?? '');
     const other = rowsBySignature.get(signature);
@@ -124,18 +124,18 @@ function hostCells({ host, badges }: HostView, columns: readonly Column[]): Row[
 
 /** Counts the files of all hosts by their badge. */
 export function countBadges(views: readonly HostView[]): Readonly<Record<Badge, number>> {
-  const counts = { ok: 0, wait: 0, bad: 0, hand: 0, held: 0, gone: 0 };
+  const counts = { ok: 0, pending: 0, failed: 0, edited: 0, held: 0, offline: 0 };
   for (const { host, badges } of views) {
     const total = host.report?.total ?? 0;
     if (!host.isAlive) {
-      counts.gone += total;
+      counts.offline += total;
       continue;
     }
     for (const badge of badges.values()) counts[badge]++;
     // A report lists a limited number of pending files, but counts all of them.
-    const { troubled = 0, pending = 0, waiting = [] } = host.report ?? {};
-    counts.wait += pending - waiting.length;
-    counts.ok += total - troubled - pending;
+    const { problemCount = 0, pending = 0, waiting = [] } = host.report ?? {};
+    counts.pending += pending - waiting.length;
+    counts.ok += total - problemCount - pending;
   }
   return counts;
 }

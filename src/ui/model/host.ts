@@ -8,7 +8,7 @@ import { decodeUtf8 } from './bytes.js';
 /** A host's report, prepared for display. */
 export interface HostView {
   readonly host: FleetHost;
-  /** Whether some of the host's files are waiting. */
+  /** Whether some of the host's files have a pending change. */
   readonly isBehind: boolean;
   /** The state of each file that isn't in sync. */
   readonly badges: ReadonlyMap<string, Badge>;
@@ -20,7 +20,7 @@ export function toHostView(host: FleetHost): HostView {
     host,
     isBehind: host.isAlive && waiting.length > 0,
     badges: new Map([
-      ...waiting.map(({ dest }) => [dest, 'wait'] as const),
+      ...waiting.map(({ dest }) => [dest, 'pending'] as const),
       ...files.map((file) => [file.dest, fileBadge(file)] as const),
     ]),
   };
@@ -34,9 +34,9 @@ export function localHostView(name: string, status: LocalStatus): HostView {
 
 /** Returns the badge of the host itself; undefined if the host has applied everything. */
 export function hostBadge({ host, isBehind }: HostView): Badge | undefined {
-  if (!host.isAlive) return 'gone';
-  if ((host.report?.errors.length ?? 0) > 0) return 'bad';
-  return isBehind ? 'wait' : undefined;
+  if (!host.isAlive) return 'offline';
+  if ((host.report?.errors.length ?? 0) > 0) return 'failed';
+  return isBehind ? 'pending' : undefined;
 }
 
 /**
@@ -49,7 +49,7 @@ export function displayedRevision(
   changes: readonly Change[],
 ): number {
   const { revision: reportedRevision = 0, subtrees = [], files = [], waiting = [] } = report ?? {};
-  // A file that is failed, held or waiting is at an older revision than the host's other files.
+  // A file that is failed, blocked or pending is at an older revision than the host's other files.
   const revision = Math.min(
     reportedRevision,
     ...[...files, ...waiting].map((file) => file.revision || reportedRevision),

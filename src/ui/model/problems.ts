@@ -38,20 +38,25 @@ export function findProblems(views: readonly HostView[]): readonly Problem[] {
   }
   return [...groups.values()]
     .map((group) => toProblem(group, views))
-    .sort((a, b) => Number(b.badge === 'bad') - Number(a.badge === 'bad') || b.hosts.length - a.hosts.length);
+    .sort(
+      (a, b) =>
+        Number(b.badge === 'failed') - Number(a.badge === 'failed') || b.hosts.length - a.hosts.length,
+    );
 }
 
 const HELD_BY_ROLLOUT = /^the rollout (?:was halted|is paused)/;
 
 /**
- * Omits a problem of files that a rollout holds if the failure that halted the rollout is in the list too. The advice
- * for that failure already names the hosts that hold their files.
+ * Omits a problem of files that a rollout blocks if the failure that halted the rollout is in the list too. The advice
+ * for that failure already names the hosts that keep their previous files.
  */
 export function withoutHaltedRollouts(problems: readonly Problem[]): readonly Problem[] {
   return problems.filter(
     ({ output, dests }) =>
       !HELD_BY_ROLLOUT.test(output) ||
-      !problems.some((other) => other.badge === 'bad' && dests.every((dest) => other.dests.includes(dest))),
+      !problems.some(
+        (other) => other.badge === 'failed' && dests.every((dest) => other.dests.includes(dest)),
+      ),
   );
 }
 
@@ -82,7 +87,7 @@ export function problemAdvice(problem: Problem): string {
   const hostList = formatList(hosts);
   if (dests.length === 0)
     return `Correct the configuration on ${hostList}. Until then, the last valid version stays in use.`;
-  if (badge === 'hand')
+  if (badge === 'edited')
     return 'confetd does not overwrite manual edits of this file. To keep the edit, change the keys or the template.';
   if (HELD_BY_ROLLOUT.test(output))
     return `${hostList} ${hosts.length === 1 ? 'keeps' : 'keep'} the previous file. Undo or correct the change, or resume the rollout.`;
@@ -110,24 +115,24 @@ export function summarizeFleet(
   problems: readonly Problem[],
   isRollingOut = false,
 ): string {
-  const silent = views.filter(({ host }) => !host.isAlive).map(({ host }) => host.name);
+  const offline = views.filter(({ host }) => !host.isAlive).map(({ host }) => host.name);
   const shown = withoutHaltedRollouts(problems);
   const parts: string[] = [];
-  for (const badgeKind of ['bad', 'hand', 'held'] as const) {
+  for (const badgeKind of ['failed', 'edited', 'held'] as const) {
     const matching = shown.filter(({ badge }) => badge === badgeKind);
     const files = new Set(matching.flatMap(({ dests }) => dests)).size;
     if (files === 0) continue;
     const noun = parts.length > 0 ? '' : files === 1 ? 'file ' : 'files ';
     const rolloutNote =
-      badgeKind === 'bad' && shown.length < problems.length ? ' and stopped the rollout' : '';
+      badgeKind === 'failed' && shown.length < problems.length ? ' and stopped the rollout' : '';
     parts.push(
       `${files} ${noun}${statePredicate(badgeKind, files)} on ${describeHosts(matching)}${rolloutNote}`,
     );
   }
   const configErrors = problems.filter(({ dests }) => dests.length === 0);
   if (configErrors.length > 0) parts.push(`the configuration has an error on ${describeHosts(configErrors)}`);
-  if (silent.length > 0)
-    parts.push(silent.length === 1 ? `host ${silent[0]} is silent` : `${silent.length} hosts are silent`);
+  if (offline.length > 0)
+    parts.push(offline.length === 1 ? `host ${offline[0]} is silent` : `${offline.length} hosts are silent`);
   if (parts.length > 0) return capitalize(parts.join(', '));
   const files = views.reduce((sum, { host }) => sum + (host.report?.total ?? 0), 0);
   if (files === 0) return 'No files yet';
@@ -140,7 +145,7 @@ export function summarizeFleet(
 
 /** Returns the predicate of a sentence about `files` files in this state, such as "were edited by hand". */
 export function statePredicate(badge: Badge, files: number): string {
-  if (badge === 'hand') return files === 1 ? 'was edited by hand' : 'were edited by hand';
+  if (badge === 'edited') return files === 1 ? 'was edited by hand' : 'were edited by hand';
   if (badge === 'held') return files === 1 ? 'is held' : 'are held';
   return 'failed';
 }

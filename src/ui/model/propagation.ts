@@ -7,7 +7,7 @@ import type { HostView } from './host.js';
 
 /** How far a change has propagated to the hosts. */
 export interface Propagation {
-  /** The files of the serving host that may use the key. */
+  /** The files that may use the key, on the host that serves this page. */
   readonly files: readonly string[];
   /** Number of live hosts that have these files or, if there are none, that may use the key. */
   readonly hosts: number;

@@ -11,12 +11,12 @@ export interface Remediation {
 }
 
 /**
- * Returns undefined if only a change to the host or the keys helps. A held file's reason names the command that
- * releases it.
+ * Returns undefined if only a change to the host or the keys helps. A blocked (`held`) file's reason names the command
+ * that unblocks it.
  */
 export function findRemediation(badge: Badge, reason: string): Remediation | undefined {
-  if (badge === 'bad') return { action: 'retry', label: 'Try again', appliesToAll: false };
-  if (badge === 'hand') return { action: 'accept', label: 'Restore the file', appliesToAll: false };
+  if (badge === 'failed') return { action: 'retry', label: 'Try again', appliesToAll: false };
+  if (badge === 'edited') return { action: 'accept', label: 'Restore the file', appliesToAll: false };
   const [, command, appliesToAll] = /confetctl render (accept|resume)( ends it)?/.exec(reason) ?? [];
   if (command === 'accept') return { action: 'accept', label: 'Write anyway', appliesToAll: false };
   if (command === 'resume')

@@ -18,16 +18,16 @@ export function activeRollouts(
   views: readonly HostView[],
 ): readonly RolloutProgress[] {
   return rollouts.flatMap((rollout) => {
-    const { state, revision, holders } = rollout;
+    const { state, revision, slotHolders } = rollout;
     const alive = views.filter(({ host }) => host.isAlive);
-    // A host reports the rollout's revision even while the rollout holds its files, so the files are checked too.
+    // A host reports the rollout's revision even while the rollout blocks its files, so the files are checked too.
     const isHeldByRollout = (file: PendingFile) =>
       file.revision < revision && file.reason.includes('the rollout ');
     const lagging = alive.filter(
       ({ host: { report } }) =>
         !report || report.revision < revision || [...report.waiting, ...report.files].some(isHeldByRollout),
     );
-    const isInProgress = holders.length > 0 || lagging.some(({ isBehind }) => isBehind);
+    const isInProgress = slotHolders.length > 0 || lagging.some(({ isBehind }) => isBehind);
     if (state === 'open' || (state === 'running' && !isInProgress)) return [];
     return [{ rollout, hosts: alive.length, done: alive.length - lagging.length }];
   });

@@ -62,7 +62,7 @@ export function LoadOlderButton({ load }: { readonly load: () => Promise<boolean
           Older changes
         </button>
       )}
-      {error !== '' && <span class="bad"> {error}</span>}
+      {error !== '' && <span class="failed"> {error}</span>}
     </p>
   );
 }
@@ -170,7 +170,7 @@ function PropagationSummary({
       {hosts.value.length > 1 && (isReplaced ? `${name && ', '}superseded` : progress)}
       {failed.length > 0 && (
         <>
-          , <span class="bad">failed{hosts.value.length > 1 && ` on ${formatList(failed)}`}</span>
+          , <span class="failed">failed{hosts.value.length > 1 && ` on ${formatList(failed)}`}</span>
         </>
       )}
     </span>

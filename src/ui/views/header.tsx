@@ -14,7 +14,7 @@ import { Rollouts } from './hosts/rollouts.js';
 export function Header() {
   const { view } = route.value;
   const { size: failed } = new Set(
-    problems.value.flatMap(({ badge, dests }) => (badge === 'bad' ? dests : [])),
+    problems.value.flatMap(({ badge, dests }) => (badge === 'failed' ? dests : [])),
   );
   return (
     <header>
@@ -23,7 +23,7 @@ export function Header() {
         <a href="#hosts" aria-current={view === 'keys' ? undefined : 'page'}>
           Hosts
           {failed > 0 && (
-            <StatusBadge badge="bad">
+            <StatusBadge badge="failed">
               {failed}
               <span class="sr-only">failed</span>
             </StatusBadge>
@@ -71,11 +71,13 @@ export function StatusLine() {
   const { value: status } = cluster;
   if (status === undefined) return null;
   const { length: count } = status.members;
-  const silent = hosts.value.filter(({ host }) => !host.isAlive && status.members.includes(host.name)).length;
+  const offline = hosts.value.filter(
+    ({ host }) => !host.isAlive && status.members.includes(host.name),
+  ).length;
   const entries = [
     ['Served by', status.name],
     ['Leader', status.leader === '' ? 'none' : status.leader],
-    ['Members', silent === 0 ? String(count) : `${count - silent} of ${count}`],
+    ['Members', offline === 0 ? String(count) : `${count - offline} of ${count}`],
     ['Revision', status.revision.toLocaleString('en')],
   ] as const;
   return (
@@ -85,7 +87,7 @@ export function StatusLine() {
           {entries.map(([name, value]) => (
             <div key={name}>
               <dt>{name}</dt>
-              <dd class={name === 'Leader' && status.leader === '' ? 'bad' : undefined}>{value}</dd>
+              <dd class={name === 'Leader' && status.leader === '' ? 'failed' : undefined}>{value}</dd>
             </div>
           ))}
         </dl>
@@ -128,10 +130,10 @@ function ConnectionLost() {
 
 const BADGE_DESCRIPTIONS: readonly (readonly [Badge, string])[] = [
   ['ok', 'The file matches its keys'],
-  ['wait', 'A new version is waiting for a rollout slot, a check or a reload'],
-  ['bad', 'The new version could not be applied'],
-  ['hand', 'The file was modified on the host'],
-  ['gone', 'The host has stopped reporting, so the state of its files is unknown'],
+  ['pending', 'A new version is waiting for a rollout slot, a check or a reload'],
+  ['failed', 'The new version could not be applied'],
+  ['edited', 'The file was modified on the host'],
+  ['offline', 'The host has stopped reporting, so the state of its files is unknown'],
   ['held', 'A safety check or an operator is keeping the file unchanged'],
 ];
 

@@ -127,7 +127,7 @@ test(`${HOSTS} hosts with ${FILES} files each: status reports add less than 5 % 
     expect({ isAlive, ...report }).toMatchObject({
       isAlive: true,
       total: FILES,
-      troubled: 0,
+      problemCount: 0,
       revision: hosts.get(name)?.rig.source.revision,
     });
   const closed = Promise.all([...hosts.values()].map(({ reporter }) => reporter.close()));

@@ -6,7 +6,7 @@ export interface ReportedHost {
   readonly name: string;
   readonly files: readonly string[];
   readonly revision?: number;
-  readonly troubled?: readonly ProblemFile[];
+  readonly problemFiles?: readonly ProblemFile[];
   readonly waiting?: readonly PendingFile[];
   readonly isSilent?: boolean;
   /** The keys that its files may use. */
@@ -25,7 +25,7 @@ export async function writeReports(
     name,
     files,
     revision = 1,
-    troubled = [],
+    problemFiles = [],
     waiting = [],
     isSilent = false,
     subtrees = ['/web'],
@@ -36,8 +36,8 @@ export async function writeReports(
       total: files.length,
       subtrees,
       sensitive,
-      files: troubled,
-      troubled: troubled.length,
+      files: problemFiles,
+      problemCount: problemFiles.length,
       waiting,
       pending: waiting.length,
       errors: [],

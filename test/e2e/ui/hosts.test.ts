@@ -159,7 +159,7 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     const hosts = Array.from({ length: 50 }, (_, index) => ({
       name: `web${index}`,
       files,
-      troubled: index === 3 || index === 4 ? failedFiles : [],
+      problemFiles: index === 3 || index === 4 ? failedFiles : [],
       isSilent: index === 5,
     }));
     await writeReports(daemon, hosts);
@@ -209,7 +209,7 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
   test('can be reached by the arrow keys, while Tab stops only at files that aren’t in sync', async () => {
     await using opened = await openPage(`${daemon.url}/ui`);
     const { page } = opened;
-    await page.locator('.grid a.bad').first().focus();
+    await page.locator('.grid a.failed').first().focus();
     const focused = () => page.evaluate('document.activeElement.closest("tr").textContent');
     const first = await focused();
     await page.keyboard.press('ArrowDown');

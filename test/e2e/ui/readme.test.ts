@@ -45,7 +45,12 @@ test.skipIf(CHROMIUM === undefined)(
     } as const;
     await writeReports(
       daemon,
-      HOSTS.map((name) => ({ name, files: FILES, revision, troubled: name === 'web3' ? [failedFile] : [] })),
+      HOSTS.map((name) => ({
+        name,
+        files: FILES,
+        revision,
+        problemFiles: name === 'web3' ? [failedFile] : [],
+      })),
       token,
     );
 

@@ -71,7 +71,7 @@ describe.skipIf(CHROMIUM === undefined)('a page that is open for a week', () => 
     const hosts = [0, 1].map((index) => ({
       name: `web${index}`,
       files: ['/a', '/b'],
-      troubled: index === step % 2 ? [failed] : [],
+      problemFiles: index === step % 2 ? [failed] : [],
     }));
     await writeReports(daemon, hosts, token);
     return failed.reason;

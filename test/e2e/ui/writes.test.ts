@@ -87,8 +87,8 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
       state: 'running',
       reason: '',
       failed: '',
-      holders: ['fra-1'],
-      turns: 1,
+      slotHolders: ['fra-1'],
+      slotsGranted: 1,
     };
     await asRoot('put', slotKey('nginx', 'fra-1'), '1000');
     await asRoot('put', `${ROLLOUTS_PREFIX}nginx`, JSON.stringify(record));

@@ -9,7 +9,7 @@ const reportWith = (revision: number, files: readonly object[] = []) =>
     total: 2,
     subtrees: [''],
     files,
-    troubled: files.length,
+    problemCount: files.length,
     waiting: [],
     pending: 0,
     errors: [],

@@ -24,7 +24,7 @@ test('a report names only the files that don’t match the keys', () => {
     total: 3,
     subtrees: ['/web'],
     files: [{ dest: '/b', state: 'failed', revision: 3, reason: 'exit 1: broken', subtrees: ['/web'] }],
-    troubled: 1,
+    problemCount: 1,
     waiting: [{ dest: '/c', revision: 7, reason: 'waits' }],
     pending: 1,
     errors: [],
@@ -93,7 +93,7 @@ test('a report has a limited size', () => {
   );
   const report = buildReport(status(resources, { configErrors: Array(1_000).fill(failed.lastError) }), 7);
   expect(JSON.stringify(report).length).toBeLessThan(30_000);
-  expect(report).toMatchObject({ total: 2_000, troubled: 2_000, subtrees: [''] });
+  expect(report).toMatchObject({ total: 2_000, problemCount: 2_000, subtrees: [''] });
   expect(report.files[0]?.reason).toMatch(/^begin x+\n…\nx+ end$/);
 });
 
@@ -103,7 +103,7 @@ test.each([
   'null',
   '[1]',
   '{"revision":"1"}',
-  '{"revision":1,"total":1,"troubled":0,"subtrees":[1],"files":[],"errors":[]}',
+  '{"revision":1,"total":1,"problemCount":0,"subtrees":[1],"files":[],"errors":[]}',
 ])('an invalid report is ignored: %s', (text) => {
   expect(parseReport(text)).toBeUndefined();
 });

@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
 import { ProcessLeases } from '../../../src/fleet/registration/process-leases.js';
-import { FleetReporter, type ReporterPorts } from '../../../src/fleet/reporter.js';
+import { FleetReporter, type ReporterDeps } from '../../../src/fleet/reporter.js';
 import { silentLog } from '../../../src/lib/io/log.js';
 import { Prng } from '../../../src/lib/prng.js';
 import { RenderStatusResponse } from '../../../src/proto/generated/render.js';
@@ -20,7 +20,7 @@ beforeEach(() => {
   warnings = [];
 });
 
-function start(name: string, host = 1, more: Partial<ReporterPorts> = {}): FleetReporter {
+function start(name: string, host = 1, more: Partial<ReporterDeps> = {}): FleetReporter {
   return new FleetReporter(name, {
     store,
     status: async () => status,

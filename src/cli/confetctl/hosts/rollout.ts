@@ -38,16 +38,16 @@ const STATES: Readonly<Record<RolloutRecord['state'], string>> = {
 
 function formatText(rollouts: readonly Rollout[]): string {
   if (rollouts.length === 0) return 'there has been no rollout: see `rollout` in docs/resources.md\n';
-  const lines = rollouts.flatMap(({ name, revision, state, reason, holders }) => [
-    ...labeled(`${name}  rev ${revision}`, activity(state, holders)),
+  const lines = rollouts.flatMap(({ name, revision, state, reason, slotHolders }) => [
+    ...labeled(`${name}  rev ${revision}`, activity(state, slotHolders)),
     ...wrap(reason, INDENT),
   ]);
   return lines.map((line) => `${printableLine(line)}\n`).join('');
 }
 
 /** Nothing records the end of a rollout, because a host that was down may still need a rollout slot. */
-function activity(state: RolloutRecord['state'], holders: readonly string[]): string {
-  if (holders.length > 0) return `${STATES[state]}, changing now: ${holders.join(', ')}`;
+function activity(state: RolloutRecord['state'], slotHolders: readonly string[]): string {
+  if (slotHolders.length > 0) return `${STATES[state]}, changing now: ${slotHolders.join(', ')}`;
   return state === 'running' ? 'no host is changing' : STATES[state];
 }
 
@@ -55,7 +55,7 @@ function formatJson(rollouts: readonly Rollout[]): string {
   return jsonLine({
     rollouts: rollouts.map((rollout) => ({
       ...snakeCase(rollout, 'name', 'revision', 'state', 'reason'),
-      changing: rollout.holders,
+      changing: rollout.slotHolders,
     })),
   });
 }

@@ -63,7 +63,7 @@ const ORDER: readonly Mark[] = ['failed', 'held', 'offline', 'pending', 'ok'];
 function hostMark({ isAlive, report, wanted }: HostStatus): Mark {
   if (!isAlive || report === undefined) return 'offline';
   if (report.errors.length > 0 || report.files.some(({ state }) => state === 'failed')) return 'failed';
-  if (report.troubled > 0) return 'held';
+  if (report.problemCount > 0) return 'held';
   return wanted === undefined && report.pending === 0 ? 'ok' : 'pending';
 }
 
@@ -81,9 +81,9 @@ function formatText(hosts: readonly HostStatus[], marks: Marks): string {
 
 function summary({ isAlive, report, wanted }: HostStatus): string {
   if (report === undefined) return 'reports in the format of a newer version';
-  const { total, troubled, pending, revision } = report;
+  const { total, problemCount, pending, revision } = report;
   const files = plural(total, 'file');
-  const state = troubled + pending === 0 ? files : `${troubled + pending} of ${files} not in sync`;
+  const state = problemCount + pending === 0 ? files : `${problemCount + pending} of ${files} not in sync`;
   const reached = wanted !== undefined && pending > 0 ? '' : `, rev ${revision}`;
   const lag = wanted === undefined ? '' : `, wanted ${wanted}`;
   return `${isAlive ? '' : 'not running, or cut off; last report: '}${state}${reached}${lag}`;
@@ -91,9 +91,9 @@ function summary({ isAlive, report, wanted }: HostStatus): string {
 
 function details({ report }: FleetHost): string[] {
   if (report === undefined) return [];
-  const { files, troubled, waiting, pending, errors } = report;
+  const { files, problemCount, waiting, pending, errors } = report;
   const shown = [...files, ...waiting.slice(0, MAX_WAITING)];
-  const omitted = troubled + pending - shown.length;
+  const omitted = problemCount + pending - shown.length;
   return [
     ...errors.flatMap((error) => wrap(error, INDENT)),
     ...shown.flatMap(({ dest, revision, reason }) => wrap(`${dest}, rev ${revision}: ${reason}`, INDENT)),
@@ -116,7 +116,7 @@ function formatJson(hosts: readonly HostStatus[]): string {
           : {
               revision: report.revision,
               files: report.total,
-              not_in_sync: report.troubled,
+              not_in_sync: report.problemCount,
               subtrees: report.subtrees,
               problems: report.files.map((file) => snakeCase(file, 'dest', 'state', 'revision', 'reason')),
               pending: report.pending,

@@ -13,6 +13,7 @@ import { Rpc, type WorkerHandle } from '../rpc.js';
 export interface PreviewMethods {
   /** See `previewProposedKeys` in render/preview/. */
   preview(keys: readonly ProposedKey[], revision: number): Promise<RenderPreviewResponse>;
+  /** Delivers keys from the member in the main thread. */
   feed(message: FeedMessage): void;
 }
 

@@ -26,7 +26,8 @@ const RESTART_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 /** A renderer that has run for this long resets the backoff. */
 const STABLE_AFTER_MS = 60_000;
 
-export interface RendererClientOptions extends Omit<RendererConnectionOptions, 'onRegisters' | 'onReleased'> {
+export interface RendererClientOptions
+  extends Omit<RendererConnectionOptions, 'onRegistrations' | 'onUnquarantined'> {
   readonly flags: DaemonFlags;
   /** Undefined unless this daemon is a member or a proxy. */
   readonly dataDirectory: string | undefined;
@@ -62,7 +63,7 @@ export class RendererClient implements RenderControl {
   #restartsOnExit: boolean;
   #restartTimer: Timer | undefined;
   readonly #previews: PreviewClient;
-  /** Paths of the templates that have made a thread run out of memory. */
+  /** Paths of the templates that have made a thread run out of memory. The next thread doesn't render them. */
   readonly #quarantined = new Set<string>();
   readonly wait: RenderControl['wait'] = async (...args) =>
     await this.#requireConnection().call('wait', ...args);
@@ -159,8 +160,8 @@ export class RendererClient implements RenderControl {
         if (event.type === 'configuration') templateProblems.splice(0, Infinity, ...event.problems);
         onEvent(event);
       },
-      onRegisters: (registers) => registrations?.set(registers),
-      onReleased: (template) => this.#quarantined.delete(template),
+      onRegistrations: (specs) => registrations?.set(specs),
+      onUnquarantined: (template) => this.#quarantined.delete(template),
     });
     this.#worker = worker;
     this.#connection = connection;

@@ -13,12 +13,12 @@ export interface RendererConnectionOptions {
   /** The keys of this process's member; undefined for other backends. */
   readonly feed: EmbeddedFeed | undefined;
   readonly onEvent: (event: RenderEvent) => void;
-  /** If undefined, every rollout slot is granted at once. */
+  /** Limits how many hosts apply a change at a time. If undefined, this host never waits. */
   readonly slots?: RolloutSlots | undefined;
-  /** Called whenever conf.d has been loaded. */
-  readonly onRegisters?: (registers: readonly RegistrationSpec[]) => void;
-  /** Called when a template has left the quarantine. */
-  readonly onReleased?: (template: string) => void;
+  /** Called with the `[[register]]` tables whenever conf.d has been loaded. */
+  readonly onRegistrations?: (specs: readonly RegistrationSpec[]) => void;
+  /** Called when a template that was quarantined for crashing the thread may be rendered again. */
+  readonly onUnquarantined?: (template: string) => void;
 }
 
 /** The main thread's end of the connection to one renderer thread. A restarted thread gets a new connection. */
@@ -28,14 +28,14 @@ export class RendererConnection {
   readonly call: Rpc<RendererMethods>['call'] = (method, ...args) => this.#rpc.call(method, ...args);
 
   constructor(port: RpcPort, options: RendererConnectionOptions) {
-    const { feed, clock, log, slots, onEvent, onRegisters, onReleased } = options;
+    const { feed, clock, log, slots, onEvent, onRegistrations, onUnquarantined } = options;
     const methods: MainThreadMethods = {
       acquire: async (request) => (await slots?.acquire(request)) ?? { status: 'granted', revision: 0 },
       release: async (...args) => await slots?.release(...args),
       feed: (request) => this.#feedServer?.receive(request),
       event: onEvent,
-      registers: (registers) => onRegisters?.(registers),
-      released: (template) => onReleased?.(template),
+      registrations: (specs) => onRegistrations?.(specs),
+      unquarantined: (template) => onUnquarantined?.(template),
       log: (level, fields, message) => log[level](fields, message),
     };
     this.#rpc = new Rpc(port, methods);

@@ -13,6 +13,7 @@ export interface RendererSettings extends Omit<LoadOptions, 'env'> {
   readonly intervalMs: number;
   /** If false, conf.d and templates are read again only on `reload`. */
   readonly watchFiles: boolean;
+  /** The options for each pass, in which the renderer renders, checks and replaces files. */
   readonly pass: Partial<PassOptions>;
   /** The lowest level that is logged. The thread filters its own entries, because each one costs a message. */
   readonly logLevel: LogLevel;
@@ -27,6 +28,7 @@ export interface RendererMethods extends Omit<RenderControl, 'preview'> {
   reload(): Promise<void>;
   /** Resolves when everything has stopped; a running reload command may take `reloadTimeoutMs`. */
   shutdown(reloadTimeoutMs: number): Promise<void>;
+  /** Delivers keys and their changes from the member in the main thread. */
   feed(message: FeedMessage): void;
   /** A slot may have become available in a rollout for which this host is waiting. */
   slotAvailable(rollout: string): void;
@@ -34,11 +36,12 @@ export interface RendererMethods extends Omit<RenderControl, 'preview'> {
 
 /** The methods of the main thread, which the renderer's thread calls. */
 export interface MainThreadMethods extends Pick<RolloutSlots, 'acquire' | 'release'> {
+  /** Asks the member to read or watch keys. */
   feed(request: FeedRequest): void;
   event(event: RenderEvent): void;
   /** conf.d has been loaded and has these `[[register]]` tables. */
-  registers(registers: readonly RegistrationSpec[]): void;
-  /** A template has left the quarantine. */
-  released(template: string): void;
+  registrations(specs: readonly RegistrationSpec[]): void;
+  /** A template that was quarantined for crashing the thread may be rendered again. */
+  unquarantined(template: string): void;
   log(level: keyof Log, fields: object, message: string): void;
 }

@@ -26,11 +26,11 @@ import type { MainThreadMethods, RendererMethods, RendererSettings } from './pro
 /** Delays before a configuration that couldn't be read is loaded again. */
 const RELOAD_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 
-/** The renderer's ports without the log, because the thread sends its log entries to the main thread. */
-export type RendererThreadPorts = Omit<RenderPorts, 'log'>;
+/** The renderer's dependencies without the log, because the thread sends its log entries to the main thread. */
+export type RendererThreadDeps = Omit<RenderPorts, 'log'>;
 
-/** Serves the {@link RendererMethods} on a port. */
-export function serveRenderer(port: RpcPort, ports: RendererThreadPorts): void {
+/** Serves the {@link RendererMethods} on a message port. */
+export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
   const embedded = new EmbeddedSource({ post: (request) => rpc.notify('feed', request) });
   let started: Promise<RendererSession> | undefined;
   let quarantine: Quarantine | undefined;
@@ -40,7 +40,7 @@ export function serveRenderer(port: RpcPort, ports: RendererThreadPorts): void {
     feed: (message) => embedded.receive(message),
     slotAvailable: (rollout) => onSlotAvailable(rollout),
     start: async (settings, quarantined = { current: new CurrentTemplate().shared, templates: [] }) => {
-      quarantine = new Quarantine(quarantined, (template) => rpc.notify('released', template));
+      quarantine = new Quarantine(quarantined, (template) => rpc.notify('unquarantined', template));
       started = start(settings, quarantine);
       return (await started).problems;
     },
@@ -71,7 +71,7 @@ export function serveRenderer(port: RpcPort, ports: RendererThreadPorts): void {
   }
 
   async function start(settings: RendererSettings, quarantine: Quarantine): Promise<RendererSession> {
-    const { clock, random, env } = ports;
+    const { clock, random, env } = deps;
     const log = logTo((...entry) => rpc.notify('log', ...entry), settings.logLevel);
     const source = await openSource(settings.source, {
       clock,
@@ -88,11 +88,11 @@ export function serveRenderer(port: RpcPort, ports: RendererThreadPorts): void {
         onSlotAvailable = listener;
       },
     };
-    const engine: RendererThreadPorts['engine'] = async (...args) => {
-      const unguarded = await ports.engine(...args);
+    const engine: RendererThreadDeps['engine'] = async (...args) => {
+      const unguarded = await deps.engine(...args);
       return unguarded && quarantine.guard(unguarded);
     };
-    const created = new RendererSession(settings, source, { ...ports, log, slots, engine }, rpc);
+    const created = new RendererSession(settings, source, { ...deps, log, slots, engine }, rpc);
     await created.start();
     return created;
   }
@@ -102,10 +102,11 @@ export function serveRenderer(port: RpcPort, ports: RendererThreadPorts): void {
 class RendererSession {
   readonly #settings: RendererSettings;
   readonly #source: Source;
-  readonly #ports: RenderPorts;
+  readonly #deps: RenderPorts;
   readonly renderer: Renderer;
   readonly #hooks: HookSet;
   readonly #main: Rpc<MainThreadMethods>;
+  /** The configuration as it was last loaded from conf.d. */
   #generation: Generation = { ...NO_DEFINITIONS, problems: [] };
   #confdirWatcher: PathWatcher | undefined;
   #isClosing = false;
@@ -115,11 +116,11 @@ class RendererSession {
   #retryTimer: Timer | undefined;
   readonly #loadMutex = new Mutex();
 
-  constructor(settings: RendererSettings, source: Source, ports: RenderPorts, main: Rpc<MainThreadMethods>) {
+  constructor(settings: RendererSettings, source: Source, deps: RenderPorts, main: Rpc<MainThreadMethods>) {
     this.#settings = settings;
     this.#source = source;
-    this.#ports = ports;
-    this.renderer = new Renderer(source, ports, {
+    this.#deps = deps;
+    this.renderer = new Renderer(source, deps, {
       templates: join(settings.confdir, 'templates'),
       reserved: reservedDirectories(settings.confdir, { dataDirectory: settings.dataDirectory }),
       stateDirectory: settings.stateDirectory,
@@ -127,7 +128,7 @@ class RendererSession {
       pass: settings.pass,
       onEvent: (event) => main.notify('event', event),
     });
-    this.#hooks = new HookSet({ ...ports, source });
+    this.#hooks = new HookSet({ ...deps, source });
     this.#main = main;
   }
 
@@ -138,14 +139,14 @@ class RendererSession {
   async start(): Promise<void> {
     const { confdir, watchFiles } = this.#settings;
     const copies = await this.renderer.start();
-    const files = parseSavedCopies(copies, confdir, { ...this.#settings, env: this.#ports.env });
+    const files = parseSavedCopies(copies, confdir, { ...this.#settings, env: this.#deps.env });
     this.#generation = { ...NO_DEFINITIONS, problems: [], files };
     // Start watching before reading, so that no change in between is missed.
     if (watchFiles) {
       this.#confdirWatcher = await watchConfdir(confdir, {
-        clock: this.#ports.clock,
+        clock: this.#deps.clock,
         onChange: () => void this.reload(),
-        onError: (message) => this.#ports.log.warn({}, message),
+        onError: (message) => this.#deps.log.warn({}, message),
       });
     }
     await this.reload();
@@ -168,14 +169,14 @@ class RendererSession {
     if (this.#isClosing) return;
     const delayMs = backoffMs(this.#failures++, RELOAD_BACKOFF);
     const message = `the configuration can't be loaded: ${reason}; retrying in ${delayMs / 1000} s`;
-    this.#ports.log.error({ delayMs }, message);
+    this.#deps.log.error({ delayMs }, message);
     this.#retryTimer?.cancel();
-    this.#retryTimer = this.#ports.clock.schedule(delayMs, () => void this.reload());
+    this.#retryTimer = this.#deps.clock.schedule(delayMs, () => void this.reload());
   }
 
   async #load(): Promise<void> {
     const { confdir } = this.#settings;
-    const options = { ...this.#settings, env: this.#ports.env };
+    const options = { ...this.#settings, env: this.#deps.env };
     const found = await readFiles(confdir, options, this.#generation.files);
     const sources = found.files.flatMap(({ resources }) => resources.map(({ srcPath }) => srcPath));
     this.#generation = await resolveGeneration(found, {
@@ -189,10 +190,10 @@ class RendererSession {
     if (isFirstLoad && this.#settings.pass.strict === true && this.#generation.problems.length > 0) return;
     this.#hooks
       .setHooks(this.#generation.hooks)
-      .catch((error) => this.#ports.log.error({}, `hooks: ${messageOf(error)}`));
-    // Copying the positions to the main thread would load the parser that looks them up.
+      .catch((error) => this.#deps.log.error({}, `hooks: ${messageOf(error)}`));
+    // Copying the source positions to the main thread would load the parser that looks them up.
     this.#main.notify(
-      'registers',
+      'registrations',
       this.#generation.registers.map(({ position: _position, ...spec }) => spec),
     );
     await this.renderer.setGeneration(this.#generation);

@@ -3,14 +3,14 @@ import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { ConfetdError } from '../../../lib/index.js';
 import { type Clock, KeepAlive } from '../../../lib/io/index.js';
-import { type ConnectingTls, serverName } from '../../../lib/node/index.js';
+import { type ClientTlsOptions, serverName } from '../../../lib/node/index.js';
 import { keepAliveLimits, type PeerLimits } from '../limits.js';
 import { connectError } from './connect-error.js';
 import { type CalledMethod, OutgoingCall } from './outgoing-call.js';
 import { parsePeerUrl } from './peer-url.js';
 
 /** TLS settings for https:// peer URLs. */
-export type PeerTls = ConnectingTls;
+export type PeerTls = ClientTlsOptions;
 
 export interface ConnectDeps {
   readonly clock: Clock;

@@ -9,7 +9,7 @@ interface CommandsProps {
   readonly commands: readonly string[];
 }
 
-/** Commands to paste into a shell on other hosts, which the page can't call. */
+/** Commands to paste into a shell on other hosts, because the page can call only the host that serves it. */
 export function Commands({ purpose, hosts, commands }: CommandsProps) {
   const caption = `${purpose} on ${formatList(hosts)}:`;
   return (

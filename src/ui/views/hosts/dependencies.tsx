@@ -13,7 +13,7 @@ export function FileDependencies({ details }: { readonly details: FileDetails })
   const causes = (details.cause?.keys ?? []).map(({ key }) => key);
   const hasFailed = details.status?.state === 'failed';
   const noteUnlessCause = (name: string, note: ComponentChild) =>
-    hasFailed && causes.includes(name) ? <span class="bad">this change</span> : note;
+    hasFailed && causes.includes(name) ? <span class="failed">this change</span> : note;
   const groups = [keys, globs, directories, others];
   const unlistedCount = groups.reduce(
     (sum, group) => sum + toNumber(group?.count) - (group?.list?.length ?? 0),

@@ -63,7 +63,7 @@ function OtherHosts({ name, dest }: FileProps) {
     .filter(({ host, badges }) => host.files.includes(dest) || badges.has(dest))
     .map(
       ({ host, badges }) =>
-        ({ host: host.name, badge: host.isAlive ? (badges.get(dest) ?? 'ok') : 'gone' }) as const,
+        ({ host: host.name, badge: host.isAlive ? (badges.get(dest) ?? 'ok') : 'offline' }) as const,
     );
   if (all.length < 2) return null;
   const chosen = new Set(
@@ -106,7 +106,8 @@ function RemoteFile({ view: { host, badges }, dest }: HostFileProps) {
   const { name, report, files } = host;
   // A report lists a limited number of files. If it is truncated, a file that it omits isn't necessarily in sync.
   const isComplete =
-    report !== undefined && report.troubled + report.pending <= report.files.length + report.waiting.length;
+    report !== undefined &&
+    report.problemCount + report.pending <= report.files.length + report.waiting.length;
   const isKnown = badges.has(dest) || (isComplete && files.includes(dest));
   const waiting = report?.waiting.find((file) => file.dest === dest)?.reason;
   return (
@@ -183,7 +184,7 @@ function FileState({ name, dest, details, waiting, refresh }: FileStateProps) {
   );
   const { state, pending, applied_revision: revision, service } = details?.status ?? {};
   if (problem === undefined) {
-    const badge = waiting !== undefined || state === 'pending' ? 'wait' : 'ok';
+    const badge = waiting !== undefined || state === 'pending' ? 'pending' : 'ok';
     return (
       <section>
         <h2>

@@ -57,7 +57,7 @@ function Legend({ hosts }: { readonly hosts: readonly HostView[] }) {
     <div class="legend">
       {shown.map((badge) => (
         <StatusBadge key={badge} badge={badge}>
-          {counts[badge].toLocaleString('en')} {badge === 'gone' ? 'unknown' : BADGE_LABELS[badge]}
+          {counts[badge].toLocaleString('en')} {badge === 'offline' ? 'unknown' : BADGE_LABELS[badge]}
         </StatusBadge>
       ))}
     </div>
@@ -113,7 +113,7 @@ function GridRow({ row, columns }: { readonly row: Row; readonly columns: readon
           <a {...linkTo({ view: 'host', host: name })}>{name}</a>
         )}{' '}
         <small>{hostNote(row, isMember ? name : undefined)}</small>
-        {row.badge !== 'gone' && inSyncCount > 0 && (
+        {row.badge !== 'offline' && inSyncCount > 0 && (
           <Toggle isOpen={isOpen} class="more">
             {inSyncCount} in sync
           </Toggle>
@@ -122,9 +122,9 @@ function GridRow({ row, columns }: { readonly row: Row; readonly columns: readon
       <td class="revision muted">
         {report && displayedRevision(first, changes.value ?? []).toLocaleString('en')}
       </td>
-      {row.badge === 'gone' ? (
+      {row.badge === 'offline' ? (
         <td colSpan={columns.length}>
-          <StatusBadge badge="gone">no report</StatusBadge>
+          <StatusBadge badge="offline">no report</StatusBadge>
         </td>
       ) : (
         row.cells.map((cell, index) => (
@@ -139,9 +139,9 @@ function GridRow({ row, columns }: { readonly row: Row; readonly columns: readon
 
 /** Returns the note beside a host's name. `member` is the host's name if it is a member of the cluster. */
 function hostNote({ hosts, badge }: Row, member: string | undefined): string {
-  if (badge === 'wait') return 'waiting';
+  if (badge === 'pending') return 'waiting';
   if (hosts.length > 1) return 'identical';
-  if (badge === 'bad') return 'error';
+  if (badge === 'failed') return 'error';
   if (member === undefined) return '';
   return member === cluster.value?.leader ? 'leader' : 'member';
 }
@@ -156,7 +156,7 @@ function GridCell({ cell: { badge, count, files }, host, name }: GridCellProps) 
   const [file = ''] = files;
   const target =
     files.length === 1 ? ({ view: 'file', host, dest: file } as const) : ({ view: 'host', host } as const);
-  const label = badge === 'hand' && files.length > 1 ? 'edited' : BADGE_LABELS[badge];
+  const label = badge === 'edited' && files.length > 1 ? 'edited' : BADGE_LABELS[badge];
   return (
     // Tab stops only at files that aren't in sync; the arrow keys reach all files.
     <a {...linkTo(target)} class={`badge ${badge}`} tabIndex={badge === 'ok' ? -1 : 0}>

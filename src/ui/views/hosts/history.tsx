@@ -30,7 +30,7 @@ export function FileHistory({
       <ul class="list">
         {list.map(({ at, trigger = '', revision, outcome = '', reason = '', times, cause }) => (
           <li key={at} title={displayOutput(reason)}>
-            <span class={outcome === 'failed' || outcome === 'refused' ? 'bad' : undefined}>
+            <span class={outcome === 'failed' || outcome === 'refused' ? 'failed' : undefined}>
               {OUTCOMES[outcome] ?? outcome}
               {toNumber(times) > 1 && ` ${times} times`}
             </span>

@@ -14,7 +14,7 @@ export function HostPage({ name }: { readonly name: string }) {
   const files = [...new Set([...badges.keys(), ...host.files])];
   const unlistedCount = (host.report?.total ?? files.length) - files.length;
   const reasons = new Map(host.report?.waiting.map(({ dest, reason }) => [dest, reason]));
-  const state = host.isAlive ? mostSevere(badges.values()) : 'gone';
+  const state = host.isAlive ? mostSevere(badges.values()) : 'offline';
   return (
     <>
       <section>
@@ -27,7 +27,7 @@ export function HostPage({ name }: { readonly name: string }) {
             ? 'The host’s report has the format of a newer version of confetd.'
             : `${host.report.total} ${host.report.total === 1 ? 'file' : 'files'}, revision ${displayedRevision(view, changes.value ?? []).toLocaleString('en')}`}
         </p>
-        <Problems problems={hostProblems} silent={state === 'gone' ? [view] : []} />
+        <Problems problems={hostProblems} offline={state === 'offline' ? [view] : []} />
       </section>
       <section>
         <h2>Files</h2>

@@ -26,7 +26,7 @@ export function OverviewPage() {
         )}
         <Problems
           problems={withoutHaltedRollouts(problems.value)}
-          silent={views.filter(({ host }) => !host.isAlive)}
+          offline={views.filter(({ host }) => !host.isAlive)}
         />
       </section>
       {hasFiles && <Grid hosts={views} />}

@@ -22,19 +22,19 @@ const MAX_PROBLEMS = 10;
 
 interface ProblemsProps {
   readonly problems: readonly Problem[];
-  readonly silent: readonly HostView[];
+  readonly offline: readonly HostView[];
 }
 
-export function Problems({ problems, silent }: ProblemsProps) {
+export function Problems({ problems, offline }: ProblemsProps) {
   const omitted = problems.length - MAX_PROBLEMS;
-  if (problems.length + silent.length === 0) return null;
+  if (problems.length + offline.length === 0) return null;
   return (
     <div class="problems">
       {problems.slice(0, MAX_PROBLEMS).map((problem) => (
         <ProblemCard key={JSON.stringify([problem.dests, problem.hosts, problem.output])} problem={problem} />
       ))}
       {omitted > 0 && <p class="value muted">and {omitted} more: see each host below</p>}
-      {silent.length > 0 && <SilentHostsCard views={silent} />}
+      {offline.length > 0 && <OfflineHostsCard views={offline} />}
     </div>
   );
 }
@@ -66,7 +66,7 @@ function ProblemCard({ problem }: { readonly problem: Problem }) {
         </span>
       </h3>
       <div>
-        {badge === 'hand' && file !== undefined && isServingHost(file.host) ? (
+        {badge === 'edited' && file !== undefined && isServingHost(file.host) ? (
           <ManualEditDiff dest={file.dest} reason={output} />
         ) : (
           <pre class="output">
@@ -107,7 +107,7 @@ function HostNames({ names }: { readonly names: readonly string[] }) {
   return <a {...linkTo({ view: 'host', host })}>{host}</a>;
 }
 
-function SilentHostsCard({ views }: { readonly views: readonly HostView[] }) {
+function OfflineHostsCard({ views }: { readonly views: readonly HostView[] }) {
   const names = views.map(({ host }) => host.name);
   const [first] = views;
   const report = views.length === 1 ? first?.host.report : undefined;
@@ -120,7 +120,7 @@ function SilentHostsCard({ views }: { readonly views: readonly HostView[] }) {
   return (
     <article class="problem">
       <h3>
-        <BadgeIcon badge="gone" colored />
+        <BadgeIcon badge="offline" colored />
         <span>
           <HostNames names={names} /> {names.length === 1 ? 'has' : 'have'} stopped reporting{' '}
           {names.length === 1 && since !== undefined && (
@@ -133,7 +133,7 @@ function SilentHostsCard({ views }: { readonly views: readonly HostView[] }) {
       <p>
         {report === undefined
           ? 'The current state of the files is unknown.'
-          : `At its last report, at revision ${report.revision.toLocaleString('en')}, it had ${report.total - report.troubled - report.pending} of ${report.total} ${report.total === 1 ? 'file' : 'files'} in sync.`}
+          : `At its last report, at revision ${report.revision.toLocaleString('en')}, it had ${report.total - report.problemCount - report.pending} of ${report.total} ${report.total === 1 ? 'file' : 'files'} in sync.`}
       </p>
       <div class="remediation">
         <p>

@@ -59,7 +59,7 @@ export function RemediationPanel({ problem, scope = problem, onDone }: Remediati
             {remoteHosts.length > 0 ? `${remediation.label} on ${servingHost}` : remediation.label}
           </button>
         )}
-        {cause !== undefined && badge !== 'hand' && (
+        {cause !== undefined && badge !== 'edited' && (
           <UndoButton change={{ key: encodeUtf8(cause.key), revision: cause.revision }} />
         )}
         {isBusy && <span class="muted">Waiting for the result …</span>}

@@ -28,7 +28,7 @@ function RolloutStatus({
 }: {
   readonly progress: RolloutProgress;
 }) {
-  const { name, state, reason, failed, holders } = rollout;
+  const { name, state, reason, failed, slotHolders } = rollout;
   const { isBusy, error, run } = useAction((action: RolloutAction) => sendRolloutAction(name, action));
   const canWrite = session.value?.access.allows('write', encodeUtf8(ROLLOUTS_PREFIX + name)) === true;
   // The summary already names the host that failed.
@@ -37,7 +37,7 @@ function RolloutStatus({
     <section class="rollout" aria-label={`Rollout of ${name}`}>
       {state === 'halted' ? (
         <details>
-          <summary class="bad">
+          <summary class="failed">
             Rollout of {name} halted{failed !== '' && ` at ${failed}`}
           </summary>
           <p class="output">{displayOutput(output)}</p>
@@ -50,7 +50,7 @@ function RolloutStatus({
           </span>
           <progress max={count} value={done} aria-label="Hosts done" />
           <span>
-            {done} of {count} hosts{holders.length > 0 && `, now ${formatList(holders)}`}
+            {done} of {count} hosts{slotHolders.length > 0 && `, now ${formatList(slotHolders)}`}
           </span>
         </>
       )}
@@ -61,7 +61,7 @@ function RolloutStatus({
           </button>
         ))}
       {error !== '' && (
-        <span class="bad" role="alert">
+        <span class="failed" role="alert">
           {error}
         </span>
       )}

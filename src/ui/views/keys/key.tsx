@@ -47,7 +47,7 @@ export function KeyDetails({ name }: { readonly name: ByteString }) {
           <code title={displayLine(name, 2_000)}>{displayLine(name)}</code>
         </h1>
         <UsedIn name={name} />
-        {error !== '' && <p class="bad">{error}</p>}
+        {error !== '' && <p class="failed">{error}</p>}
         {pendingEdit.value !== undefined ? (
           <KeyEditor
             name={name}
@@ -173,7 +173,7 @@ function KeyHistory({ name, revision, startEdit }: KeyHistoryProps) {
     cursor.value = page.cursor;
     return page;
   }, [revision]);
-  if (firstPage === undefined) return error === '' ? null : <p class="bad">{error}</p>;
+  if (firstPage === undefined) return error === '' ? null : <p class="failed">{error}</p>;
   const load = async () => {
     const page = await fetchHistory(range, PAGE_SIZE, cursor.value);
     older.value = [...older.value, ...page.changes];

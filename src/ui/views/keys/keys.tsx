@@ -60,7 +60,7 @@ function DirectoryListing({ directory, range, start }: DirectoryListingProps) {
   return (
     <>
       {error !== '' ? (
-        <p class="bad">{error}</p>
+        <p class="failed">{error}</p>
       ) : (
         <ul>
           {entries.map((entry) =>
@@ -149,7 +149,7 @@ function SearchResults({ text, ranges }: { readonly text: string; readonly range
     [text],
     DEBOUNCE_MS,
   );
-  if (error !== '') return <p class="bad">{error}</p>;
+  if (error !== '') return <p class="failed">{error}</p>;
   if (result === undefined) return <p class="muted">Searching …</p>;
   const { entries, searched, isComplete } = result;
   return (

@@ -41,7 +41,7 @@ export function ChangePreview({ result: { value: preview, error, isCurrent }, wr
 /** Shows how an earlier change affected the serving host's files. */
 export function HistoricalDiff({ change: { key, revision } }: { readonly change: Change }) {
   const { value: preview, error } = useAsync(() => fetchPreview([{ key, value: undefined }], revision), []);
-  if (error !== '') return <p class="bad">{error}</p>;
+  if (error !== '') return <p class="failed">{error}</p>;
   if (preview === undefined) return <p class="muted">Rendering the files …</p>;
   const { files = [], more } = preview;
   return (
@@ -79,7 +79,7 @@ function PreviewedFiles({ preview: { files = [], more, errors = [] }, writes }: 
       ))}
       {toNumber(more) > 0 && <p class="muted">and {more} more files</p>}
       {errors.map((error) => (
-        <p key={error} class="bad">
+        <p key={error} class="failed">
           {displayOutput(error)}
         </p>
       ))}
@@ -103,7 +103,7 @@ function FileDiff({ file }: { readonly file: PreviewedFile }) {
   const { dest = '', status, reason = '', diff, diff_is_private: diffIsPrivate, sensitive, subtrees } = file;
   const hostNames = hostsWithFiles([file]);
   const failingHosts = hosts.value
-    .filter(({ badges }) => badges.get(dest) === 'bad')
+    .filter(({ badges }) => badges.get(dest) === 'failed')
     .map(({ host }) => host.name);
   return (
     <div>
@@ -114,7 +114,7 @@ function FileDiff({ file }: { readonly file: PreviewedFile }) {
         <span class="muted">{formatList(hostNames)}</span>
       </p>
       {reason !== '' && (
-        <p class={status === 'failed' ? 'bad' : 'held'}>
+        <p class={status === 'failed' ? 'failed' : 'held'}>
           {status === 'failed' ? 'can’t be rendered: ' : 'is held: '}
           {displayOutput(reason)}
         </p>

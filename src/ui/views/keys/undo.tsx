@@ -63,7 +63,7 @@ function RevisionDialog({ revision }: { readonly revision: number }) {
         )}
         ?
       </h2>
-      {error !== '' && <p class="bad">{error}</p>}
+      {error !== '' && <p class="failed">{error}</p>}
       {undoable !== undefined && <UndoForm {...undoable} revision={revision} close={close} />}
       {undoable === undefined && (
         <p class="row">
@@ -125,7 +125,7 @@ function UndoForm({ changes, current, revision, close }: UndoFormProps) {
               <code>{displayLine(key)}</code>{' '}
               {previous === undefined ? 'will be deleted' : 'will be restored to '}
               {previous !== undefined && <ShortValue name={key} value={previous} />}
-              {isNewer && <b class="bad"> although it has been modified since</b>}
+              {isNewer && <b class="failed"> although it has been modified since</b>}
             </li>
           );
         })}

@@ -26,7 +26,7 @@ function slotsOnMember() {
 test('a slot from before a restart can be released without a prior acquire', async () => {
   const { clock, read, slots } = slotsOnMember();
   await slots.release('web', 'refused');
-  expect(read).toEqual(['/_confetd/turns/web/m1']);
+  expect(read).toEqual(['/_confetd/slots/web/m1']);
   await clock.until(slots.close());
 });
 

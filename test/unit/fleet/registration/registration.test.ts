@@ -3,8 +3,8 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { ProcessLeases } from '../../../../src/fleet/registration/process-leases.js';
 import {
   Registration,
+  type RegistrationDeps,
   type RegistrationOptions,
-  type RegistrationPorts,
 } from '../../../../src/fleet/registration/registration.js';
 import { describeFailedRemoval, describeRegistration } from '../../../../src/fleet/registration/state.js';
 import { ConfetdError } from '../../../../src/lib/errors.js';
@@ -38,7 +38,7 @@ function register(
     leases = leasesOf(100),
     prng = new Prng(1),
     onChange = () => undefined,
-  }: { leases?: ProcessLeases; prng?: Prng; onChange?: RegistrationPorts['onChange'] } = {},
+  }: { leases?: ProcessLeases; prng?: Prng; onChange?: RegistrationDeps['onChange'] } = {},
 ): Registration {
   return new Registration(
     { key: KEY, value: VALUE, ttl: TTL, check: undefined, checkIntervalMs: 2_000, ...options },

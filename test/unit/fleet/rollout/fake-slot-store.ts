@@ -1,4 +1,4 @@
-import type { KnownKeys, SlotStore } from '../../../../src/fleet/rollout/slot-store.js';
+import type { ObservedKeys, SlotStore } from '../../../../src/fleet/rollout/slot-store.js';
 import { etcdError } from '../../../../src/lib/etcd-errors.js';
 import { SimulatedStore } from '../registration/fake-store.js';
 
@@ -30,7 +30,7 @@ export class SimulatedSlotStore extends SimulatedStore implements SlotStore {
 
   async hasSameKeys(
     _subtrees: readonly string[],
-    { observedRevision }: KnownKeys,
+    { observedRevision }: ObservedKeys,
     revision: number,
   ): Promise<boolean> {
     this.requests.push('hasSameKeys');

@@ -19,8 +19,8 @@ const RUNNING: RolloutRecord = {
   state: 'running',
   reason: '',
   failed: '',
-  holders: [],
-  turns: 0,
+  slotHolders: [],
+  slotsGranted: 0,
 };
 
 function fleet(parallel = 1) {
@@ -191,7 +191,7 @@ describe('a host that waits', () => {
   test('isn’t notified if another host was faster', async () => {
     const { clock, store, a, notified } = await waiting();
     await clock.until(a.release('web', ''));
-    await clock.until(updateRollout(store, 'web', (record) => record && { ...record, holders: ['c'] }));
+    await clock.until(updateRollout(store, 'web', (record) => record && { ...record, slotHolders: ['c'] }));
     await clock.advance(500);
     expect(notified).toEqual([]);
   });
@@ -200,7 +200,7 @@ describe('a host that waits', () => {
 test('only one host gets the slot if a former holder, whose slot has expired, competes for it', async () => {
   const { clock, store, start, acquire } = fleet();
   // Its slot has expired, but nobody has changed the record since.
-  await clock.until(updateRollout(store, 'web', () => ({ ...RUNNING, holders: ['b'] })));
+  await clock.until(updateRollout(store, 'web', () => ({ ...RUNNING, slotHolders: ['b'] })));
   const decisions = await Promise.all([acquire(start('a'), 5), acquire(start('b', 2), 5)]);
   expect(decisions.filter(({ status }) => status === 'granted')).toHaveLength(1);
 });
@@ -343,7 +343,7 @@ describe('two hosts of the same name', () => {
     // Its disk was copied while it held a slot.
     const released = second.slots.release('web', '');
     await clock.advance(LIMIT_MS / 2);
-    expect(store.get('/_confetd/turns/web/a')).toBeDefined();
+    expect(store.get('/_confetd/slots/web/a')).toBeDefined();
     await clock.advance(LIMIT_MS);
     await released;
   });

@@ -1,10 +1,10 @@
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { KeysAndLeases } from '../../../../src/fleet/registration/store.js';
-import { type KnownKeys, slotStore } from '../../../../src/fleet/rollout/slot-store.js';
+import { type ObservedKeys, slotStore } from '../../../../src/fleet/rollout/slot-store.js';
 import { DeleteRangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
 import { bytes, put, started } from '../../store/member/single-member.js';
 
-let sameKeys: (known: KnownKeys, revision: number) => Promise<boolean>;
+let sameKeys: (known: ObservedKeys, revision: number) => Promise<boolean>;
 
 beforeAll(async () => {
   const { clock, member } = await started();
@@ -30,7 +30,7 @@ beforeAll(async () => {
 });
 
 describe('hasSameKeys', () => {
-  test.each<[string, KnownKeys, number, boolean]>([
+  test.each<[string, ObservedKeys, number, boolean]>([
     ['a key was put that is gone by now', { observedRevision: 2, keyCount: 1 }, 3, false],
     ['it was deleted again', { observedRevision: 2, keyCount: 1 }, 4, true],
     ['another directory has changed', { observedRevision: 2, keyCount: 1 }, 5, true],

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
-import { Lifecycle, StartInterrupted } from '../../../../src/main/daemon/lifecycle.js';
+import { Lifecycle, StartupInterruptedError } from '../../../../src/main/daemon/lifecycle.js';
 import { ManualClock } from '../../render/engine/rig.js';
 
 function setup(onTerminal = false) {
@@ -89,7 +89,7 @@ test('a signal interrupts a step of the start, without waiting for it', async ()
   const step = lifecycle.interruptibly((signal) => new Promise(() => signals.push(signal)));
   const error = step.catch((reason: unknown) => reason);
   await send('SIGTERM');
-  expect(await error).toBeInstanceOf(StartInterrupted);
+  expect(await error).toBeInstanceOf(StartupInterruptedError);
   expect(await error).toMatchObject({ exitCode: 0 });
   expect(signals.map(({ aborted }) => aborted)).toEqual([true]);
 });

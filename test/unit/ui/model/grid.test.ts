@@ -30,15 +30,15 @@ describe('the grid', () => {
     const columns = gridColumns(views);
     expect(gridRows(views, columns, false).map((row) => row.hosts.length)).toEqual([1, 49]);
     expect(gridRows(views, columns, true)).toHaveLength(50);
-    expect(countBadges(views)).toMatchObject({ ok: 49, bad: 1 });
+    expect(countBadges(views)).toMatchObject({ ok: 49, failed: 1 });
   });
 });
 
 test('a host that waits for a rollout slot counts the files that its truncated report omits', () => {
-  expect(countBadges([waitingHost('a', 3)])).toMatchObject({ ok: 1, wait: 3 });
+  expect(countBadges([waitingHost('a', 3)])).toMatchObject({ ok: 1, pending: 3 });
 });
 
 test('a host that waits for a rollout slot shares a row with other waiting hosts', () => {
   const views = Array.from({ length: 50 }, (_, at) => waitingHost(`h${at}`));
-  expect(gridRows(views, gridColumns(views), false)).toMatchObject([{ badge: 'wait' }]);
+  expect(gridRows(views, gridColumns(views), false)).toMatchObject([{ badge: 'pending' }]);
 });

@@ -97,7 +97,7 @@ describe('a rollout that was halted', () => {
 });
 
 test('a host that waits for a rollout slot shows the reported files as waiting, and has no problem', () => {
-  expect([...waitingHost('a').badges]).toEqual([['/web.conf', 'wait']]);
+  expect([...waitingHost('a').badges]).toEqual([['/web.conf', 'pending']]);
   expect(findProblems([waitingHost('a')])).toEqual([]);
   expect(headingFor(waitingHost('a'))).toBe('A change is being applied on a');
 });

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { findRemediation, remediationCommands } from '../../../../src/ui/model/remediation.js';
 
 test('the remediation is derived from the reason that a host has reported', () => {
-  expect(findRemediation('bad', 'Config check failed: exit 1')).toMatchObject({ action: 'retry' });
-  expect(findRemediation('hand', 'edited by hand, and left unchanged')).toMatchObject({ action: 'accept' });
+  expect(findRemediation('failed', 'Config check failed: exit 1')).toMatchObject({ action: 'retry' });
+  expect(findRemediation('edited', 'edited by hand, and left unchanged')).toMatchObject({ action: 'accept' });
   expect(findRemediation('held', 'source is behind; run confetctl render accept /a')).toMatchObject({
     action: 'accept',
   });

@@ -19,7 +19,7 @@ const host = (
       total: 1,
       subtrees: [''],
       files: [],
-      troubled: 0,
+      problemCount: 0,
       waiting,
       pending: waiting.length,
       errors: [],
@@ -29,14 +29,14 @@ const host = (
   isBehind,
   badges: new Map(),
 });
-const rollout = (state: Rollout['state'], holders: readonly string[] = []): Rollout => ({
+const rollout = (state: Rollout['state'], slotHolders: readonly string[] = []): Rollout => ({
   name: 'nginx',
   revision: 10,
   state,
   reason: '',
   failed: '',
-  turns: 0,
-  holders,
+  slotsGranted: 0,
+  slotHolders,
 });
 
 test('a running rollout is shown until all affected hosts have applied it', () => {

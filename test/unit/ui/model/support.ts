@@ -5,7 +5,7 @@ import { toHostView } from '../../../../src/ui/model/host.js';
 export const host = (
   name: string,
   files: readonly string[],
-  troubled: readonly ProblemFile[] = [],
+  problemFiles: readonly ProblemFile[] = [],
   overrides: object = {},
 ) =>
   toHostView({
@@ -16,8 +16,8 @@ export const host = (
       revision: 7,
       total: files.length,
       subtrees: [''],
-      files: troubled,
-      troubled: troubled.length,
+      files: problemFiles,
+      problemCount: problemFiles.length,
       waiting: [],
       pending: 0,
       errors: [],

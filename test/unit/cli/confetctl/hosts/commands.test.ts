@@ -19,7 +19,7 @@ const HEALTHY: HostReport = {
   total: 4,
   subtrees: ['/web'],
   files: [],
-  troubled: 0,
+  problemCount: 0,
   waiting: [],
   pending: 0,
   errors: [],
@@ -113,7 +113,7 @@ test('put --wait --fleet: a file that failed earlier does not fail the change of
     reason: 'bad',
     subtrees: ['/old'],
   } as const;
-  const m1 = { subtrees: ['/old', '/web'], files: [failed], troubled: 1 };
+  const m1 = { subtrees: ['/old', '/web'], files: [failed], problemCount: 1 };
   expect(await fleet({ m1 }, 'put', '--wait', '--fleet', '/web', '1')).toMatchObject({
     exitCode: 0,
     stdout: 'OK\nm1  applied\n',
@@ -129,7 +129,7 @@ test.each([
   ['wait', 'fleet', 'wait', '--timeout', '0s'],
 ])('fleet %s fits on 80 columns', async (_name, ...args) => {
   const { stdout } = await fleet(
-    { 'web-17.frontend.eu-west-1.example.com!': { revision: 3, troubled: 2 } },
+    { 'web-17.frontend.eu-west-1.example.com!': { revision: 3, problemCount: 2 } },
     ...args,
   );
   expect(stdout.split('\n').filter((line) => line.length > 80)).toEqual([]);
@@ -167,8 +167,8 @@ test('a host that keeps its file because a rollout was halted has not failed, an
   const file = { dest: '/a', revision: 40, subtrees: ['/web'] };
   const reason = 'the rollout was halted at m2; `confetctl rollout resume web` continues it';
   const hosts = {
-    m1: { files: [{ ...file, state: 'held', reason }], troubled: 1 },
-    m2: { files: [{ ...file, state: 'failed', reason: 'bad' }], troubled: 1 },
+    m1: { files: [{ ...file, state: 'held', reason }], problemCount: 1 },
+    m2: { files: [{ ...file, state: 'failed', reason: 'bad' }], problemCount: 1 },
   } as const;
   expect((await fleet(hosts, 'fleet', 'wait')).stdout).toBe('m1  held: /a\nm2  failed: /a\n');
   expect((await fleet(hosts, 'fleet', 'why')).stdout).toMatch(/^\/a failed on m2\n.*\/a is held on m1\n/s);
@@ -182,7 +182,7 @@ test('fleet why prints the commands to run on the host of a file, with names quo
     reason: 'bad',
     subtrees: [],
   } as const;
-  const { stdout } = await fleet({ m1: { files: [file], troubled: 1 }, '--m 2!': {} }, 'fleet', 'why');
+  const { stdout } = await fleet({ m1: { files: [file], problemCount: 1 }, '--m 2!': {} }, 'fleet', 'why');
   expect(stdout).toContain(
     "  run on m1:\n    confetctl render why '/a b;$(touch marker)'\n    confetctl render retry '/a b;$(touch marker)'\n",
   );

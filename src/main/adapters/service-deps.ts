@@ -10,11 +10,11 @@ const SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP', ...FORWARDED_SIGNALS] as const;
 const clock = new NodeClock();
 const start = childStarter(clock);
 
-/** The ports with which confetctl runs and checks a service on this machine. */
-export const servicePorts: RegisterDeps = {
+/** The dependencies with which confetctl runs and checks a service on this machine. */
+export const serviceDeps: RegisterDeps = {
   start(command) {
     const child = start(command);
-    // The command runs in its own process group, so it would outlive this process. Only SIGKILL bypasses this.
+    // The command runs in its own process group, so it would outlive this process. Only SIGKILL skips the listener.
     const kill = (): void => void child.killProcessGroup(0);
     process.on('exit', kill);
     void child.exited.then(() => process.off('exit', kill));
