@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
-import { type Log, type LogLevel, logTo } from '../io/index.js';
-import { printable, printableJson } from '../text/index.js';
+import { type Log, type LogLevel, logTo } from '../io/log.js';
+import { printable, printableJson } from '../text/printable.js';
 
 const LEVEL_NAMES = { debug: 'DEBUG', info: 'INFO', warn: 'WARNING', error: 'ERROR' } as const;
 
