@@ -8,7 +8,7 @@ import { ANONYMOUS, type Authenticator, type Credentials, type Principal } from 
 /** Optional prefix of a token in the `authorization` header (RFC 6750, section 2.1). */
 const BEARER = 'Bearer ';
 
-/** Maximum size of the cache of authors. */
+/** Maximum size of the cache of principals. */
 const MAX_CACHED_PRINCIPALS = 10_000;
 /** Maximum number of attempts of a login; it is repeated if the auth revision changes while it is in progress. */
 const MAX_LOGIN_ATTEMPTS = 10;
@@ -25,7 +25,7 @@ export interface MemberAuthenticatorDeps {
 export class MemberAuthenticator implements Authenticator {
   readonly #deps: MemberAuthenticatorDeps;
   readonly #failureLog: Log;
-  /** Cache of authors by user, valid for the current auth revision. */
+  /** Cache of principals by user, valid for the current auth revision. */
   readonly #principals = new Map<string, Principal>();
 
   constructor(deps: MemberAuthenticatorDeps) {

@@ -13,6 +13,7 @@ interface UserPermissions {
   readonly isRoot: boolean;
   readonly roles: readonly string[];
   readonly keys: KeyPermissions;
+  /** Changes whenever the user's password is set. */
   readonly passwordTag: string;
 }
 
@@ -43,7 +44,7 @@ export class AuthState implements AuthRules {
   /** Called when a snapshot has replaced the state. */
   restored(): void {
     this.load();
-    this.#invalidateLogins(undefined);
+    this.#invalidateCredentials(undefined);
   }
 
   /** Reloads the cached state from the tables. Must be called after {@link apply}, once its transaction has ended. */
@@ -93,10 +94,10 @@ export class AuthState implements AuthRules {
     }
     if (change.$case !== 'tokenGrant') {
       yield* applyUserChange(txn, change);
-      if (change.$case === 'disable') this.#invalidateLogins(undefined);
-      if (change.$case === 'rootPassword') this.#invalidateLogins(ROOT);
+      if (change.$case === 'disable') this.#invalidateCredentials(undefined);
+      if (change.$case === 'rootPassword') this.#invalidateCredentials(ROOT);
       if (change.$case === 'userDelete' || change.$case === 'userChangePassword')
-        this.#invalidateLogins(change.value.name);
+        this.#invalidateCredentials(change.value.name);
       return;
     }
     const { user, tokenDigest, authRevision } = change.value;
@@ -105,7 +106,7 @@ export class AuthState implements AuthRules {
     if (authRevision === this.#revision) this.#authProviders.tokens.add({ digest: tokenDigest, user, index });
   }
 
-  #invalidateLogins(user: string | undefined): void {
+  #invalidateCredentials(user: string | undefined): void {
     this.#authProviders.tokens.invalidate(user);
     this.#authProviders.passwords.invalidate(user);
   }

@@ -16,7 +16,7 @@ export interface GrantedToken {
   readonly index: number;
 }
 
-/** The part of the replicated log that tokens use. */
+/** Replicates tokens to all members through the raft log. */
 export interface TokenReplicator {
   /** The index of the last entry that this member has applied. */
   readonly appliedIndex: number;
@@ -38,7 +38,10 @@ export interface TokenProvider {
   invalidate(user: string | undefined): void;
 }
 
-/** A member's login state. It is kept in memory only and is lost at a restart. */
+/**
+ * The means by which a member authenticates callers. Their tokens and caches are in memory only, and are lost at a
+ * restart.
+ */
 export interface AuthProviders {
   readonly tokens: TokenProvider;
   readonly passwords: Passwords;

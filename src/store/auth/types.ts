@@ -1,7 +1,7 @@
 import type { ByteString } from '../../lib/index.js';
 import type { KeyRange } from '../mvcc/index.js';
 
-/** The authenticated originator of a request, as recorded in the log and in the history. */
+/** The authenticated caller of a request. It is recorded in the log, and in the history as the author of a revision. */
 export interface Principal {
   /** Empty if authentication is off. */
   readonly user: string;
@@ -14,6 +14,7 @@ export interface Principal {
 }
 
 export const ANONYMOUS: Principal = { user: '', certificate: '', authRevision: 0, isInternal: false };
+/** The principal of requests that the member makes itself. They aren't subject to authorization. */
 export const INTERNAL_PRINCIPAL: Principal = { ...ANONYMOUS, isInternal: true };
 
 /** The credentials in a request and its connection. */
@@ -36,8 +37,8 @@ export interface Caller {
   readonly certificate: string;
   readonly credentials: Credentials;
   /**
-   * Set if the caller may be served only while authentication is enabled (`--admin-group`): the error message
-   * otherwise.
+   * Set for a caller that `--admin-group` allows only while authentication is enabled. It is the error message with
+   * which the caller is rejected while authentication is disabled.
    */
   readonly restriction?: string | undefined;
   /** The client's Unix user ID, if it runs on this host and the ID can be determined. */
@@ -85,14 +86,16 @@ export interface AuthRules {
   hasRole(user: string, role: string): boolean;
   /** An opaque value that changes whenever the user's password is set. */
   passwordTag(user: string): string;
-  /** Calls the listener after every change of users, roles or {@link isEnabled}. Returns a function that unsubscribes. */
+  /**
+   * Calls the listener after every change of users, roles or {@link isEnabled}. Returns a function that unsubscribes.
+   */
   onChange(listener: () => void): () => void;
 }
 
 /** Determines who a caller is. */
 export interface Authenticator {
   /**
-   * Returns the author to record in the log. Its user is empty if the caller gave no credentials, even with
+   * Returns the principal to record in the log. Its user is empty if the caller gave no credentials, even with
    * authentication on; authorization then fails with `userEmpty`. Returns a promise only if a password must be
    * verified, or if this member hasn't yet applied the log entry that made the token valid.
    * @throws (or rejects with) etcd's `authFailed`, `invalidAuthToken`, `authOldRevision` or `tooManyRequests`.

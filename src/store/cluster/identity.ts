@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 
 /** The first 8 bytes of a SHA-1, big-endian: etcd derives both kinds of ID this way. */
-function hashToId(parts: readonly (string | Buffer)[]): bigint {
+function hashToId(inputs: readonly (string | Buffer)[]): bigint {
   const hash = createHash('sha1');
-  for (const part of parts) hash.update(part);
+  for (const input of inputs) hash.update(input);
   return hash.digest().readBigUInt64BE(0);
 }
 
@@ -12,10 +12,10 @@ function hashToId(parts: readonly (string | Buffer)[]): bigint {
  * the Unix time in seconds, so that a member that is removed and added again gets a new ID.
  */
 export function memberId(peerUrls: readonly string[], token: string, addedAtSeconds?: number): bigint {
-  const parts = [...peerUrls].sort();
-  parts.push(token);
-  if (addedAtSeconds !== undefined) parts.push(String(addedAtSeconds));
-  return hashToId(parts);
+  const inputs = [...peerUrls].sort();
+  inputs.push(token);
+  if (addedAtSeconds !== undefined) inputs.push(String(addedAtSeconds));
+  return hashToId(inputs);
 }
 
 /** etcd's cluster ID, derived from the sorted IDs of the members it was bootstrapped with. */

@@ -9,7 +9,7 @@
  * - `log/`: the encoding of entries, and the log as raft reads it;
  * - `apply/`: applies committed entries, deterministically;
  * - `directory/`: the data directory, and the installation of snapshots;
- * - `peers/`: bootstrapping, the admission of peers, and requests to them;
+ * - `peers/`: bootstrapping, the checks on peers that connect, and requests to them;
  * - `consensus/`: the raft loop, proposals and read indexes;
  * - `services/`: requests for leases, users, membership, history and the v2 API;
  * - `tasks/`: background tasks, such as lease expiry, compaction and the corruption check.

@@ -50,8 +50,8 @@ export interface MemberService {
   /** Returns free space of this member's state to the disk. Requests are served meanwhile. */
   defragment(): Promise<void>;
 
-  // If users or roles have changed since the author was permitted to make a request, it is authorized again before it
-  // reads or is applied.
+  // If users or roles have changed since the principal was permitted to make a request, it is authorized again before
+  // it reads or is applied.
   range(request: rpc.RangeRequest, principal?: Principal): Promise<rpc.RangeResponse>;
   /** Like {@link range}, in chunks, of which only the last one has a header, `more` and the count. */
   rangeStream(request: rpc.RangeRequest): AsyncIterable<rpc.RangeResponse>;

@@ -132,8 +132,8 @@ export class Member implements MemberService {
   }
 
   /**
-   * Whether this data directory's member has caught up with its cluster at least once. If so, its state is worth
-   * rendering even when no leader is reachable.
+   * Whether this data directory's member has caught up with its cluster at least once. If so, templates may be rendered
+   * from its keys even when no leader is reachable.
    */
   get caughtUp(): boolean {
     return this.#deps.localState.caughtUp;

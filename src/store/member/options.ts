@@ -18,6 +18,7 @@ export interface MemberOptions {
   readonly clusterToken: string;
   /** URLs at which the other members reach this one. */
   readonly peerUrls: readonly string[];
+  /** Who can connect to the peer port, if there is one. */
   readonly peerListener: PeerListener;
   /** Whether {@link peerUrls} were set explicitly: a default doesn't replace the URLs that the cluster has stored. */
   readonly peerUrlsGiven: boolean;
@@ -46,15 +47,17 @@ export interface MemberOptions {
   /** Size of a WAL segment, in bytes; etcd's 64,000,000 by default. */
   readonly walSegmentBytes?: number;
   /**
-   * Rows of a long entry that are applied in one iteration of the event loop; by default as many as take about a
-   * millisecond.
+   * Rows of a large entry, such as the deletion of a range, that are applied in one iteration of the event loop; by
+   * default as many as take about a millisecond.
    */
   readonly applySliceRows?: number;
 }
 
+/** The dependencies that the daemon, or the simulator, injects into a member. */
 export interface StartMemberDeps extends StateDirectoryDeps {
   readonly clock: Clock;
   readonly random: Random;
+  /** Issues tokens and verifies passwords. */
   readonly authProviders: AuthProviders;
   /** Connects to the other members. */
   readonly network: PeerNetwork;

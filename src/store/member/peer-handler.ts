@@ -25,8 +25,9 @@ import type { Membership } from './services/membership.js';
 import { hashKv } from './tasks/corruption-checker.js';
 
 export interface MemberPeerHandlerDeps {
+  /** The handshake message with which this member identifies itself to its peers. */
   readonly hello: Hello;
-  /** Digest of the cluster's token, which a joining member stores. */
+  /** SHA-256 of the cluster token, which a joining member stores. */
   readonly clusterTokenDigest: Buffer;
   readonly options: Pick<MemberOptions, 'reportedVersion'>;
   readonly log: Log;
@@ -160,8 +161,8 @@ export class MemberPeerHandler implements PeerHandler {
   }
 
   /**
-   * The caller is unauthenticated, so the description contains no instance, and only a joining member learns the IDs of
-   * unstarted members.
+   * The caller is unauthenticated, so the description contains no directory ID (a secret among members), and only a
+   * joining member learns the IDs of unstarted members.
    */
   #describe(about: bigint, caller: Hello | undefined): Description {
     const { hello, clusterTokenDigest, options, store, localState, cluster } = this.#deps;

@@ -72,9 +72,9 @@ export async function startMember(options: MemberOptions, deps: StartMemberDeps)
 }
 
 /**
- * Wires a member together, each component from those that exist already. Every class declares what it uses in its
- * `Deps` interface, and picks that from the object that it gets here. No callback runs before the end, when the network
- * and the raft loop start. Rejects if the member halts before it participates.
+ * Wires a member together, each component from those that exist already. Every class declares its dependencies in its
+ * `Deps` interface, and is passed a superset of them. No callback runs before the end, when the network and the raft
+ * loop start. Rejects if the member halts before it participates.
  */
 async function run(options: MemberOptions, deps: StartMemberDeps, storage: MemberStorage): Promise<Member> {
   const { directory, halt } = storage;

@@ -23,7 +23,10 @@ export class Authors {
   #last: Origin | undefined;
   #lastNumber = 0;
 
-  /** Returns the stamp for the first event of a revision, and stores the author if it is new. */
+  /**
+   * Returns the time and the author's number, which the first event of a revision records, and stores the author if it
+   * is new.
+   */
   stamp(rows: TableAccess, origin: Origin): Stamp {
     if (this.#last === undefined || !isSameAuthor(this.#last, origin)) {
       this.#lastNumber = this.#intern(rows, origin);
@@ -70,7 +73,9 @@ function numberKey(number: number): ByteString {
   return NUMBER_PREFIX + revisionBytes(number);
 }
 
-/** Resolves the stamp of a revision's first event; undefined if the revision has no recorded origin. */
+/**
+ * Resolves the time and author number in a revision's first event; undefined if the revision has no recorded origin.
+ */
 export function readOrigin(rows: Pick<TableAccess, 'get'>, { timeMs, author }: Stamp): Origin | undefined {
   const row = timeMs === 0 ? undefined : rows.get('authors', numberKey(author));
   if (row === undefined) return undefined;

@@ -25,7 +25,10 @@ const EVENT_ROWS = 100;
 const MAX_PAGE_CHANGES = 1_000;
 const MAX_PAGE_BYTES = 1024 * 1024;
 const MAX_SKIPPED_EVENTS = 20_000;
-/** The cost of a change, in rows: its versions and the first event of its revision are read one by one. */
+/**
+ * What a change takes from the budget of a time slice, in rows: its versions and the first event of its revision are
+ * read one by one.
+ */
 const CHANGE_ROWS = 10;
 
 /** A revision, and a position within it. */
@@ -74,8 +77,8 @@ interface Step {
 }
 
 /**
- * Reads one page of the changes since the last compaction. The state may change between slices, but compaction must not
- * delete anything meanwhile.
+ * Reads one page of the changes since the last compaction. The state may change between time slices, but compaction
+ * must not delete anything meanwhile.
  */
 export function* readChanges(
   store: ChangesSource,

@@ -6,7 +6,7 @@ import type { Tables } from './tables.js';
 /** Duration of one step on the main thread, and the number of rows between two checks of the clock. */
 const STEP_MS = 1;
 const CHUNK_ROWS = 50;
-/** The fraction of the memtable's capacity that compaction may fill; the rest is left for entries. */
+/** The fraction of the memtable's capacity that compaction may fill; the rest is left for log entries. */
 const MEMTABLE_SHARE = 0.25;
 /** Interval for checking whether the reads that block compaction have ended. */
 const BLOCKED_POLL_MS = 5;
@@ -65,7 +65,7 @@ export class Compactor {
   async #run(): Promise<void> {
     const { clock, tables } = this.#deps;
     for (;;) {
-      // Yields first, so that a step never runs in the middle of an entry.
+      // Yields first, so that a step never runs while a log entry is being applied.
       await clock.yield();
       await tables.backpressure(MEMTABLE_SHARE);
       if (this.#stopped || tables.isStopped) break;

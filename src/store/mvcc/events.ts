@@ -14,7 +14,7 @@ export interface EventRecord {
   readonly expired: boolean;
 }
 
-/** When a revision was proposed, in Unix milliseconds, and the number of its author. */
+/** When a revision was proposed, in Unix milliseconds, and its author's number in table `authors`. */
 export interface Stamp {
   /** 0 if neither is known. */
   readonly timeMs: number;

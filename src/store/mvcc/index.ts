@@ -3,8 +3,8 @@
  *
  * One log entry at a time changes it, through a `WriteTxn` that creates at most one revision. Writes go to a memtable
  * and reach the backend (LMDB) later, in atomic batches of whole entries together with the applied index; after a crash
- * the member applies the rest again from its log. Long reads and large entries run in slices that yield to the event
- * loop, and no reader sees part of an entry. A watcher receives whole revisions, in order, each exactly once.
+ * the member applies the rest again from its log. Long reads and large entries run in time slices that yield to the
+ * event loop, and no reader sees part of an entry. A watcher receives whole revisions, in order, each exactly once.
  *
  * Start with `store.ts` and `write-txn.ts`. `backend/backend.ts` lists the tables, `tables.ts` is the memtable above
  * them, and `watch/watch-hub.ts` delivers events.

@@ -1,6 +1,9 @@
 import { type ByteString, ConfetdError, FROM_KEY_END, prefixEnd } from '../../lib/index.js';
 
-/** Limit for a key's length plus its number of zero bytes, so that every composite key fits LMDB's 1,978 bytes. */
+/**
+ * Limit for a key's length plus its number of zero bytes, so that every table key that contains it fits LMDB's 1,978
+ * bytes.
+ */
 export const MAX_KEY_COST = 1_900;
 
 const ZERO = '\0';

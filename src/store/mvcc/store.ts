@@ -27,14 +27,17 @@ import type { KeyRange, Origin, RangeQuery, RangeResult, Watcher, WatchSink, Wat
 import { WatchHubs } from './watch/watch-hub.js';
 import { type AuxiliaryTable, type CommittedEntry, type TxnStore, WriteTxn } from './write-txn.js';
 
-/** Rows of an entry, and of the events it creates, per slice: about a millisecond. */
+/**
+ * Rows of an entry, and of the events it creates, per time slice: about a millisecond of work before yielding to the
+ * event loop.
+ */
 const ENTRY_SLICE_ROWS = 200;
 const LEASE_KEY_ROWS = 1_000;
 
 /** `onFailure` is called once if the state can no longer be read or written; the member must then halt. */
 export interface StoreOptions extends WriterOptions {
   readonly backend: Backend;
-  /** Rows of a large entry that are applied per slice. The result doesn't depend on it. */
+  /** Rows of a large entry that are applied per time slice. The result doesn't depend on it. */
   readonly sliceRows?: number;
 }
 
@@ -144,7 +147,7 @@ export class Store implements TxnStore {
   }
 
   /**
-   * Begins an entry; {@link WriteTxn.end} must follow synchronously.
+   * Begins the transaction of a log entry; {@link WriteTxn.end} must follow synchronously.
    * @throws `disk` after a failed write.
    */
   begin(origin?: Origin): WriteTxn {
@@ -154,8 +157,9 @@ export class Store implements TxnStore {
   }
 
   /**
-   * Begins an entry that may yield to the event loop. Its effects are invisible until it ends, and no other entry may
-   * begin meanwhile. If the state is closed or replaced first, {@link WriteTxn.isAbandoned} becomes true.
+   * Begins the transaction of a log entry that may yield to the event loop. Its effects are invisible until it ends,
+   * and no other entry may begin meanwhile. If the state is closed or replaced first, {@link WriteTxn.isAbandoned}
+   * becomes true.
    */
   beginSliced(origin?: Origin): WriteTxn {
     this.#tables.beginBufferedEntry();
@@ -169,7 +173,7 @@ export class Store implements TxnStore {
   }
 
   /**
-   * Reads a range at one revision: synchronously if the read is short, otherwise in slices, with the same result.
+   * Reads a range at one revision: synchronously if the read is short, otherwise in time slices, with the same result.
    * @throws (or rejects with) `out_of_range` for a compacted or future revision.
    */
   range(query: RangeQuery): RangeResult | Promise<RangeResult> {
@@ -187,8 +191,8 @@ export class Store implements TxnStore {
   }
 
   /**
-   * Runs several reads at the revision that is newest now, in as many slices as necessary. Rejects with any error that
-   * `work` throws, and with `unavailable` if the state is closed or replaced meanwhile.
+   * Runs several reads at the revision that is newest now, in as many time slices as necessary. Rejects with any error
+   * that `work` throws, and with `unavailable` if the state is closed or replaced meanwhile.
    */
   async withReadView<T>(work: (view: ReadView) => Sliced<T>): Promise<T> {
     const slices = work(new RevisionView(this, new SliceBudget(this.#sliceRows)));
@@ -244,7 +248,7 @@ export class Store implements TxnStore {
     }
   }
 
-  /** Another module's table, for reading outside an entry. */
+  /** A table without history, such as leases or members, for reading outside a transaction. */
   table(name: AuxiliaryTable): RowReads {
     return {
       get: (key) => this.#tables.get(name, key),

@@ -13,7 +13,7 @@ export interface TableAccess {
   remove(table: TableName, key: ByteString): void;
 }
 
-/** Rows of another module (leases, members, alarms, users). */
+/** Read access to one table, such as leases, members, alarms or users. */
 export interface RowReads {
   get(key: ByteString): Buffer | undefined;
   range(range: RowRange): Row[];
@@ -21,7 +21,7 @@ export interface RowReads {
   chunk(range: RowRange): Chunk;
 }
 
-/** Writable rows of another module. They are written in the same batch as the entry that they belong to. */
+/** Read and write access to one table. Rows are written in the same batch as the entry that they belong to. */
 export interface RowAccess extends RowReads {
   put(key: ByteString, value: Buffer): void;
   remove(key: ByteString): void;

@@ -5,8 +5,8 @@ import type { TableAccess } from './table-access.js';
 import type { Tables } from './tables.js';
 
 /**
- * The tables as seen by an entry that is applied in slices. Its writes are buffered until it ends, so that no reader
- * sees part of them, and an abandoned entry leaves no trace.
+ * The tables as seen by an entry that is applied in time slices. Its writes are buffered until it ends, so that no
+ * reader sees part of them, and an abandoned entry leaves no trace.
  */
 export class TxnBuffer implements TableAccess {
   readonly memtable = new Memtable();

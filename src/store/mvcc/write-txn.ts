@@ -24,8 +24,9 @@ const CHUNK_ROWS = 250;
 const INITIAL_CHUNK_ROWS = 32;
 const CHUNK_BYTES = 256 * 1024;
 
-/** Tables that the store maintains itself; other modules read and write the remaining ones. */
+/** Tables that the MVCC store maintains itself. */
 type StoreTable = 'latest' | 'past' | 'events' | 'authors' | 'leaseKeys';
+/** The tables without history, which other modules read and write: leases, members, alarms, users and so on. */
 export type AuxiliaryTable = Exclude<TableName, StoreTable>;
 
 /** The part of the store that the open transaction uses. */
@@ -63,8 +64,8 @@ export interface TxnRows {
 
 /**
  * The effects of one log entry. All writes share one revision; without writes the revision doesn't change. A key has at
- * most one event per revision, for its last change. Operations that may take long run in slices. A buffered transaction
- * may yield to the event loop between slices, and its effects are invisible until it ends.
+ * most one event per revision, for its last change. Operations that may take long run in time slices. A buffered
+ * transaction may yield to the event loop between time slices, and its effects are invisible until it ends.
  */
 export class WriteTxn {
   /** Signals when a slice of this entry is full. */
@@ -125,7 +126,7 @@ export class WriteTxn {
     return this.#lastRead.record;
   }
 
-  /** Like {@link range} for a single key, but without slices. */
+  /** Like {@link range} for a single key, but without time slices. */
   rangeSingleKey(query: RangeQuery): RangeResult {
     this.#store.checkRevision(query.revision);
     const { revision } = this;
@@ -209,7 +210,7 @@ export class WriteTxn {
     return deleted;
   }
 
-  /** The rows of another module. */
+  /** The rows of a table without history, such as leases or members. */
   table(name: AuxiliaryTable): RowAccess {
     return tableRows(this.#rows, name);
   }
@@ -238,7 +239,7 @@ export class WriteTxn {
     this.#commitListeners.push(listener);
   }
 
-  /** Writes the events' rows in slices; otherwise {@link end} writes them all at once. No write may follow. */
+  /** Writes the events' rows in time slices; otherwise {@link end} writes them all at once. No write may follow. */
   *writeEventRows(): Sliced<void> {
     while (this.#eventsWritten < this.#events.length) {
       const rows = Math.min(this.#events.length - this.#eventsWritten, CHUNK_ROWS, this.budget.rows);

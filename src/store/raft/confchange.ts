@@ -5,8 +5,8 @@ import { quorumIndex } from './quorum.js';
 import { NONE, type NodeId } from './types.js';
 
 /**
- * The configuration after adding or removing one member (thesis, section 4.1: the majorities of two configurations that
- * differ in one voter overlap). Returns undefined if this would remove the last voter. A change with ID 0 has no
+ * The configuration after adding or removing one member (Raft thesis, section 4.1: the majorities of two configurations
+ * that differ in one voter overlap). Returns undefined if this would remove the last voter. A change with ID 0 has no
  * effect: the state machine uses it for changes that it has rejected. A joining member starts with an empty
  * configuration.
  */

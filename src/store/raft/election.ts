@@ -6,7 +6,7 @@ import type { RaftState } from './state.js';
 import { NONE, type NodeId } from './types.js';
 
 /**
- * - pre-vote: asks whether it could win, without increasing its term (thesis, section 9.6).
+ * - pre-vote: asks whether it could win, without increasing its term (Raft thesis, section 9.6).
  * - election: a real election.
  * - transfer: an election requested by the leader, so others vote even though they hear from a leader (section 3.10).
  */
@@ -89,7 +89,7 @@ function becomeLeader(raft: RaftState): void {
 
 /**
  * Whether to ignore a request: a member that hears from a leader doesn't help to depose it, so that members that were
- * partitioned or removed can't disrupt the cluster (thesis, sections 4.2.3 and 6.4.1).
+ * partitioned or removed can't disrupt the cluster (Raft thesis, sections 4.2.3 and 6.4.1).
  */
 export function isDisruptive(raft: RaftState, message: Message): boolean {
   return (

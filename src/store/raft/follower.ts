@@ -5,6 +5,7 @@ import type { RaftState } from './state.js';
 
 /** Handles APP: entries of the leader that follow one that both logs should contain (Raft paper, figure 2). */
 export function onAppend(raft: RaftState, message: Message): void {
+  // The leader sets `unanswered` on an append that needs no acknowledgement.
   const { log } = raft;
   const { index: previous, logTerm, entries } = message;
   if (previous < log.committed) {

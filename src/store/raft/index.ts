@@ -1,6 +1,7 @@
 /**
- * Raft as a pure state machine, after etcd-io/raft: no I/O, clock or randomness of its own. It has pre-vote, check-quorum,
- * ReadIndex, learners, leadership transfer and single-member configuration changes. Its owner drives a `RawNode`:
+ * Raft as a pure state machine, after etcd-io/raft: no I/O, clock or randomness of its own. It has pre-vote,
+ * check-quorum, ReadIndex, learners, leadership transfer and single-member configuration changes. The application
+ * drives a `RawNode`:
  *
  *     on a timer: node.tick()     on a message: node.step(message)     on a request: node.propose(data)
  *     while (node.hasReady()) {

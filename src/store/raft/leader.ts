@@ -12,11 +12,11 @@ export function tickLeader(raft: RaftState): void {
   raft.heartbeatElapsed++;
   if (raft.electionElapsed >= raft.config.electionTicks) {
     raft.electionElapsed = 0;
-    // The transfer took too long, so proposals are accepted again (thesis, section 3.10).
+    // The transfer took too long, so proposals are accepted again (Raft thesis, section 3.10).
     raft.transferee = NONE;
     if (!raft.membership.checkQuorum(raft.id)) {
-      // Without a quorum the leader can't serve requests, and its clients should try another member (thesis, section
-      // 6.2).
+      // Without a quorum the leader can't serve requests, and its clients should try another member (Raft thesis,
+      // section 6.2).
       raft.becomeFollower(raft.term, NONE);
       return;
     }
@@ -37,8 +37,8 @@ export function onAppendResponse(raft: RaftState, message: Message): void {
 }
 
 function onRejection(raft: RaftState, progress: Progress, { index, rejectHint, logTerm }: Message): void {
-  // The follower's hint includes its term at that index: our entries with a higher term can't be in its log (paper,
-  // 5.3).
+  // The follower's hint includes its term at that index: our entries with a higher term can't be in its log (Raft
+  // paper, 5.3).
   const hint = logTerm > 0 ? raft.log.findConflictByTerm(rejectHint, logTerm) : rejectHint;
   if (progress.decreaseTo(index, hint)) sendAppend(raft, progress, true);
 }
@@ -118,7 +118,7 @@ export function transferLeadership(raft: RaftState, to: NodeId): boolean {
   return true;
 }
 
-/** When the target has the whole log, it may start its election immediately (thesis, section 3.10). */
+/** When the target has the whole log, it may start its election immediately (Raft thesis, section 3.10). */
 function continueTransfer(raft: RaftState, progress: Progress): void {
   if (progress.match === raft.log.lastIndex) raft.send(MessageType.TIMEOUT_NOW, progress.id);
   else raft.sendDue = true;

@@ -42,7 +42,7 @@ export class MemoryStorage {
     this.#baseTerm = base.term;
   }
 
-  /** Approximate memory used by the entries in bytes; the owner uses this to decide when to compact. */
+  /** Approximate memory used by the entries in bytes; the application uses this to decide when to compact. */
   get bytes(): number {
     return this.#bytes;
   }

@@ -92,8 +92,8 @@ export class RawNode {
   }
 
   /**
-   * Appends one entry for each element of `data`, all or none. Rejected unless this member is the leader: the owner must
-   * find the leader. A single entry is accepted whatever its size if nothing else is uncommitted.
+   * Appends one entry for each element of `data`, all or none. Rejected unless this member is the leader: the
+   * application must find the leader. A single entry is accepted whatever its size if nothing else is uncommitted.
    */
   propose(data: readonly Buffer[]): ProposalRejection | undefined {
     const state = this.#state;
@@ -110,8 +110,8 @@ export class RawNode {
   }
 
   /**
-   * Proposes to add, promote, demote or remove one member (thesis, section 4.1). The change takes effect when it is
-   * applied.
+   * Proposes to add, promote, demote or remove one member (Raft thesis, section 4.1). The change takes effect when it
+   * is applied.
    */
   proposeConfChange(change: ConfChange): ConfChangeRejection | undefined {
     const state = this.#state;
@@ -141,7 +141,7 @@ export class RawNode {
     assert(conf !== undefined, `a configuration change that leaves no voter: ${ConfChangeType[change.type]}`);
     membership.set(conf, log.lastIndex);
     if (!membership.isVoter(state.id)) {
-      // A removed leader steps down once this entry is committed (thesis, section 4.2.2).
+      // A removed leader steps down once this entry is committed (Raft thesis, section 4.2.2).
       if (state.role !== 'follower') state.becomeFollower(state.term, NONE);
       return conf;
     }
@@ -158,7 +158,7 @@ export class RawNode {
   /**
    * Requests an index at which a read is linearizable; the response is a read state with this context, which must never
    * be reused. Returns false if there is no leader or too many requests are waiting. There is no response if leadership
-   * changes or messages are lost: the owner must retry with a new context.
+   * changes or messages are lost: the application must retry with a new context.
    */
   readIndex(context: Buffer): boolean {
     const state = this.#state;
@@ -169,8 +169,8 @@ export class RawNode {
   }
 
   /**
-   * Starts a transfer of leadership to another voter (thesis, section 3.10). Returns false if this member isn't the
-   * leader or `to` isn't a voter.
+   * Starts a transfer of leadership to another voter (Raft thesis, section 3.10). Returns false if this member isn't
+   * the leader or `to` isn't a voter.
    */
   transferLeadership(to: NodeId): boolean {
     return this.#state.role === 'leader' && transferLeadership(this.#state, to);
@@ -227,7 +227,7 @@ export class RawNode {
     );
   }
 
-  /** Everything to do now. It counts as handed out, so the owner must process all of it. */
+  /** Everything to do now. It is returned only once, so the application must process all of it. */
   ready(): Ready {
     this.#flush();
     const state = this.#state;

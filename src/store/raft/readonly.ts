@@ -19,7 +19,7 @@ export interface ConfirmedReads {
 }
 
 /**
- * Batched read index (thesis, section 6.4): the leader remembers its commit index, and a round of heartbeats then
+ * Batched read index (Raft thesis, section 6.4): the leader remembers its commit index, and a round of heartbeats then
  * confirms that it is still the leader. Only one round is active. Requests that arrive meanwhile wait for the next one,
  * because only a round that began after a request proves anything for it. A round is identified by its number within
  * the leader's term, so that responses to different rounds can't be confused.

@@ -28,8 +28,8 @@ export function sendAppends(raft: RaftState): void {
 }
 
 /**
- * Sends one append (or snapshot) to one follower. Without `sendIfEmpty`, nothing is sent if there are neither entries nor
- * a new commit index. Returns whether a message was sent.
+ * Sends one append (or snapshot) to one follower. Without `sendIfEmpty`, nothing is sent if there are neither entries
+ * nor a new commit index. Returns whether a message was sent.
  */
 export function sendAppend(raft: RaftState, progress: Progress, sendIfEmpty: boolean): boolean {
   if (progress.paused) return false;
@@ -49,7 +49,8 @@ export function sendAppend(raft: RaftState, progress: Progress, sendIfEmpty: boo
     logTerm: previousTerm,
     entries,
     commit: log.committed,
-    // The follower has confirmed its entries, or will. A lost confirmation is found by the next check after a heartbeat.
+    // An append that only advances the commit index needs no response: the follower has acknowledged its entries, or
+    // will. A lost acknowledgement is detected after the next heartbeat.
     commitOnly: entries.length === 0 && !sendIfEmpty && progress.state === 'replicate',
   });
   progress.sent(previous + entries.length, payloadBytes(entries), log.committed);

@@ -39,7 +39,7 @@ export class RaftState {
    * The log may contain a configuration change up to this index: no other one is proposed until it has been applied.
    */
   pendingConfIndex = 0;
-  /** The target of a leadership transfer (thesis, section 3.10). */
+  /** The target of a leadership transfer (Raft thesis, section 3.10). */
   transferee: NodeId = NONE;
   /** Whether there may be something to send to followers. */
   sendDue = false;
@@ -87,8 +87,8 @@ export class RaftState {
   }
 
   /**
-   * On a leader: whether an entry of its own term is committed, so that its commit index is up to date (paper, section
-   * 8).
+   * On a leader: whether an entry of its own term is committed, so that its commit index is up to date (Raft paper,
+   * section 8).
    */
   get hasCommittedInTerm(): boolean {
     return this.log.committed >= this.termStart;

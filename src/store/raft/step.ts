@@ -37,7 +37,7 @@ const FOLLOWER: Handlers = {
 
 const HANDLERS = { leader: LEADER, candidate: CANDIDATE, 'pre-candidate': CANDIDATE, follower: FOLLOWER };
 
-/** Messages sent by a leader, candidate or follower; all other types are for the owner, whatever their term. */
+/** Messages sent by a leader, candidate or follower; all other types are for the application, whatever their term. */
 const CORE_MESSAGES: ReadonlySet<MessageType> = new Set([
   MessageType.APP,
   MessageType.APP_RESP,

@@ -35,19 +35,22 @@ export interface LogAppend {
   readonly messages: readonly Message[];
 }
 
-/** The response to a read-index request: a read is linearizable once `index` has been applied (thesis, section 6.4). */
+/**
+ * The response to a read-index request: a read is linearizable once `index` has been applied (Raft thesis, section
+ * 6.4).
+ */
 export interface ReadState {
   readonly context: Buffer;
   readonly index: number;
 }
 
-/** Everything that the core wants done now. The parts may be processed concurrently. */
+/** Everything that raft needs done now. The parts may be processed concurrently. */
 export interface Ready {
   readonly softState: SoftState | undefined;
   readonly append: LogAppend | undefined;
   /**
-   * Can be sent immediately: a leader's appends and heartbeats are sent while its own write is in progress (thesis,
-   * section 10.2.1).
+   * Can be sent immediately: a leader's appends and heartbeats are sent while its own write is in progress (Raft
+   * thesis, section 10.2.1).
    */
   readonly messages: readonly Message[];
   /** Committed entries that are durable here: apply them in order, then call {@link RawNode.applied}. */
@@ -63,7 +66,7 @@ export interface Ready {
 export type EntriesUnavailable = 'compacted' | 'on disk';
 
 /**
- * The durable part of the log as the core reads it. Everything in it was written by an earlier {@link LogAppend}. All
+ * The durable part of the log as raft reads it. Everything in it was written by an earlier {@link LogAppend}. All
  * terms, and all entries after the applied index, are always in memory.
  */
 export interface LogStorage {

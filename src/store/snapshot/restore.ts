@@ -105,8 +105,8 @@ export async function restoreMember(
       directory,
       {
         identity,
-        // As after a snapshot from a leader: members that join later receive the state instead of a log without its
-        // beginning.
+        // As after a snapshot from a leader: members that join later receive a snapshot, because the log has no entries
+        // for the restored keys.
         initLog: (wal) => wal.saveSnapshot({ index, term, confState }, { term, vote: 0n, commit: index }),
         initState,
       },

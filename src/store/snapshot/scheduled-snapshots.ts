@@ -30,7 +30,7 @@ export interface ScheduledSnapshotsDeps {
 }
 
 /**
- * Saves snapshots regularly, in files named `NAME-INSTANCE-TIME-revREVISION.db`, and then deletes the oldest ones.
+ * Saves snapshots regularly, in files named `NAME-DIRECTORYID-TIME-revREVISION.db`, and then deletes the oldest ones.
  * Several members can share a directory, even if they have the same name. The interval is measured with the monotonic
  * clock; only at startup is the time in the newest file's name used to find out when the next snapshot is due.
  */
@@ -187,7 +187,8 @@ export class ScheduledSnapshots {
 
   get #prefix(): string {
     const { name, directoryId } = this.#deps.member.identity;
-    // A name may contain a slash. The instance is truncated, because only other members may learn all of it.
+    // A name may contain a slash. The data directory's random ID is truncated, because all of it is a secret among
+    // members.
     return `${encodeURIComponent(name)}-${formatId(BigInt.asUintN(24, directoryId))}-`;
   }
 }

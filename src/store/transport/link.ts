@@ -27,7 +27,10 @@ export interface LinkDeps extends DialDeps {
   readonly traffic: PeerTraffic;
 }
 
-/** The connection that carries the messages: a direct one if possible, otherwise the gRPC stream. */
+/**
+ * The connection that carries the messages: a direct one (plain TCP or TLS, without HTTP/2) if possible, otherwise the
+ * gRPC stream.
+ */
 type Stream = OutgoingCall<MessageBatch, Welcome> | DirectConnection;
 
 /** The stream of messages to one peer; reconnects until it is closed. */
@@ -38,7 +41,7 @@ export class Link {
   readonly #outbox = new Outbox();
   readonly #loop: Promise<void>;
   #urls: readonly string[];
-  /** URLs that the peer advertises in its hello and that aren't in the configuration. */
+  /** URLs that the peer advertises in its handshake and that aren't in the configuration. */
   #advertisedUrls: readonly string[] = [];
   #urlIndex = 0;
   #session: PeerSession | undefined;
@@ -140,7 +143,7 @@ export class Link {
 
   async #run(): Promise<void> {
     const { clock, limits } = this.#deps;
-    // Never connects synchronously, because the caller may still be setting up the host.
+    // Never connects synchronously, because the caller may still be setting up the handler.
     await clock.yield();
     while (!this.#closed) {
       const url = this.url;
@@ -153,7 +156,7 @@ export class Link {
       this.#session = undefined;
       if (this.#closed) return;
       this.#stats.sendFailures++;
-      // Must be replaced before the host is notified, because the host may close this link synchronously.
+      // Must be replaced before the handler is notified, because the handler may close this link synchronously.
       this.#retry = new AbortController();
       this.#onDisconnected(url, failure, wasActive);
       const delayMs = backoffMs(this.#failures++, limits.reconnectBackoff, this.#deps.random);
@@ -222,7 +225,7 @@ export class Link {
     this.#isDropping = false;
     this.#urlIndex++;
     if (failure instanceof HandshakeRejectedError) {
-      // Consecutive identical rejections are reported once: the host logs the reason, or stops.
+      // Consecutive identical rejections are reported once: the handler logs the reason, or stops.
       if (failure.reason !== this.#lastRejection) handler.onRejected(this.id, failure.reason);
       this.#lastRejection = failure.reason;
     }

@@ -23,7 +23,7 @@ export class PeerTransport implements Transport, IncomingPeerListener {
   readonly #callUrl: OneOffCallFunction;
   readonly #incoming: IncomingPeers;
   readonly #links = new Map<bigint, Link>();
-  /** The members in #links that aren't in the local configuration, but have sent a hello. */
+  /** The members in #links that aren't in the local configuration, but have completed a handshake. */
   readonly #unlisted = new Set<bigint>();
   #closed = false;
 

@@ -21,7 +21,7 @@ export interface PeerNetwork {
   call(url: string, request: PeerRequest, timeoutMs: number): Promise<PeerResponse>;
   /** This member's connections to the others; must not be used before {@link connect}. */
   readonly transport: Transport;
-  /** Connects a member: from now on `host` handles its peers' requests. May be called once. */
+  /** Connects a member: from now on `handler` handles its peers' requests. May be called once. */
   connect(handler: PeerHandler): void;
 }
 
@@ -36,9 +36,9 @@ export interface Transport {
    * Queues messages. Messages to the same receiver stay in order, except that small ones (heartbeats, votes, responses)
    * may overtake those with entries, which could otherwise delay them past an election on a slow connection. A
    * receiver's queue is limited by size: messages that don't fit are dropped and the receiver is reported as
-   * unreachable; raft repeats what matters. A SNAP message starts a transfer of {@link PeerHandler.openSnapshot}'s state
-   * on a separate connection, one at a time per receiver; {@link PeerHandler.snapshotSent} reports the result exactly once
-   * for each SNAP message.
+   * unreachable; raft repeats what matters. A SNAP message starts a transfer of {@link PeerHandler.openSnapshot}'s
+   * state on a separate connection, one at a time per receiver; {@link PeerHandler.snapshotSent} reports the result
+   * exactly once for each SNAP message.
    */
   send(messages: readonly Message[]): void;
   /** Messages are normally sent in a microtask. This sends them now, before an operation that blocks the event loop. */
@@ -65,7 +65,7 @@ export interface IncomingPeers {
 
 /** Is notified when other members connect to this one and disconnect from it. */
 export interface IncomingPeerListener {
-  /** A peer was admitted. */
+  /** A peer has passed the handshake. */
   onPeerConnected(hello: Hello): void;
   /** The peer's stream has ended, and no newer one has replaced it. */
   onPeerDisconnected(id: bigint): void;
@@ -83,11 +83,17 @@ export interface OutgoingSnapshot {
   close(pause?: Delay): Promise<void>;
 }
 
-/** The local member, which handles everything that a transport receives. Methods don't throw unless documented. */
+/**
+ * The local member's handler of everything that the transport receives from peers. Methods don't throw unless
+ * documented.
+ */
 export interface PeerHandler {
   /** A member's name for the log, or its ID. */
   memberName(id: bigint): string;
-  /** Sent at the start of each connection; only its peer URLs and references may change. */
+  /**
+   * The handshake message that identifies this member at the start of each connection. Only its peer URLs and its list
+   * of other members' directory IDs may change.
+   */
   readonly hello: Hello;
   /**
    * Whether the sender of a hello may talk to this member; checked at the start of each connection in either direction
@@ -115,6 +121,9 @@ export interface PeerHandler {
    * rejects.
    */
   receiveSnapshot(message: Message, chunks: AsyncIterable<Buffer>): Promise<void>;
-  /** Handles a call from an admitted peer; errors are in the response. `describe` needs no admission. */
+  /**
+   * Handles a call from an admitted peer; errors are in the response. Anyone may call `describe`, without passing
+   * {@link admit}.
+   */
   handleCall(request: PeerRequest): Promise<PeerResponse>;
 }

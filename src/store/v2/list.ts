@@ -10,7 +10,7 @@ import type { V2Event, V2Node } from './types.js';
  */
 const MIN_CHUNK_ROWS = 8;
 const MAX_CHUNK_ROWS = 250;
-/** The cost of converting an entry to a node, in rows. */
+/** What converting an entry to a node takes from the budget of a time slice, whose unit is one row read. */
 const NODE_ROWS = 0.5;
 
 /**
@@ -90,6 +90,7 @@ function* scan<T extends { readonly key: ByteString }>(
   }
 }
 
+/** A directory in the tree of a listing. */
 class Branch implements FoundDirectory {
   readonly isDirectory = true;
   readonly path: ByteString;

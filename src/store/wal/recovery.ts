@@ -53,8 +53,8 @@ async function listSegments(disk: Disk, directory: string): Promise<Segment[]> {
 
 /**
  * Reads a whole log: checks every frame of every segment, returns the entries after `afterIndex`, and repairs a torn
- * tail. Everything returned is durable: the last segment, the directory and its parent are synced, because a process
- * that was killed may have left data and names that hadn't reached the disk.
+ * tail. Everything returned is durable: the last segment, the directory and its parent are synced, because after a
+ * crash of the process, data and directory entries may still be only in the page cache.
  *
  * Fails with `wal_corrupt` (naming file and byte) for damage that an interrupted write can't explain, and with
  * `data_dir` for a log in a newer format.

@@ -8,8 +8,8 @@ import { readRecord } from './record.js';
 const WINDOW_BYTES = 512 * 1024;
 
 /**
- * Checks a record, whose frame is at bytes [offset, end) of the file. Its data is valid only during the call. Returns an
- * error description if the record is invalid.
+ * Checks a record, whose frame is at bytes [offset, end) of the file. Its data is valid only during the call. Returns
+ * an error description if the record is invalid.
  */
 export type RecordVisitor = (record: Record, offset: number, end: number) => string | undefined;
 
@@ -31,7 +31,7 @@ export interface ScanEnd {
   readonly torn: boolean;
 }
 
-/** Reads a segment's frames in order, in slices, and passes each record to `visit` until one is invalid. */
+/** Reads a segment's frames in order, in chunks, and passes each record to `visit` until one is invalid. */
 export async function scanFrames(file: DiskFile, range: ScanRange, visit: RecordVisitor): Promise<ScanEnd> {
   const { from, size, windowBytes = WINDOW_BYTES } = range;
   let base = from;

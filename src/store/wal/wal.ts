@@ -70,9 +70,9 @@ export class Wal {
   }
 
   /**
-   * Creates an empty log in `directory`, which is created with its parents if missing. When this resolves, the directory's
-   * contents and its own name are durable. Fails with `data_dir` if there already is a log, and with `disk` if the
-   * disk is full or broken.
+   * Creates an empty log in `directory`, which is created with its parents if missing. When this resolves, the
+   * directory's contents and its entry in its parent are durable. Fails with `data_dir` if there already is a log, and
+   * with `disk` if the disk is full or broken.
    */
   static async create(
     disk: Disk,
@@ -245,7 +245,9 @@ export class Wal {
     return this.#finish(entries, locations, changed);
   }
 
-  /** Encodes a large batch in slices, such as the thousands of entries that a lagging follower receives at once. */
+  /**
+   * Encodes a large batch in time slices, such as the thousands of entries that a lagging follower receives at once.
+   */
   async #appendInSlices(
     entries: readonly Entry[],
     hardState: HardState | undefined,

@@ -12,7 +12,7 @@ const MAX_ALARMS = 2_000;
 const RAISED = Buffer.from([1]);
 
 function rowKey({ memberID, alarm }: AlarmMember): ByteString {
-  // Clients can raise alarms of any 32-bit number.
+  // Clients can send any 32-bit number as the alarm type.
   const typeBytes = Math.abs(alarm) < 0x80 ? 1 : 4;
   const key = Buffer.alloc(8 + typeBytes);
   key.writeBigUInt64BE(memberID);
@@ -94,7 +94,7 @@ export class Alarms {
   }
 }
 
-/** Returns an alarm's name as etcd prints it. Clients can raise alarms of any number. */
+/** Returns an alarm's name as etcd prints it. Clients can send any number as the alarm type. */
 export function alarmName(alarm: AlarmType): string {
   return (AlarmType[alarm] ?? String(alarm)).toUpperCase();
 }

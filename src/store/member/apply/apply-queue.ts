@@ -31,7 +31,10 @@ export interface ApplyQueueDeps {
   isLeader(): boolean;
   /** Schedules another batch, because there may be entries to apply again. */
   wake(): void;
-  /** Called when a long entry has been applied, to continue with the next one. */
+  /**
+   * Called when an entry that took several iterations of the event loop has been applied, to continue with the next
+   * one.
+   */
   resume(): void;
   /** Runs `work` and halts the member if it throws. */
   guard(work: () => void): void;
@@ -48,7 +51,8 @@ export class ApplyQueue {
   /** Set during backpressure from the store, and during a pause that yields the CPU to other processes. */
   #paused = false;
   /**
-   * An entry that is being applied in slices, over several iterations of the event loop. No other is applied meanwhile.
+   * An entry that is being applied in time slices, over several iterations of the event loop. No other is applied
+   * meanwhile.
    */
   #longEntry: Entry | undefined;
   /** Pause time left until the queue is short again. */

@@ -22,7 +22,7 @@ import { applyDeleteRange, applyPut, applyRange } from './kv.js';
 import { applyMemberAttributes } from './membership.js';
 import { applyTxn, hasRanges } from './txn.js';
 
-/** The kinds of request that can be applied in slices, between which the event loop runs. */
+/** The kinds of request that can be applied in time slices, between which the event loop runs. */
 export type SlicedKind = Extract<
   RequestKind,
   { $case: 'range' | 'deleteRange' | 'txn' | 'leaseRevoke' | 'v2' | 'auth' }
@@ -57,7 +57,7 @@ function isSliced(kind: RequestKind): kind is SlicedKind {
   );
 }
 
-/** Like {@link applyRequest}, but in slices. */
+/** Like {@link applyRequest}, but in time slices. */
 export function* applyInSlices(context: ApplyContext, kind: SlicedKind): Sliced<unknown> {
   rejectIfAlarmed(context, kind);
   switch (kind.$case) {

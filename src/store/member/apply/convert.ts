@@ -9,7 +9,7 @@ import {
   type SortTarget,
 } from '../../mvcc/index.js';
 
-/** Cost of converting one key-value pair, in rows. */
+/** What converting one key-value pair takes from the budget of a time slice, whose unit is one row read. */
 const CONVERTED_ROWS = 0.25;
 
 /** Converts a stored pair to the form that clients see. */

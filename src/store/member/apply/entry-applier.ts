@@ -41,7 +41,7 @@ function asRequestError(error: unknown): ConfetdError {
   return error;
 }
 
-/** Returns undefined if the request doesn't record its origin. */
+/** The author and time to record with the request's revision; undefined if the request doesn't contain them. */
 function toOrigin({ id, origin }: Request): Origin | undefined {
   if (id === undefined || origin === undefined) return undefined;
   const { timeMs, user, certificate, byMember } = origin;

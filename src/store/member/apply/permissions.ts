@@ -18,7 +18,7 @@ type Permissions = {
 
 /**
  * Authorizes requests again when they are applied, like etcd's auth applier: users and roles may have changed since the
- * API admitted a request, and so may the keys of its leases. Depends only on the replicated state, so all members
+ * API authorized a request, and so may the keys of its leases. Depends only on the replicated state, so all members
  * agree.
  */
 export class ApplyAuthorizer {

@@ -10,7 +10,7 @@ const SEQUENCES_PER_BOOT = 2 ** 31;
 
 export interface ProposalForwarderDeps {
   readonly self: bigint;
-  /** This member's boot counter. */
+  /** The number of times that this member has been started. */
   readonly boot: number;
   readonly raft: Pick<RawNode, 'propose' | 'status' | 'term'>;
   readonly proposals: PendingProposals;

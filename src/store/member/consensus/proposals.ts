@@ -8,7 +8,7 @@ import { encodeRequest, type RequestKind } from '../log/entry-codec.js';
 const NO_DATA = Buffer.alloc(0);
 const INITIAL_SLOTS = 256;
 
-/** The result of a proposal that isn't being awaited yet. */
+/** A proposal's result, which is kept until a caller awaits it. */
 type ProposalResult = { readonly response: unknown } | { readonly error: ConfetdError };
 
 /**
@@ -62,15 +62,15 @@ export class Proposal implements Thenable<unknown> {
 }
 
 /**
- * This member's proposals that aren't applied yet. A proposal's ID contains this member, its boot counter and the
- * sequence, so an entry from an earlier run of this process never resolves a request of this one.
+ * This member's proposals that aren't applied yet. A proposal's ID contains this member, the number of its starts
+ * (`boot`) and a sequence number, so an entry from an earlier run of this process never resolves a request of this one.
  *
  * A proposal is sent to one leader, in one term. Terms never decrease along a log. So once an entry with a newer term
  * is applied here, proposals that were sent to older leaders and haven't been applied never will be. Only then are they
  * sent to the next leader.
  */
 export class PendingProposals {
-  readonly #origin: { readonly member: bigint; readonly boot: number };
+  readonly #proposer: { readonly member: bigint; readonly boot: number };
   readonly #timeoutMs: number;
   /** A ring buffer: a proposal's slot is its sequence modulo the length, which is a power of two. */
   #slots = Array.from<Proposal | undefined>({ length: INITIAL_SLOTS });
@@ -82,8 +82,8 @@ export class PendingProposals {
   /** Term of the newest applied entry. */
   #appliedTerm = 0;
 
-  constructor(origin: { member: bigint; boot: number }, timeoutMs: number) {
-    this.#origin = origin;
+  constructor(proposer: { member: bigint; boot: number }, timeoutMs: number) {
+    this.#proposer = proposer;
     this.#timeoutMs = timeoutMs;
   }
 
@@ -128,7 +128,7 @@ export class PendingProposals {
   }
 
   #idOf(sequence: number): RequestId {
-    const { member, boot } = this.#origin;
+    const { member, boot } = this.#proposer;
     return { member, boot, sequence };
   }
 
@@ -218,7 +218,7 @@ export class PendingProposals {
 
   /** Removes and returns the proposal that an applied entry belongs to, if this process proposed it. */
   remove(id: RequestId | undefined): Proposal | undefined {
-    if (id === undefined || id.boot !== this.#origin.boot || id.member !== this.#origin.member)
+    if (id === undefined || id.boot !== this.#proposer.boot || id.member !== this.#proposer.member)
       return undefined;
     const proposal = this.#slots[this.#slotOf(id.sequence)];
     return proposal?.sequence === id.sequence && this.#delete(proposal) ? proposal : undefined;

@@ -29,7 +29,7 @@ import type { Statistics } from './statistics.js';
 
 export interface RaftLoopDeps {
   readonly self: bigint;
-  /** This member's boot counter. */
+  /** The number of times that this member has been started. */
   readonly boot: number;
   readonly options: { readonly heartbeatMs: number; readonly electionMs: number };
   readonly requestTimeoutMs: number;

@@ -16,7 +16,10 @@ interface Round {
 }
 
 export interface ReadIndexQueueOptions {
-  /** Together with `boot`, the member's boot counter, this makes contexts unique across members and restarts. */
+  /**
+   * Together with `boot`, the number of the member's starts, this makes raft's request contexts unique across members
+   * and restarts.
+   */
   readonly member: bigint;
   readonly boot: number;
   /** A read that hasn't run after this time fails, whatever it is waiting for. */

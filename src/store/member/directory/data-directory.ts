@@ -25,7 +25,9 @@ export interface BootstrapResult extends Omit<DirectoryIdentity, 'directoryId'> 
 }
 
 export interface DataDirectoryDeps extends StateDirectoryDeps {
-  /** Determines who the member of a new data directory is. `directoryId` is the random ID of that directory. */
+  /**
+   * Determines the identity of the member of a new data directory. `directoryId` is the random ID of that directory.
+   */
   bootstrap(directoryId: bigint): Promise<BootstrapResult>;
   readonly random: Random;
   readonly walOptions: WalOptions;
@@ -62,8 +64,8 @@ export async function openDataDirectory(
   // An interrupted first start may have left this behind. Nothing in it was ever acknowledged.
   await disk.remove(stagingDirectory(directory));
   const isNew = !(await disk.exists(`${directory}/member`));
-  // A start that was killed may have renamed the member's directory into place without syncing the name. Sync it before
-  // any peer records this member's instance.
+  // A crash during startup may have come between the rename to `member/` and the fsync of its parent. Make the rename
+  // durable before any peer records this directory's ID.
   await disk.syncDirectory(directory);
   const peers = isNew ? await bootstrapMember(directory, deps) : [];
   const stateDirectory = await StateDirectory.open(`${directory}/member/snap`, deps);
@@ -93,7 +95,7 @@ async function bootstrapMember(directory: string, deps: DataDirectoryDeps): Prom
   return peers;
 }
 
-/** A log, and the state that it continues. */
+/** An open WAL, and the database of the state machine to which its entries are applied. */
 export interface OpenedLog {
   readonly wal: Wal;
   /** Only the entries that the state doesn't include yet. */
@@ -197,15 +199,15 @@ export async function createMember(directory: string, member: NewMember, deps: N
 }
 
 /**
- * Creates the data directory if it doesn't exist. Its name and those of its parents survive a power loss, even if an
- * earlier start was killed after creating them and before syncing them.
+ * Creates the data directory if it doesn't exist. Fsyncs all its ancestors, so that it survives a power loss even if an
+ * earlier process crashed between creating and syncing it.
  */
 export async function prepareDirectory(disk: Disk, directory: string): Promise<void> {
   const path = resolve(directory);
   const isNew = !(await disk.exists(path));
   if (isNew) await disk.makeDirectory(path);
   for (let parent = dirname(path); ; parent = dirname(parent)) {
-    // A parent that this user may not read isn't one in which it has just created a directory.
+    // Ignore an ancestor that this user may not read: the process can't have created a directory in it.
     await disk.syncDirectory(parent).catch((error: unknown) => {
       if (isNew && systemCode(error) !== 'EACCES') throw error;
     });

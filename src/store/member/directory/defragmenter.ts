@@ -11,7 +11,7 @@ export interface DefragmenterDeps {
 }
 
 /**
- * Returns free space in the state's file to the disk by switching to a compact copy. The member keeps running
+ * Returns free space in the database file to the disk by switching to a compact copy. The member keeps running
  * meanwhile.
  */
 export class Defragmenter {
@@ -43,7 +43,7 @@ export class Defragmenter {
     try {
       return await stateDirectory.defragment();
     } catch (error) {
-      // It is unknown which state is the live one.
+      // It is unknown whether the old database or its copy will be opened after a restart.
       if (stateDirectory.isUncertain) onFatalError(error);
       throw error;
     }

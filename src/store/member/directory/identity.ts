@@ -10,7 +10,7 @@ const IDENTITY_ROW = 'identity';
 export interface MemberIdentity {
   readonly memberId: bigint;
   readonly clusterId: bigint;
-  /** Distinguishes its data directory from all others: members with the same peer URLs have the same ID. */
+  /** The random ID of its data directory. Unlike the member ID, which is derived from the peer URLs, it is unique. */
   readonly directoryId: bigint;
   readonly name: string;
 }
@@ -26,7 +26,7 @@ export interface DirectoryIdentity {
   readonly directoryId: bigint;
   /** Whether the member was added to a running cluster, rather than being one of its initial members. */
   readonly joinedExistingCluster: boolean;
-  /** Digest of the cluster's token. */
+  /** SHA-256 of --initial-cluster-token, or of the discovery URL that takes its place. */
   readonly clusterTokenDigest: Buffer;
 }
 

@@ -71,8 +71,8 @@ export class LocalState {
    */
   static async open(disk: Disk, directory: string): Promise<LocalState> {
     const path = `${directory}/local.json`;
-    // A process that was killed may have renamed the file into place without syncing the name. From here on it is
-    // relied on.
+    // A crash may have come between the rename of the file and the fsync of its directory. Make the rename durable
+    // before relying on the contents.
     await disk.syncDirectory(directory);
     if (!(await disk.exists(path)))
       return new LocalState(disk, directory, { caughtUp: false, peers: {}, revisionMarks: [] });
@@ -91,7 +91,9 @@ export class LocalState {
     }
   }
 
-  /** Whether the member has caught up with its cluster at least once, so that its state is worth rendering. */
+  /**
+   * Whether the member has caught up with its cluster at least once, so that templates may be rendered from its keys.
+   */
   get caughtUp(): boolean {
     return this.#caughtUp;
   }
@@ -102,7 +104,7 @@ export class LocalState {
     return this.#save();
   }
 
-  /** When each of these revisions was the newest one here. */
+  /** Samples of the store's revision over time, from which periodic compaction knows the age of revisions. */
   get revisionMarks(): readonly RevisionMark[] {
     return this.#revisionMarks;
   }
@@ -116,7 +118,7 @@ export class LocalState {
     return this.#peers.get(id);
   }
 
-  /** The instances of all known peers, in the order in which they were first seen. */
+  /** The directory IDs of all known peers, in the order in which they were first seen. */
   knownDirectoryIds(): bigint[] {
     return [...this.#peers.values()].map(({ directoryId }) => directoryId);
   }

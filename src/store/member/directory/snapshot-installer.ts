@@ -18,7 +18,7 @@ export interface SnapshotInstallerDeps {
 
 /**
  * Replaces this member's state by the leader's, in steps that are each durable before the next: first the received
- * state is staged; then, when raft accepts it, the loop records the snapshot in the WAL and switches to the staged
+ * state is staged; then, when raft accepts it, the raft loop records the snapshot in the WAL and switches to the staged
  * state. After a crash in between, the next start completes or discards the installation.
  */
 export class SnapshotInstaller {
@@ -53,7 +53,8 @@ export class SnapshotInstaller {
     const staged = this.#staged;
     assert(staged?.index === metadata.index, 'a snapshot is installed that was not staged');
     const backend = await stateDirectory.install(staged);
-    // The store switches synchronously, and the rest must too: nothing may read the new state with the old permissions.
+    // The store switches synchronously, and users, leases and alarms must too: nothing may read the new state with the
+    // old permissions.
     const restored = store.restore(backend);
     auth.restored();
     lessor.load(store);

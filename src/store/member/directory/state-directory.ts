@@ -37,12 +37,12 @@ export interface StagedSnapshot {
 }
 
 /**
- * The directory `member/snap`, which contains the live state and, temporarily, the one that replaces it. Installing a
- * snapshot takes three steps, each durable before the next begins:
+ * The directory `member/snap`, which contains the database that is in use (the live state) and, temporarily, the one
+ * that replaces it. Installing a snapshot takes three steps, each durable before the next begins:
  *
  * 1. {@link stage} writes the received state under its own name, `db-<index>`;
  * 2. the caller appends a snapshot record to the WAL, which commits the installation;
- * 3. {@link install} copies this member's local rows into the state, and names it in `CURRENT`.
+ * 3. {@link install} copies this member's unreplicated rows into the state, and names it in `CURRENT`.
  *
  * After a crash, {@link recover} completes a committed installation and removes everything else.
  */
@@ -74,7 +74,8 @@ export class StateDirectory {
    * @throws `data_dir` if there is no live state.
    */
   static async open(directory: string, deps: StateDirectoryDeps): Promise<StateDirectory> {
-    // A process that was killed may have renamed `CURRENT` without syncing the name. From here on it is relied on.
+    // A crash may have come between the rename of `CURRENT` and the fsync of its directory. Make the rename durable
+    // before relying on it.
     await deps.disk.syncDirectory(directory);
     const live = await readCurrent(directory, deps.disk);
     if (!(await deps.disk.exists(`${directory}/${live}`))) {

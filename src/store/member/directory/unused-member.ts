@@ -16,9 +16,9 @@ export interface UnusedMemberDeps extends StateDirectoryDeps {
 
 /**
  * Returns the identity of the member in a data directory if it is unused: it has always been the only member, and never
- * had users or keys other than confetd's own. Installing the package leaves such a member. Returns undefined for any
- * other member, for one that can't be read, and if there is none. Never rejects. The caller must hold the directory's
- * lock.
+ * had users or keys other than confetd's own. Installing confetd's system package, which starts the daemon, leaves such
+ * a member. Returns undefined for any other member, for one that can't be read, and if there is none. Never rejects.
+ * The caller must hold the directory's lock.
  */
 export async function findUnusedMember(
   directory: string,

@@ -63,11 +63,11 @@ async function copyWal(from: string, to: string, disk: Disk): Promise<void> {
 
 /**
  * Removes the marker of an incomplete move from the member's current WAL directory, because another member would
- * overwrite a WAL that has it. A start that was killed may have left it there.
+ * overwrite a WAL that has it. A crash during startup may have left it there.
  */
 async function completeMove(directory: string, current: string, disk: Disk): Promise<void> {
   if (!(await disk.exists(`${current}/${INCOMPLETE}`))) return;
-  // The name of the directory must be durable first.
+  // The rename of `member/wal-dir`, which points to this directory, must be durable before the marker is removed.
   await disk.syncDirectory(`${directory}/member`);
   await disk.remove(`${current}/${INCOMPLETE}`);
   await disk.syncDirectory(current);

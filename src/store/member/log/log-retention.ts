@@ -3,7 +3,7 @@ import type { RawNode } from '../../raft/index.js';
 import { SEGMENT_BYTES, type Wal } from '../../wal/index.js';
 import type { RaftLogStorage } from './log-storage.js';
 
-/** Beyond this size of the log, in bytes, entries are no longer kept for transfers in progress. */
+/** Beyond this size of the log, in bytes, entries are no longer kept for snapshot transfers in progress. */
 const MAX_RETAINED_BYTES = 4 * 1024 * 1024 * 1024;
 
 export interface LogRetentionDeps {

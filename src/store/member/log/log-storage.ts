@@ -13,7 +13,8 @@ const MiB = 1024 * 1024;
 /** Maximum number of concurrent reads from the WAL. Raft requests the remaining entries again later. */
 const MAX_FETCHES = 2;
 /**
- * Pages kept in memory: as many as can arrive before raft's next request, and as many again for another slow follower.
+ * Pages (batches of entries read from the WAL) kept in memory: as many as can arrive before raft's next request, and as
+ * many again for another slow follower.
  */
 const MAX_PAGES = 4;
 

@@ -12,7 +12,7 @@ export const PEER_PROTOCOL = 1;
  */
 export const LOG_VERSION = 3;
 
-/** Maximum number of references in a hello. */
+/** Maximum number of other members' directory IDs in a handshake message (`Hello.references`). */
 const MAX_HELLO_DIRECTORY_IDS = 64;
 /** The URLs in a hello are untrusted input. */
 const MAX_LOGGED_URL_CHARS = 200;
@@ -29,6 +29,7 @@ const REJECTION_MESSAGES: Readonly<Partial<Record<HandshakeResult, string>>> = {
 };
 
 export interface PeerAdmissionDeps {
+  /** The handshake message with which this member identifies itself to its peers. */
   readonly hello: Hello;
   readonly log: Log;
   readonly localState: Pick<LocalState, 'knownDirectoryIds' | 'knownPeer' | 'recordPeer'>;
@@ -44,11 +45,11 @@ export interface PeerAdmissionDeps {
 /**
  * Decides which peers may talk to this member. A member ID belongs to one data directory forever, and that directory
  * only moves forward: a member that comes back with another directory, or with an older copy of it, has forgotten votes
- * and entries that it acknowledged. So before this member accepts messages from a peer, it durably records the peer's
- * instance (the random ID of its directory) and boot counter.
+ * and entries that it acknowledged. So before this member accepts messages from a peer, it durably records the random
+ * ID of the peer's directory (`Hello.instance`) and the number of its starts.
  *
- * Callers that aren't members are rejected. Member IDs are public, so it is the instance that keeps a caller from
- * impersonating a known peer.
+ * Callers that aren't members are rejected. Member IDs are public, so it is the secret directory ID that keeps a caller
+ * from impersonating a known peer.
  */
 export class PeerAdmission {
   readonly #deps: PeerAdmissionDeps;
@@ -60,7 +61,8 @@ export class PeerAdmission {
   }
 
   /**
-   * This member's hello. It has references, so that even a peer that hasn't applied this member's addition admits it.
+   * This member's hello. It lists the directory IDs of the peers that this member knows, so that even a peer that
+   * hasn't applied this member's addition admits it.
    */
   get hello(): Hello {
     return this.#hello;
@@ -129,8 +131,8 @@ export class PeerAdmission {
 
   /**
    * The member list isn't enough: a member that is behind may need a leader that was added meanwhile in order to catch
-   * up, and all members that it knows may be gone. Such a leader proves that it belongs to the cluster with a
-   * reference: the instance of a member that both know.
+   * up, and all members that it knows may be gone. Such a leader proves that it belongs to the cluster by sending, in
+   * `references`, the secret directory ID of a member that both know.
    */
   #belongsToCluster({ memberId, references }: Hello): boolean {
     const { hello, localState, cluster } = this.#deps;

@@ -13,6 +13,7 @@ const MIN_CALL_MS = 10;
 const HASH_TIMEOUT_MS = 60_000;
 
 export interface PeerClientDeps {
+  /** The handshake message with which this member identifies itself to its peers. */
   readonly hello: Hello;
   readonly requestTimeoutMs: number;
   readonly clock: Clock;

@@ -175,7 +175,7 @@ export interface TokenReplicatorDeps {
   readonly proposer: Pick<Proposer, 'propose'>;
 }
 
-/** Passes tokens through the log, so that they are valid on all members. */
+/** Replicates tokens through the raft log, so that they are valid on all members. */
 export function createTokenReplicator({ loop, proposer }: TokenReplicatorDeps): TokenReplicator {
   return {
     get appliedIndex() {

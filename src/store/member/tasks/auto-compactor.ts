@@ -9,7 +9,7 @@ import { RevisionAges } from './revision-ages.js';
 
 /** Interval of compactions in revision mode, as in etcd. */
 const REVISION_INTERVAL_MS = 5 * 60_000;
-/** Minimum time between two saves of the revision marks. */
+/** Minimum time between two saves of the revision marks, which record when a revision was the newest. */
 const SAVE_INTERVAL_MS = 60_000;
 /** With a small quota and many puts, history is compacted several times a second; not all of that is logged. */
 const LOG_INTERVAL_MS = 60_000;

@@ -17,7 +17,7 @@ import type { PeerClient } from '../peers/peer-client.js';
 /** Attempts to find two members at the same revision and compaction. */
 const MAX_ATTEMPTS = 6;
 const RETRY_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 16_000 };
-/** Time between catching up and reading the whole state: the member's clients and files come first. */
+/** Time between catching up and reading the whole state: serving clients and rendering files have priority. */
 const INITIAL_CHECK_DELAY_MS = 10_000;
 /** Pause between two members, so that a check isn't one long burst of reads. */
 const PEER_INTERVAL_MS = 1_000;
@@ -28,7 +28,7 @@ export async function hashKv(store: Pick<Store, 'hash'>, revision: number): Prom
   return { header: revisionHeader(hashRevision), hash, compactRevision: compactedRevision, hashRevision };
 }
 
-/** Undefined if the members couldn't be compared. */
+/** The result of comparing two members' hashes; undefined if the members couldn't be compared. */
 type Comparison = 'equal' | 'different' | undefined;
 
 export interface CorruptionCheckerDeps {

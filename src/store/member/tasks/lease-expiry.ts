@@ -24,8 +24,8 @@ export interface LeaseExpiryDeps {
 }
 
 /**
- * Revokes expired leases while this member is the leader. The lease clock runs only while the leader can accept
- * renewals.
+ * Revokes expired leases while this member is the leader. The clock by which leases expire runs only while the leader
+ * can accept renewals.
  */
 export class LeaseExpiry implements BackgroundTask {
   readonly #deps: LeaseExpiryDeps;

@@ -1,6 +1,6 @@
 import type { RevisionMark } from '../directory/local-state.js';
 
-/** Marks are at most this far apart, and closer together for a short age. */
+/** Maximum time between two marks (samples of the store's revision); a short retention uses less. */
 const MAX_STEP_MS = 10 * 60_000;
 const MIN_MARKS = 10;
 const MAX_MARKS = 1_000;

@@ -41,7 +41,7 @@ const MIN_FREE_BYTES = 4 * 1024 * 1024;
 const FIRST_SLICE_WRITES = 2_500;
 /** Rows per event loop iteration for the rest of a longer batch. Above 1,000, lmdb may block its caller. */
 const SLICE_WRITES = 500;
-/** Interval at which the completed writes of a long batch are settled. */
+/** Interval at which the promises of the completed writes of a long batch are resolved. */
 const SETTLE_INTERVAL_MS = 1;
 /** Delay between the end of a transfer and the removal of its copy, while the receiver catches up with the log. */
 const REMOVAL_DELAY_MS = 3_000;
@@ -163,8 +163,8 @@ export class LmdbBackend implements Backend {
   }
 
   /**
-   * Queues the rest of a long batch in slices, in the same transaction: see {@link WriterGate}. If reading the batch
-   * fails, the writing thread is never started, nothing is written, and the batch never resolves.
+   * Queues the rest of a long batch in time slices, in the same transaction: see {@link WriterGate}. If reading the
+   * batch fails, the writing thread is never started, nothing is written, and the batch never resolves.
    */
   async #queueRemainder(source: Iterator<Write>, committed: Promise<boolean>[]): Promise<void> {
     for (;;) {

@@ -22,8 +22,8 @@ export class LongReads {
   }
 
   /**
-   * Runs slices with a `pause` before each. Compaction deletes nothing that is visible at revision `pinned` meanwhile.
-   * Rejects with `unavailable` if the state is closed or replaced.
+   * Runs the time slices of a read with a `pause` before each. Compaction deletes nothing that is visible at revision
+   * `pinned` meanwhile. Rejects with `unavailable` if the state is closed or replaced.
    */
   async run(
     pinned: number,

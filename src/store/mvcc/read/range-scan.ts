@@ -5,7 +5,10 @@ import type { TableAccess } from '../table-access.js';
 import type { KeyRange, KeyValue, RangeQuery, RangeResult, SortTarget } from '../types.js';
 import { VersionScan } from './version-scan.js';
 
-/** Rows per slice. A read that needs no more than this returns synchronously. */
+/**
+ * Rows per time slice, after which the read yields to the event loop. A read that needs no more than this returns
+ * synchronously.
+ */
 export const SLICE_ROWS = 1_000;
 /** Rows read from a table at once; fewer if they are large. */
 const CHUNK_ROWS = 250;
@@ -40,7 +43,7 @@ function withinRevisionBounds(query: RangeQuery, modified: number, created: numb
   );
 }
 
-/** Reads one range of keys at one revision, in as many slices as necessary. */
+/** Reads one range of keys at one revision, in as many time slices as necessary. */
 export class RangeScan {
   readonly #tables: TableAccess;
   readonly #query: RangeQuery;
@@ -191,7 +194,9 @@ function comparator({ order, target }: RangeQuery): ((a: KeyValue, b: KeyValue) 
   return order === 'descend' ? (a, b) => compare(b, a) : compare;
 }
 
-/** Reads a range to its end. `newest` is the store or the open transaction; the store may move on between slices. */
+/**
+ * Reads a range to its end. `newest` is the store or the open transaction; the store may move on between time slices.
+ */
 export function* scanInSlices(
   scan: RangeScan,
   budget: SliceBudget,

@@ -7,10 +7,11 @@ import { keyValueAt } from './single-key.js';
 
 /** A read-only view of the store at one revision. */
 export interface ReadView extends Pick<WriteTxn, 'revision' | 'budget' | 'get' | 'rangeSingleKey' | 'range'> {
-  /** The current rows of another module, which have no history. */
+  /** The current rows of a table without history, such as leases or members. */
   table(name: AuxiliaryTable): RowReads;
 }
 
+/** The part of the store that a view reads. */
 export interface ViewSource {
   readonly tables: TableAccess;
   table(name: AuxiliaryTable): RowReads;

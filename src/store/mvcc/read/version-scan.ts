@@ -10,8 +10,8 @@ export interface Version {
 }
 
 /**
- * Reads all versions of the keys within bounds in slices, sorted by (key, revision). The store may change between
- * slices; a version that moves from `latest` to `past` meanwhile is still returned exactly once. The caller must
+ * Reads all versions of the keys within bounds in time slices, sorted by (key, revision). The store may change between
+ * time slices; a version that moves from `latest` to `past` meanwhile is still returned exactly once. The caller must
  * prevent compaction from deleting the versions.
  */
 export class VersionScan {

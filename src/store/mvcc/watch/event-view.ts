@@ -10,7 +10,7 @@ export interface EventSource {
   load(): StoreEvent;
 }
 
-/** How a hub's watchers see the store's events. */
+/** How watchers see the store's events: by key (v3) or by path (v2). */
 export interface EventView {
   /** Whether an event from history is visible. `first` is the first event of its revision. */
   isVisible(event: EventSource, first: EventSource): boolean;
@@ -30,7 +30,9 @@ export const KEYS: EventView = {
   affectsSubtree: () => false,
 };
 
-/** A revision that was created through the v2 API is one event, at one path. In other revisions each key is an event. */
+/**
+ * A revision that was created through the v2 API is one event, at one path. In other revisions each key is an event.
+ */
 export const PATHS: EventView = {
   isVisible: (event, first) => event === first || first.v2 === undefined,
   watchKey: ({ key, v2 }) => `${v2 === undefined ? key : toByteString(v2.path)}/`,

@@ -10,6 +10,7 @@ import type { Tables } from '../tables.js';
 import type { KeyValue, Origin, StoreEvent } from '../types.js';
 import type { EventSource, EventView } from './event-view.js';
 
+/** The part of the store from which past events are read. */
 export interface HistorySource {
   readonly tables: Tables;
   readonly revision: number;
@@ -27,7 +28,7 @@ export interface PastRevisions {
   readonly revisions: readonly PastRevision[];
   /** The revision at which to continue. */
   readonly next: number;
-  /** The revision at `next` has more events than one read returns and must be read in slices. */
+  /** The revision at `next` has more events than one read returns and must be read in time slices. */
   readonly isLarge: boolean;
 }
 
@@ -67,7 +68,7 @@ export function readHistory(
   return { revisions, next, isLarge };
 }
 
-/** Reads the events of one revision in slices. The state may be replaced in between. */
+/** Reads the events of one revision in time slices. The state may be replaced in between. */
 export class RevisionReader {
   readonly revision: number;
   readonly #store: HistorySource;

@@ -3,7 +3,7 @@ import { type HistorySource, RevisionReader } from './history.js';
 import type { HubWatcher } from './watcher.js';
 import { PendingBatches, type WatcherIndex } from './watcher-index.js';
 
-/** Provides the events of a revision in slices. */
+/** Provides the events of a revision in time slices. */
 interface EventReader {
   /** The next events; fewer than the limit means that these are the last. */
   read(limit: number): readonly EventSource[];
@@ -11,7 +11,7 @@ interface EventReader {
   readonly isStale: boolean;
 }
 
-/** A revision with very many events. They are assigned to watchers in slices, then delivered as a whole. */
+/** A revision with very many events. They are assigned to watchers in time slices, then delivered as a whole. */
 export class LargeRevision {
   readonly revision: number;
   readonly #committedAtMs: number | undefined;
@@ -45,7 +45,9 @@ export class LargeRevision {
     return new LargeRevision(revision, undefined, () => new RevisionReader(history, view, revision));
   }
 
-  /** Processes up to `limit` events. Returns true when all have been assigned. `index` must be the same on every call. */
+  /**
+   * Processes up to `limit` events. Returns true when all have been assigned. `index` must be the same on every call.
+   */
   collect(index: WatcherIndex, limit: number): boolean {
     if (this.#reader.isStale) {
       this.discard();

@@ -7,7 +7,10 @@ import { LargeRevision } from './large-revision.js';
 import { HubWatcher, type WatcherOwner } from './watcher.js';
 import { WatcherIndex } from './watcher-index.js';
 
-/** Events read per step for one cohort, and the time that one step may block the event loop. */
+/**
+ * Events read per step for one cohort (the watchers that replay history from the same revision), and the time that one
+ * step may block the event loop.
+ */
 const REPLAY_EVENTS = 250;
 const STEP_MS = 1;
 
@@ -15,7 +18,7 @@ export interface WatchHubDeps {
   readonly history: HistorySource;
   readonly view: EventView;
   readonly clock: Clock;
-  /** A revision with more events than this is processed in slices of this many events. */
+  /** A revision with more events than this is processed in time slices of this many events. */
   readonly sliceRows: number;
   /** Called if history can't be read. */
   readonly onFailure: (error: unknown) => void;
@@ -29,11 +32,11 @@ interface LargeCohort {
 }
 
 /**
- * Delivers events to watchers: synced ones receive them synchronously at the commit, the others from history, in
+ * Delivers events to watchers: synced ones receive them synchronously at the commit, the others from history, in time
  * slices. A watcher receives complete revisions, each once, in order.
  *
- * A commit with very many events is processed in slices as well. Until it is delivered, all synced watchers are behind
- * the store; they receive revisions committed in the meantime from history.
+ * A commit with very many events is processed in time slices as well. Until it is delivered, all synced watchers are
+ * behind the store; they receive revisions committed in the meantime from history.
  */
 class WatchHub implements WatcherOwner {
   readonly #deps: WatchHubDeps;
@@ -194,7 +197,7 @@ class WatchHub implements WatcherOwner {
     this.#running = false;
   }
 
-  /** Processes one slice for synced watchers that are behind. The history that they need can't be compacted. */
+  /** Processes one time slice for synced watchers that are behind. The history that they need can't be compacted. */
   #catchUp(): void {
     const behind = this.#behind;
     if (behind === undefined) return;
@@ -241,7 +244,7 @@ class WatchHub implements WatcherOwner {
     this.#moveCohort(cohort, next);
   }
 
-  /** Processes one slice of a large revision for the next cohort, round-robin. */
+  /** Processes one time slice of a large revision for the next cohort, round-robin. */
   #advanceLarge(): void {
     const [cohort] = this.#largeCohorts;
     if (cohort === undefined) return;

@@ -9,7 +9,7 @@ import type { Watcher, WatchSink, WatchSpec } from '../types.js';
  */
 export type WatcherState = 'synced' | 'replaying' | 'paused' | 'ended';
 
-/** The part of the hub that watchers use. */
+/** The part of the `WatchHub`, which delivers events to all watchers, that a watcher uses. */
 export interface WatcherOwner {
   /** The store's revision. */
   readonly revision: number;

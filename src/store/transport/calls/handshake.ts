@@ -9,7 +9,7 @@ import { formatId } from '../../cluster/index.js';
 import type { PeerHandler } from '../types.js';
 import type { OutgoingCall } from './outgoing-call.js';
 
-/** The peer has rejected this member's hello, or isn't the member that was expected. */
+/** The peer has rejected this member's hello (its handshake message), or isn't the member that was expected. */
 export class HandshakeRejectedError extends Error {
   override readonly name = 'HandshakeRejectedError';
   readonly reason: HandshakeResult;

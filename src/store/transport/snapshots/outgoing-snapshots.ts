@@ -19,7 +19,7 @@ export class OutgoingSnapshots {
   readonly #deps: LinkDeps;
   readonly #limiter: RateLimiter;
   readonly #transfers = new Map<bigint, Promise<void>>();
-  /** Copies that are being removed. This takes time, and the end of a transfer doesn't wait for it. */
+  /** Copies of the database that are being removed. This takes time, and the end of a transfer doesn't wait for it. */
   readonly #removals = new Set<Promise<void>>();
   readonly #closing = new AbortController();
 
@@ -29,8 +29,8 @@ export class OutgoingSnapshots {
   }
 
   /**
-   * Begins a transfer; its result is reported to the host exactly once. `url` is undefined if the receiver's address is
-   * unknown.
+   * Begins a transfer; its result is reported to the handler exactly once. `url` is undefined if the receiver's address
+   * is unknown.
    */
   send(message: Message, url: string | undefined): void {
     const { handler, log, clock } = this.#deps;
