@@ -23,8 +23,9 @@ export const BUCKETS = [
 export const AUTH_BUCKETS = { auth: 'auth', authRoles: 'roles', authUsers: 'users' } as const;
 
 /*
- * Our own buckets, which etcd ignores; each exists only if it has rows. The directories of the v2 API and the authors of revisions are
- * as the state stores them. ORIGINS: revision → the fields of its first StoredEvent that etcd's rows don't have.
+ * Our own buckets, which etcd ignores; each exists only if it has rows. The directories of the v2 API and the authors
+ * of revisions are as the state stores them. ORIGINS: revision → the fields of its first StoredEvent that etcd's rows
+ * don't have.
  */
 export const AUTHORS = 'confetdAuthors';
 export const DIRECTORIES = 'confetdDirectories';

@@ -15,7 +15,7 @@ const DISK_FULL_BACKOFF: Backoff = { initialMs: 100, maxMs: 5_000 };
  */
 export class Preallocator {
   readonly #disk: Disk;
-  readonly #blockingWritePolicyory: string;
+  readonly #directory: string;
   readonly #clock: Clock;
   readonly #onDiskFull: WalOptions['onDiskFull'];
   #next: Promise<PreallocatedFile> | undefined;
@@ -24,7 +24,7 @@ export class Preallocator {
 
   constructor(disk: Disk, directory: string, clock: Clock, onDiskFull: WalOptions['onDiskFull']) {
     this.#disk = disk;
-    this.#blockingWritePolicyory = directory;
+    this.#directory = directory;
     this.#clock = clock;
     this.#onDiskFull = onDiskFull;
   }
@@ -72,9 +72,9 @@ export class Preallocator {
 
   async #prepare(sequence: number, bytes: number): Promise<PreallocatedFile> {
     for (let retries = 0; ; retries++) {
-      if (this.#closing.signal.aborted) throw closedError(this.#blockingWritePolicyory);
+      if (this.#closing.signal.aborted) throw closedError(this.#directory);
       try {
-        const prepared = await preallocateFile(this.#disk, this.#blockingWritePolicyory, sequence, bytes);
+        const prepared = await preallocateFile(this.#disk, this.#directory, sequence, bytes);
         this.#setDiskFull(false);
         return prepared;
       } catch (error) {
@@ -88,7 +88,7 @@ export class Preallocator {
   #setDiskFull(full: boolean): void {
     if (this.#isDiskFull === full) return;
     this.#isDiskFull = full;
-    this.#onDiskFull?.(full, this.#blockingWritePolicyory);
+    this.#onDiskFull?.(full, this.#directory);
   }
 }
 

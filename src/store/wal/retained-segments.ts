@@ -12,7 +12,7 @@ import type { TermRuns } from './term-runs.js';
 /** The retained segments of an open log. Reads entries back from them, and deletes none while it is being read. */
 export class RetainedSegments {
   readonly #disk: Disk;
-  readonly #blockingWritePolicyory: string;
+  readonly #directory: string;
   /** Oldest first; never empty. */
   readonly #list: Segment[];
   readonly #index: EntryIndex;
@@ -21,7 +21,7 @@ export class RetainedSegments {
 
   constructor(disk: Disk, directory: string, list: Segment[], index: EntryIndex) {
     this.#disk = disk;
-    this.#blockingWritePolicyory = directory;
+    this.#directory = directory;
     this.#list = list;
     this.#index = index;
   }
@@ -40,7 +40,7 @@ export class RetainedSegments {
 
   /** See {@link Wal.read}. */
   read(low: number, high: number, maxBytes: number): Promise<Entry[]> {
-    if (this.#closed) return Promise.reject(closedError(this.#blockingWritePolicyory));
+    if (this.#closed) return Promise.reject(closedError(this.#directory));
     const located = this.#index.locate(low, high, maxBytes);
     const reading = this.#read(located).finally(() => this.#reads.delete(reading));
     this.#reads.add(reading);
@@ -52,7 +52,7 @@ export class RetainedSegments {
     const paths = extents.map(({ sequence }) => this.#pathOf(sequence));
     const entries: Entry[] = [];
     for (const [at, extent] of extents.entries()) {
-      if (this.#closed) throw closedError(this.#blockingWritePolicyory);
+      if (this.#closed) throw closedError(this.#directory);
       for (const entry of await readExtent(this.#disk, paths[at] as string, extent, terms))
         entries.push(entry);
     }
@@ -63,7 +63,7 @@ export class RetainedSegments {
     const [oldest] = this.#list;
     const segment = this.#list[sequence - (oldest?.sequence ?? 0)];
     assert(segment?.sequence === sequence, `segment ${sequence} of the log is missing`);
-    return `${this.#blockingWritePolicyory}/${segment.name}`;
+    return `${this.#directory}/${segment.name}`;
   }
 
   /** Whether the oldest segment has no entry after `index`, and isn't the last one. */
@@ -81,7 +81,7 @@ export class RetainedSegments {
     try {
       await this.#disk.remove(path);
       // Sync after each removal: if a power loss undid only the first of two removals, the chain would have a gap.
-      await this.#disk.syncDirectory(this.#blockingWritePolicyory);
+      await this.#disk.syncDirectory(this.#directory);
     } catch (error) {
       throw writeError(path, error);
     }

@@ -35,7 +35,7 @@ interface InitialState {
  */
 export class Wal {
   readonly #disk: Disk;
-  readonly #blockingWritePolicyory: string;
+  readonly #directory: string;
   readonly #clock: Clock;
   readonly #segmentBytes: number;
   readonly #onSync: ((durationMs: number) => void) | undefined;
@@ -55,7 +55,7 @@ export class Wal {
 
   private constructor(disk: Disk, directory: string, options: WalOptions, initial: InitialState) {
     this.#disk = disk;
-    this.#blockingWritePolicyory = directory;
+    this.#directory = directory;
     this.#clock = options.clock;
     this.#segmentBytes = options.segmentBytes ?? SEGMENT_BYTES;
     this.#onSync = options.onSync;
@@ -221,7 +221,7 @@ export class Wal {
   #exclusive<Work extends Promise<void> | undefined>(work: () => Work): Work | Promise<void> {
     assert(this.#writing === undefined, 'only one write to the log at a time');
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
-    if (this.#closed) return Promise.reject(closedError(this.#blockingWritePolicyory));
+    if (this.#closed) return Promise.reject(closedError(this.#directory));
     const writing = work();
     if (writing === undefined) return writing;
     this.#writing = writing.finally(() => {
@@ -358,18 +358,12 @@ export class Wal {
       this.#encoder.addMetadata(this.#metadata);
       if (this.#hardState !== undefined) this.#encoder.addHardState(this.#hardState);
       const full = this.#tail;
-      this.#tail = await activateSegment(
-        this.#disk,
-        this.#blockingWritePolicyory,
-        prepared,
-        segment,
-        this.#encoder,
-      );
+      this.#tail = await activateSegment(this.#disk, this.#directory, prepared, segment, this.#encoder);
       this.#segments.add(segment);
       await full.file.close();
     } catch (error) {
       if (this.#closed && error instanceof ConfetdError) throw error;
-      throw this.#fail(writeError(`${this.#blockingWritePolicyory}/${segment.name}`, error));
+      throw this.#fail(writeError(`${this.#directory}/${segment.name}`, error));
     }
   }
 
@@ -378,8 +372,7 @@ export class Wal {
     if (this.#closed || this.#preallocator.started || this.#tail.used * 2 < this.#tail.bytes) return;
     const sequence = this.#segments.last.sequence + 1;
     this.#preallocator.start(sequence, this.#segmentBytes).catch((error: unknown) => {
-      if (!this.#closed)
-        this.#fail(writeError(`${this.#blockingWritePolicyory}/${newSegment(sequence, 0).name}`, error));
+      if (!this.#closed) this.#fail(writeError(`${this.#directory}/${newSegment(sequence, 0).name}`, error));
     });
   }
 
