@@ -142,7 +142,7 @@ describe('an initial member of a new cluster', () => {
   test('contacts no peer if it is the only member', async () => {
     const peers = new FakePeers();
     const result = await peers.clock.until(peers.bootstrap(memberOptions('a', `a=${A}`)));
-    expect(result).toMatchObject({ joined: false, peers: [] });
+    expect(result).toMatchObject({ joinedExistingCluster: false, peers: [] });
     expect(result.entries).toHaveLength(1);
     expect(peers.requests).toEqual([]);
   });
@@ -152,7 +152,7 @@ describe('an initial member of a new cluster', () => {
     const options = memberOptions('a', THREE);
     const result = await peers.clock.until(peers.bootstrap(options));
     expect(result).toMatchObject({
-      joined: false,
+      joinedExistingCluster: false,
       memberId: options.cluster.self.id,
       clusterId: options.cluster.clusterId,
     });
@@ -224,7 +224,12 @@ describe('a member that joins', () => {
   test('has the ID that the cluster gave it, no entries, and the others as peers', async () => {
     const peers = new FakePeers().at(B, { clusterId: 0xc1n, members });
     const result = await peers.clock.until(peers.bootstrap(joiner()));
-    expect(result).toMatchObject({ memberId: 9n, clusterId: 0xc1n, joined: true, entries: [] });
+    expect(result).toMatchObject({
+      memberId: 9n,
+      clusterId: 0xc1n,
+      joinedExistingCluster: true,
+      entries: [],
+    });
     expect(result.peers.map(({ id }) => id)).toEqual([1n, 2n, 3n]);
     expect(peers.requests[0]?.request.hello).toMatchObject({
       clusterId: 0n,
@@ -318,7 +323,7 @@ describe('a member that joins', () => {
     const peers = new FakePeers().at(B, { clusterId: 0xc1n, members, tokenDigest: clusterDigest });
     expect(await peers.clock.until(peers.bootstrap(joiner()))).toMatchObject({
       memberId: 9n,
-      tokenDigest: clusterDigest,
+      clusterTokenDigest: clusterDigest,
     });
   });
 
