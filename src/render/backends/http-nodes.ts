@@ -135,10 +135,14 @@ function describeNetworkError(error: unknown): string {
   return SYSTEM_ERROR_MESSAGES[code] ?? (messageOf(error) || code);
 }
 
-/** Returns the header for HTTP basic authentication, or no header without a login. */
-export function basicAuthorization(login: UserCredentials | undefined): Readonly<Record<string, string>> {
-  if (login === undefined) return {};
-  return { authorization: `Basic ${Buffer.from(`${login.username}:${login.password}`).toString('base64')}` };
+/** Returns the header for HTTP basic authentication, or no header without credentials. */
+export function basicAuthorization(
+  credentials: UserCredentials | undefined,
+): Readonly<Record<string, string>> {
+  if (credentials === undefined) return {};
+  return {
+    authorization: `Basic ${Buffer.from(`${credentials.username}:${credentials.password}`).toString('base64')}`,
+  };
 }
 
 /** Percent-encodes each segment of a path, but keeps the slashes. */

@@ -127,7 +127,7 @@ describe('every function is documented', () => {
 describe('every block and action is documented', () => {
   const blocks = page.entries.filter(isBlockEntry);
   const names = blocks.flatMap(({ heading }) => blockNames(heading));
-  /** Helpers that only the compiler's strict pass inserts. */
+  /** Helpers that only `makeStrict` inserts. */
   const internal = ['#print', '#raw', '#field', '#enter'];
   const actions = ['block', 'break', 'continue', 'define', 'else', 'end', 'if', 'range', 'template', 'with'];
 
