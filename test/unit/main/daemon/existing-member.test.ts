@@ -21,7 +21,7 @@ const identity = {
   clusterTokenDigest: hashClusterToken('etcd-cluster'),
   joinedExistingCluster: false,
 };
-const joinedExistingCluster = { ...identity, joinedExistingCluster: true };
+const joinedIdentity = { ...identity, joinedExistingCluster: true };
 
 function report(args: readonly string[], stored: Partial<StoredCluster>): string[] {
   const config = readConfig(['--name=a', '--data-dir=/data', ...args], {});
@@ -42,7 +42,7 @@ test.each<[string, string[], Partial<StoredCluster>]>([
   [
     'a proxy in the list of a joined member',
     [initial('a', 'b', 'd')],
-    { members: [a, b], identity: joinedExistingCluster },
+    { members: [a, b], identity: joinedIdentity },
   ],
   ['a member that is still joining', [initial('a', 'b')], { members: [] }],
   ['a discovered cluster', [`--discovery=${DISCOVERY}`], { members: [a, b] }],
@@ -59,15 +59,11 @@ test.each<[string[], Partial<StoredCluster>, RegExp]>([
   [
     [initial('a', 'b', 'c')],
     {},
-    /^--initial-cluster has no effect: b, c never joinedExistingCluster.*member add.*\/data\/member/,
+    /^--initial-cluster has no effect: b, c never joined.*member add.*\/data\/member/,
   ],
-  [[initial('a', 'b', 'c')], { isRestored: true }, /b, c never joinedExistingCluster/],
-  [[initial('a', 'x', 'y')], { members: [a, b, d], removed: 1 }, /x, y never joinedExistingCluster/],
-  [
-    [initial('a', 'x', 'y')],
-    { members: [a, b], identity: joinedExistingCluster },
-    /x, y never joinedExistingCluster/,
-  ],
+  [[initial('a', 'b', 'c')], { isRestored: true }, /b, c never joined/],
+  [[initial('a', 'x', 'y')], { members: [a, b, d], removed: 1 }, /x, y never joined/],
+  [[initial('a', 'x', 'y')], { members: [a, b], identity: joinedIdentity }, /x, y never joined/],
   [['--initial-cluster=a'], {}, /is not of the form/],
   [[`--discovery=${DISCOVERY}`], {}, /^--discovery has no effect/],
   [['--discovery-srv=example.com'], {}, /^--discovery-srv has no effect/],
