@@ -66,11 +66,11 @@ export function compileCall(
 }
 
 function throwCallError(run: GoRun, errorNode: Node, name: string, error: unknown): never {
-  // Errors that already have a position, missing DNS or file lookups, and stack overflows are handled at the end of the
-  // render.
+  // Stack overflows, errors that already have a position, and missing DNS or file lookups are handled at the end of the
+  // render. The overflow comes first, because there may be no stack left for anything else.
+  if (error instanceof RangeError && error.message.includes('call stack')) throw error;
   if (error instanceof ExecError || error instanceof MissingLookups || error instanceof ConfetdError)
     throw error;
-  if (error instanceof RangeError && error.message.includes('call stack')) throw error;
   run.node = errorNode;
   const message = error instanceof RangeError ? 'the result is too large' : messageOf(error);
   return run.fail(`error calling ${name}: ${message}`, error);
