@@ -3,6 +3,7 @@ import { ANONYMOUS } from '../../../../../src/store/auth/types.js';
 import { decodeRequest, encodeRequest } from '../../../../../src/store/member/log/entry-codec.js';
 
 const ID = { member: 2n ** 64n - 1n, boot: 2, sequence: 2 ** 40 };
+const ORIGIN = { timeMs: 5, user: '', certificate: '', authRevision: 0, byMember: false };
 
 it('a decoded request refers to the data of its entry', () => {
   const value = {
@@ -13,16 +14,20 @@ it('a decoded request refers to the data of its entry', () => {
     ignoreValue: false,
     ignoreLease: false,
   };
-  const author = { ...ANONYMOUS, user: 'alice', certificate: 'proxy' };
-  const data = encodeRequest(ID, { $case: 'put', value }, author, 5);
+  const principal = { ...ANONYMOUS, user: 'alice', certificate: 'proxy' };
+  const data = encodeRequest(ID, { $case: 'put', value }, principal, 5);
   const decoded = decodeRequest(data);
-  expect(decoded).toEqual({ id: ID, kind: { $case: 'put', value }, origin: { ...author, timeMs: 5 } });
+  expect(decoded).toEqual({
+    id: ID,
+    kind: { $case: 'put', value },
+    origin: { ...ORIGIN, user: 'alice', certificate: 'proxy' },
+  });
   data.write('other', data.indexOf('value'));
   expect(decoded.kind).toMatchObject({ value: { value: Buffer.from('other') } });
 });
 
-it("doesn't take over a time that the author has", () => {
-  const author = { ...ANONYMOUS, timeMs: 7 };
-  const data = encodeRequest(ID, { $case: 'leaseRevoke', value: { ID: 7n } }, author, 5);
-  expect(decodeRequest(data).origin).toEqual({ ...ANONYMOUS, timeMs: 5 });
+it("doesn't take over a time that the principal has", () => {
+  const principal = { ...ANONYMOUS, timeMs: 7 };
+  const data = encodeRequest(ID, { $case: 'leaseRevoke', value: { ID: 7n } }, principal, 5);
+  expect(decodeRequest(data).origin).toEqual(ORIGIN);
 });
