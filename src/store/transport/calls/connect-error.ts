@@ -14,7 +14,7 @@ function describeFailure(error: unknown): string {
 
 const REASONS: readonly (readonly [RegExp, string])[] = [
   [/^ECONNREFUSED$/, 'connection refused: nothing is listening there'],
-  [/^(ENOTFOUND|EAI_AGAIN)$/, "the handler name can't be resolved"],
+  [/^(ENOTFOUND|EAI_AGAIN)$/, "the host name can't be resolved"],
   [/^(EHOSTUNREACH|ENETUNREACH|ETIMEDOUT)$/, 'the host is unreachable'],
   [/^(ECONNRESET|EPIPE)$/, 'the peer closed the connection'],
   [
@@ -24,7 +24,7 @@ const REASONS: readonly (readonly [RegExp, string])[] = [
   [/^CERT_NOT_YET_VALID$/, "the member's certificate is not valid yet: check the clocks of both hosts"],
   [
     /^ERR_TLS_CERT_ALTNAME_INVALID$/,
-    "the member's certificate doesn't match the handler of its URL: add the handler to subjectAltName",
+    "the member's certificate doesn't match the host of its URL: add the host to subjectAltName",
   ],
   [
     /^(DEPTH_ZERO_SELF_SIGNED_CERT|SELF_SIGNED_CERT_IN_CHAIN|UNABLE_TO_\w+|CERT_SIGNATURE_FAILURE)$/,
