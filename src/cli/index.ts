@@ -1,7 +1,7 @@
 /**
  * confetctl: the commands of etcdctl's API 3 and API 2, and confetd's own for rendered files, hosts and services.
  *
- * - Commands that etcdctl has keep its flags, output and exit codes, so that scripts work with both programs.
+ * - Commands that also exist in etcdctl keep its flags, output and exit codes, so that scripts work with both programs.
  * - Terminal, clock and signals are passed in as `CliDeps`, so tests run commands in their own process.
  * - Control characters in messages are replaced before they reach a terminal; keys and values are printed as they are.
  * - A command's module is loaded only when the command runs.

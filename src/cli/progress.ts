@@ -15,7 +15,7 @@ export interface ProgressOptions {
   /** Environment variables; a terminal with `TERM=dumb` can't redraw a line. */
   readonly env: Readonly<Record<string, string | undefined>>;
   /** False disables the status line on any stream, for example when logs are written as JSON for another program. */
-  readonly wanted?: boolean;
+  readonly enabled?: boolean;
 }
 
 /** Describes the current operation, `elapsedMs` after it began. Undefined hides the status line. */
@@ -45,10 +45,10 @@ export class Progress {
   #notBeforeMs = 0;
   #timer: Timer | undefined;
 
-  constructor({ stream, clock, env, wanted = true }: ProgressOptions) {
+  constructor({ stream, clock, env, enabled = true }: ProgressOptions) {
     this.#stream = stream;
     this.#clock = clock;
-    this.enabled = wanted && stream.isTTY === true && env.TERM !== 'dumb';
+    this.enabled = enabled && stream.isTTY === true && env.TERM !== 'dumb';
   }
 
   /** Starts an operation, or replaces the current one; it lasts until `done`. */
@@ -72,7 +72,7 @@ export class Progress {
   }
 
   /** Clears the line while `write` prints other output, then restores it unless more output follows immediately. */
-  around<T>(write: () => T): T {
+  withLineCleared<T>(write: () => T): T {
     this.#erase();
     if (this.#describe !== undefined)
       this.#notBeforeMs = Math.max(this.#notBeforeMs, this.#clock.monotonicMs() + REDRAW_MS);
@@ -81,13 +81,13 @@ export class Progress {
 
   /** Writes to standard output, clearing the status line first. */
   readonly write = (text: string): void => {
-    this.around(() => process.stdout.write(text));
+    this.withLineCleared(() => process.stdout.write(text));
   };
 
   /** Wraps a log so that the status line is cleared before each entry. */
   log(log: Log): Log {
     if (!this.enabled) return log;
-    return logTo((level, fields, message) => this.around(() => log[level](fields, message)));
+    return logTo((level, fields, message) => this.withLineCleared(() => log[level](fields, message)));
   }
 
   #tick(delayMs: number): void {

@@ -14,7 +14,7 @@ export class OnetimeProgress extends Progress {
 
   /** There is no status line if `format` is `json`, because a program reads that output. */
   constructor(clock: Clock, format: string, stream: StatusStream = process.stderr, env = process.env) {
-    super({ stream, clock, env, wanted: format !== 'json' });
+    super({ stream, clock, env, enabled: format !== 'json' });
   }
 
   loading(spec: SourceSpec): void {
@@ -62,7 +62,7 @@ export class DaemonProgress extends Progress {
   #source: string | undefined;
 
   constructor(clock: Clock, isEnabled: boolean, stream: StatusStream = process.stderr, env = process.env) {
-    super({ stream, clock, env, wanted: isEnabled });
+    super({ stream, clock, env, enabled: isEnabled });
   }
 
   /** The data directory is being opened; other members may have to be queried. */

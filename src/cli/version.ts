@@ -20,8 +20,8 @@ export const ETCD_API_VERSION = '3.6.17';
 const ETCD_2_API_VERSION = '3.4.23';
 
 /**
- * Formats the output of `version`. When it is called as `etcdctl`, through a symlink, confetctl reports the release that it replaces, because
- * scripts read it.
+ * Formats the output of `version`. When it is called as `etcdctl`, through a symlink, confetctl reports the etcdctl
+ * release that it replaces, because scripts read it.
  */
 export function versionText(program: string, api: string): string {
   const replaced = api === '2' ? ETCD_2_API_VERSION : ETCD_API_VERSION;

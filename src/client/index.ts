@@ -1,5 +1,5 @@
 /**
- * A client for etcd's v3 API and for confetd's own services, over gRPC. confetctl, the etcd backend and the fleet use it.
+ * A client for etcd's v3 API and for confetd's own services, over gRPC. confetctl, the etcd backend and the hosts' status reports (fleet/) use it.
  *
  * - A read fails over to the next endpoint. A write whose outcome is unknown is never sent again.
  * - A watch resumes after a broken stream without gaps or duplicates. It ends if its revision was compacted, or if the

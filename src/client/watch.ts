@@ -156,8 +156,9 @@ export class ResumingWatch implements WatchHandle {
     const { revision, raftTerm } = header;
     const seen = this.#seen;
     // A linearizable read can't return a lower revision than one seen before, unless the history was replaced.
-    const isSameOrigin = seen.raftTerm === 0 || isSameHistory(seen.raftTerm, raftTerm);
-    if (isSameOrigin && revision >= seen.revision && raftTerm >= seen.raftTerm) {
+    // A restore by confetd also shows in the Raft term, which `isSameHistory` checks.
+    const isUnrestored = seen.raftTerm === 0 || isSameHistory(seen.raftTerm, raftTerm);
+    if (isUnrestored && revision >= seen.revision && raftTerm >= seen.raftTerm) {
       // Only terms of reads are compared, because a partitioned member keeps raising the term in its events.
       this.#seen = { ...seen, raftTerm };
       return undefined;

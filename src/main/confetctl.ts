@@ -18,7 +18,7 @@ const deps: CliDeps = {
   env: process.env,
   // Opened on first read, so that a command that needs no input doesn't touch the terminal.
   stdin: { [Symbol.asyncIterator]: () => process.stdin[Symbol.asyncIterator]() },
-  askSecret: isatty(0) ? promptForPassword : undefined,
+  promptSecret: isatty(0) ? promptForPassword : undefined,
   stdout: (output) => write(process.stdout, output),
   stderr: (text) => write(process.stderr, text),
   isTerminal: process.stdout.isTTY === true,
@@ -29,7 +29,7 @@ const deps: CliDeps = {
   serviceHost: async () => (await import('../render/service/linux/host.js')).linuxHost(clock),
   services: async () => (await import('./adapters/service-deps.js')).serviceDeps,
   execute,
-  interruption,
+  interruptSignal,
 };
 
 // With `confetctl get … | head -1` the reader closes the pipe early, which is not an error.
@@ -44,8 +44,8 @@ export async function main(): Promise<void> {
 }
 
 async function promptForPassword(question: string): Promise<string> {
-  const { askSecret } = await import('./adapters/password-prompt.js');
-  return await askSecret(question);
+  const { promptSecret } = await import('./adapters/password-prompt.js');
+  return await promptSecret(question);
 }
 
 function write(stream: NodeJS.WriteStream, output: Output): Promise<void> {
@@ -72,7 +72,7 @@ async function execute(
   });
 }
 
-function interruption(): AbortSignal {
+function interruptSignal(): AbortSignal {
   const abort = new AbortController();
   const stop = (): void => abort.abort();
   process.once('SIGINT', stop).once('SIGTERM', stop);

@@ -24,7 +24,7 @@ import { v2Routes } from './v2-http/routes.js';
 export interface ClientApiOptions extends MethodTableDeps, Partial<Http2Limits> {
   readonly log: Log;
   readonly listener?: Partial<ListenerLimits>;
-  /** For https:// URLs. */
+  /** Returns the current certificates, for https:// URLs. */
   readonly tls?: (() => Promise<ListenerTls>) | undefined;
   /** Whether to serve the v3 API as JSON; true by default. */
   readonly servesJson?: boolean;
@@ -32,10 +32,11 @@ export interface ClientApiOptions extends MethodTableDeps, Partial<Http2Limits> 
   readonly servesV2?: boolean;
   /** Reads the files of the web page; without it, there is none. */
   readonly page?: () => Promise<PageFiles>;
-  /** Without it, every account of this host is served. */
+  /** The Unix group whose members may connect from this host without authentication; by default, all accounts may. */
   readonly adminGroup?: AdminGroup | undefined;
+  /** The allowed origins and host names of HTTP requests. */
   readonly browsers?: BrowserPolicy | undefined;
-  /** See {@link RequestBudget}. */
+  /** Memory limit for all partly received requests. */
   readonly requestBudgetBytes?: number;
   readonly progressIntervalMs?: number;
 }

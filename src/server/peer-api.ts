@@ -16,8 +16,8 @@ import type { ApiVersions } from './methods/versions.js';
 const MAX_BODY_BYTES = 64 * 1024;
 
 /**
- * In the response with which a single-member cluster rejects a request: its client URLs, percent-encoded and separated
- * by commas.
+ * When a single-member cluster rejects a request to its peer port, this header contains its client URLs,
+ * percent-encoded and separated by commas.
  */
 export const CLIENT_URLS_HEADER = 'confetd-client-urls';
 
@@ -29,8 +29,9 @@ export interface PeerApiOptions {
   readonly versions: ApiVersions;
   /** For https:// URLs. */
   readonly tls?: () => Promise<ListenerTls>;
-  /** Without it, every account of this host is served. */
+  /** The Unix group whose members may connect from this host without authentication; by default, all accounts may. */
   readonly adminGroup?: AdminGroup | undefined;
+  /** The allowed origins and host names of HTTP requests. */
   readonly browsers?: BrowserPolicy | undefined;
   readonly listener?: Partial<ListenerLimits>;
 }

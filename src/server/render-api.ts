@@ -25,10 +25,11 @@ export interface RenderApiOptions {
   readonly render: RenderControl;
   /** Client URLs of the store that the keys come from, which may have a web page; empty if it can't have one. */
   readonly stores?: readonly string[];
+  /** The allowed origins and host names of HTTP requests. */
   readonly browsers?: BrowserPolicy | undefined;
   /** Whether this daemon needs credentials for its keys; see {@link localRenderAuthorizer}. */
   readonly hasStoreCredentials: boolean;
-  /** Without it, every account of this host is served. */
+  /** The Unix group whose members may connect from this host without authentication; by default, all accounts may. */
   readonly adminGroup?: AdminGroup | undefined;
   readonly clock: Clock;
   readonly log: Log;

@@ -110,7 +110,7 @@ export class RunningCommand {
       },
       serviceHost: () => Promise.reject(new Error('this test has no host')),
       execute: (command, variables) => captured(command, variables, onOutput),
-      interruption: () => this.#abort.signal,
+      interruptSignal: () => this.#abort.signal,
     };
   }
 

@@ -67,7 +67,7 @@ export interface CliDeps {
   /** Standard input, in chunks as they arrive. */
   readonly stdin: AsyncIterable<Buffer | string>;
   /** Prompts on the terminal without echoing the input; undefined if standard input isn't a terminal. */
-  readonly askSecret?: ((question: string) => Promise<string>) | undefined;
+  readonly promptSecret?: ((question: string) => Promise<string>) | undefined;
   /** `stdout` and `stderr` apply backpressure: they resolve when more data may be written. */
   stdout(output: Output): Promise<void>;
   stderr(text: string): Promise<void>;
@@ -88,5 +88,5 @@ export interface CliDeps {
    */
   execute(command: readonly string[], env: Readonly<Record<string, string>>): Promise<CommandExit>;
   /** Returns a signal that aborts on SIGINT or SIGTERM. After this call, they no longer terminate the process. */
-  interruption(): AbortSignal;
+  interruptSignal(): AbortSignal;
 }

@@ -18,10 +18,10 @@ export async function writeAndPrint<
 export async function printMessage(
   invocation: Invocation,
   { header }: { readonly header: ResponseHeader | undefined },
-  parts: Pick<Message, 'text' | 'json' | 'fields'>,
+  formats: Pick<Message, 'text' | 'json' | 'fields'>,
 ): Promise<void> {
   const printer = await invocation.printer();
-  await invocation.print(printer.message({ ...parts, header }));
+  await invocation.print(printer.message({ ...formats, header }));
 }
 
 /** Awaits a call that not every server implements, and replaces an `unimplemented` error with the explanation. */

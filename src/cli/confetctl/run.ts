@@ -39,8 +39,8 @@ const ETCDCTL_ONLY = new Map([
 ]);
 
 /** Runs a command line and resolves with the exit code that etcdctl would have. Never rejects. */
-export async function runConfetctl(argv: readonly string[], unfiltered: CliDeps): Promise<number> {
-  const deps = withPrintableMessages(unfiltered);
+export async function runConfetctl(argv: readonly string[], rawDeps: CliDeps): Promise<number> {
+  const deps = withPrintableMessages(rawDeps);
   try {
     if (isForApi2(argv, deps.env)) return await (await import('../etcdctl-v2/run.js')).runApi2(argv, deps);
     await run(argv, deps);
@@ -54,7 +54,10 @@ export async function runConfetctl(argv: readonly string[], unfiltered: CliDeps)
   }
 }
 
-/** Commands get only these deps, so none of them can forget to filter a message. */
+/**
+ * Wraps the output so that control characters in messages are replaced. Commands get only the wrapped streams, so none
+ * can forget that.
+ */
 function withPrintableMessages(deps: CliDeps): CliDeps {
   return {
     ...deps,

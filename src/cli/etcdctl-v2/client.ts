@@ -18,7 +18,7 @@ export interface ApiRequest {
   readonly form?: RequestParameters;
   readonly json?: object;
   /** Whether only one endpoint may receive the request, because it isn't safe to apply it twice. */
-  readonly once?: boolean;
+  readonly atMostOnce?: boolean;
   /** Set for a long poll, which has no timeout and is cancelled by this signal instead. */
   readonly signal?: AbortSignal;
 }
@@ -76,7 +76,7 @@ export class V2Client {
         this.#endpoints = [endpoint, ...this.#endpoints.filter((other) => other !== endpoint)];
         return response;
       } catch (error) {
-        if (!(error instanceof RequestError) || error.info.isFinal === true || request.once === true)
+        if (!(error instanceof RequestError) || error.info.isFinal === true || request.atMostOnce === true)
           throw error;
         errors.push(error);
       }

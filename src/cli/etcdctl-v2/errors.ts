@@ -16,7 +16,7 @@ export function badArguments(message: string): ExitError {
 }
 
 export interface FailureInfo {
-  /** Whether the connection failed, not the server. */
+  /** Whether the server could not be reached, as opposed to responding with an error. */
   readonly unreachable?: boolean;
   /** Whether no other endpoint may be tried. */
   readonly isFinal?: boolean;

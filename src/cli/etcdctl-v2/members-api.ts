@@ -30,7 +30,12 @@ export async function getLeader(client: V2Client): Promise<Member> {
 }
 
 export async function addMember(client: V2Client, peerURLs: readonly string[]): Promise<Member> {
-  const response = await client.send({ method: 'POST', path: '/v2/members', json: { peerURLs }, once: true });
+  const response = await client.send({
+    method: 'POST',
+    path: '/v2/members',
+    json: { peerURLs },
+    atMostOnce: true,
+  });
   return v.parse(Member, expectStatus(response, 201));
 }
 

@@ -1,15 +1,18 @@
-// The layout of status text for people: a mark for the state, a name, and details that wrap at 80 columns.
+// The layout of status text for people: a state indicator such as ✓, a name, and details that wrap at 80 columns.
 
 /** The width is fixed, because the text is often pasted into tickets and emails, where longer lines wrap badly. */
 const COLUMNS = 80;
 export const INDENT = '    ';
 
-/** The state of a file, a host or a check, which is shown at the start of its line. */
-export type Mark = 'ok' | 'failed' | 'held' | 'pending' | 'offline';
-export type Marks = Readonly<Record<Mark, string>>;
+/**
+ * The state of a file, a host or a check, which is shown at the start of its line. `held` means blocked by a safety
+ * check.
+ */
+export type Indicator = 'ok' | 'failed' | 'held' | 'pending' | 'offline';
+export type Indicators = Readonly<Record<Indicator, string>>;
 
-export const UNICODE_MARKS: Marks = { ok: '✓', failed: '✗', held: '‖', pending: '…', offline: '?' };
-export const ASCII_MARKS: Marks = {
+export const UNICODE_INDICATORS: Indicators = { ok: '✓', failed: '✗', held: '‖', pending: '…', offline: '?' };
+export const ASCII_INDICATORS: Indicators = {
   ok: 'ok     ',
   failed: 'FAILED ',
   held: 'HELD   ',
@@ -19,15 +22,15 @@ export const ASCII_MARKS: Marks = {
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Chooses Unicode marks for a terminal with a UTF-8 locale, and ASCII otherwise. */
-export function marksFor({
+/** Chooses Unicode indicators for a terminal with a UTF-8 locale, and ASCII otherwise. */
+export function chooseIndicators({
   isTerminal,
   env,
 }: {
   readonly isTerminal: boolean;
   readonly env: Environment;
-}): Marks {
-  return isTerminal && isUtf8Locale(env) ? UNICODE_MARKS : ASCII_MARKS;
+}): Indicators {
+  return isTerminal && isUtf8Locale(env) ? UNICODE_INDICATORS : ASCII_INDICATORS;
 }
 
 export function isUtf8Locale(env: Environment): boolean {

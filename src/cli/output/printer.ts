@@ -74,6 +74,7 @@ export interface Printer {
   message(message: Message): Output;
 }
 
+/** Options of the `simple` format. */
 export interface SimpleOptions {
   readonly hex: boolean;
   /** Set by `get --print-value-only`. */

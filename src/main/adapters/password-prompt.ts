@@ -6,7 +6,7 @@ import { writeStderr } from '../../lib/node/index.js';
 const typedAhead: string[] = [];
 
 /** Prompts on the terminal and reads a line without echoing it. Ctrl-C terminates the process, and Ctrl-D returns ''. */
-export function askSecret(prompt: string): Promise<string> {
+export function promptSecret(prompt: string): Promise<string> {
   const buffered = typedAhead.shift();
   if (buffered !== undefined) {
     writeStderr(`${prompt}\n`);

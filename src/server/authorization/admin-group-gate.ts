@@ -23,8 +23,9 @@ export interface Authentication {
 const HEALTH_METHOD = /^\/grpc\.health\.v1\.Health\/\w+$/;
 
 /**
- * Enforces an {@link AdminGroup} on a client port, in front of all protocols. While authentication is disabled, the
- * clients that the group denies get only health, metrics and the files of the web page, which contain no data.
+ * Enforces `--admin-group` on a client port, in front of all protocols. While authentication is disabled, local Unix
+ * accounts outside that group ("restricted" clients) get only health, metrics and the files of the web page, which
+ * contain no data.
  */
 export class AdminGroupGate {
   readonly #group: Pick<AdminGroup, 'denial'> | undefined;

@@ -13,12 +13,12 @@ export interface AdminGroupDeps {
   readonly findGroup: (name: string) => Promise<number | undefined>;
 }
 
-/** How long a connection waits for the name service before it is denied. */
+/** How long a connection waits for the name service (NSS) before it is denied. */
 const LOOKUP_TIMEOUT_MS = 3_000;
 /** Maximum number of accounts that wait for the name service. */
 const MAX_LOOKUPS = 1_000;
 
-/** `--admin-group`: decides which connections from this host may be served without authentication. */
+/** `--admin-group`: the Unix group whose members may connect from this host without authentication. */
 export class AdminGroup {
   readonly #name: string;
   readonly #deps: AdminGroupDeps;

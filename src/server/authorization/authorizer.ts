@@ -51,10 +51,10 @@ export class Authorizer {
   }
 
   /**
-   * Returns the author of a request while authentication is disabled. Consecutive requests of a client usually get the
-   * same object, because the log encodes each object only once.
+   * Returns the principal of a request while authentication is disabled. Consecutive requests of a client usually get the
+   * same object, because the member encodes each object only once.
    */
-  unauthenticatedAuthor(certificate: string): Principal {
+  unauthenticatedPrincipal(certificate: string): Principal {
     if (certificate === '') return ANONYMOUS;
     if (certificate !== this.#lastUnauthenticated.certificate)
       this.#lastUnauthenticated = { ...ANONYMOUS, certificate };
@@ -62,7 +62,7 @@ export class Authorizer {
   }
 
   /**
-   * Identifies the caller of a stream that was opened before authentication was enabled. Returns the anonymous author
+   * Identifies the caller of a stream that was opened before authentication was enabled. Returns the anonymous principal
    * if the credentials are invalid or can't be verified synchronously.
    */
   identifySync(credentials: Credentials): Principal {

@@ -9,7 +9,7 @@ import { denyIfRestricted } from './restricted-callers.js';
 export interface RenderAuthorizer {
   /** Creates a method that is available in any state of the cluster. */
   method<Request, Response>(spec: UnarySpec<Request, Response>): Method<Request, Response>;
-  /** Whether the author may access everything that a template with these subtrees may see. */
+  /** Whether the principal may access all of these subtrees: the keys, and those below them, that a template may read. */
   allows(principal: Principal, subtrees: readonly string[], access: KeyAccess['access']): boolean;
   /** False if a caller may be anyone who reaches the port. */
   authenticatesCallers(): boolean;
@@ -30,7 +30,7 @@ export function memberRenderAuthorizer(
     method: (spec) => gate.method({ ...spec, learner: () => true }),
     allows({ user }, subtrees, access) {
       if (!authRules.isEnabled || authRules.isRoot(user)) return true;
-      // A file without keys belongs to root.
+      // Only root may access a file whose template reads no keys.
       return subtrees.length > 0 && subtrees.every((subtree) => allowsSubtree(user, subtree, access));
     },
     authenticatesCallers: () => authRules.isEnabled,
@@ -52,30 +52,31 @@ function subtreeRanges(subtree: string, access: KeyAccess['access']): readonly K
 }
 
 /** Represents the local callers that may control this daemon; compared by identity. */
-const LOCAL: Principal = { ...ANONYMOUS };
+const LOCAL_OPERATOR: Principal = { ...ANONYMOUS };
 
 /**
  * Authorizes by the origin of the connection, because a daemon without a member has no users. Only its own host may
- * control it, and anyone who can connect sees its files. If the daemon `hasStoreCredentials` to its store, errors and diffs could
- * reveal protected keys, so both are limited to root and the daemon's account, which can read its credentials anyway.
+ * control it, and anyone who can connect sees its files. If the daemon logs in to its store (`hasStoreCredentials`),
+ * errors and diffs could reveal protected keys, so both are limited to root and the daemon's account, which can read
+ * its credentials anyway.
  */
 export function localRenderAuthorizer(hasStoreCredentials: boolean): RenderAuthorizer {
   const identify = async (caller: Caller): Promise<Principal> => {
-    // A proxy admits restricted callers if its cluster has users, but the renderer doesn't know those users.
+    // A proxy admits callers outside --admin-group if its cluster has users, but the renderer doesn't know those users.
     denyIfRestricted(caller);
     if (!isLoopback(caller.address)) return ANONYMOUS;
-    if (!hasStoreCredentials) return LOCAL;
-    return (await isRootOrOwnAccount(caller)) ? LOCAL : ANONYMOUS;
+    if (!hasStoreCredentials) return LOCAL_OPERATOR;
+    return (await isRootOrOwnAccount(caller)) ? LOCAL_OPERATOR : ANONYMOUS;
   };
   const who = hasStoreCredentials ? 'root or its own account on its host' : 'its own host';
   return {
     method: (spec) =>
       method({
         ...spec,
-        run: async (request, _author, caller) => spec.run(request, await identify(caller), caller),
+        run: async (request, _principal, caller) => spec.run(request, await identify(caller), caller),
       }),
     allows(principal, _subtrees, access) {
-      if (principal === LOCAL) return true;
+      if (principal === LOCAL_OPERATOR) return true;
       if (access === 'read') return !hasStoreCredentials;
       throw new ConfetdError(
         'permission_denied',

@@ -1,6 +1,8 @@
 import { ConfetdError } from '../../lib/index.js';
 import type { Caller } from '../../store/auth/index.js';
 
+// A restricted caller is a local Unix account outside --admin-group. It is served only while authentication is enabled.
+
 /**
  * A proxy sets this header on the requests of a restricted client. Only the member knows whether authentication is
  * enabled at the moment at which it serves them.

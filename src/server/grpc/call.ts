@@ -44,6 +44,7 @@ export interface StreamHandler<Request> {
   onCancel(): Promise<void> | undefined;
 }
 
+/** Creates the handler for a new streaming call. */
 export type OpenStream<Request, Response> = (call: StreamCall<Response>) => StreamHandler<Request>;
 
 /** A method with one request and one response. Throws or rejects with ConfetdErrors. */
@@ -61,7 +62,7 @@ export function isStreaming({ requestStream, responseStream }: Definition): bool
   return requestStream || responseStream;
 }
 
-/** What a stream handler needs besides its method. */
+/** The dependencies that all stream handlers share. */
 export interface StreamContext {
   readonly headers: ResponseHeaders;
   readonly limits: ApiLimits;

@@ -25,7 +25,10 @@ export class GrpcCaller implements Caller {
     return socket instanceof Socket ? (socket.remoteAddress ?? '') : '';
   }
 
-  /** Undefined for requests through a proxy: the account would be that of the proxy. */
+  /**
+   * Returns the Unix user ID of a local client. Undefined for requests through a proxy: the account would be that of
+   * the proxy.
+   */
   async account(): Promise<number | undefined> {
     if (FORWARDING_HEADERS.some((name) => this.#stream.headers.get(name) !== undefined)) return undefined;
     const { socket } = this.#stream;
@@ -36,6 +39,7 @@ export class GrpcCaller implements Caller {
     return owner.kind === 'local' ? owner.uid : undefined;
   }
 
+  /** The denial message for a local account outside --admin-group; undefined for other callers. */
   get restriction(): string | undefined {
     const { socket, headers } = this.#stream;
     return restrictionMessage(socket, headers.get(REQUIRE_AUTHENTICATION));
@@ -50,7 +54,10 @@ export class GrpcCaller implements Caller {
     return { token: end === -1 ? header : header.slice(0, end), certificate: this.certificate };
   }
 
-  /** Empty for requests through a proxy or the JSON gateway of another server: the certificate would be theirs. */
+  /**
+   * The common name of the client certificate. Empty for requests through a proxy or the JSON gateway of another
+   * server: the certificate would be theirs.
+   */
   get certificate(): string {
     const name = peerCommonName(this.#stream.socket);
     if (name === '') return name;

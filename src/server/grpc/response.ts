@@ -3,7 +3,7 @@ import { HeaderEncoder } from '../http2/hpack/encoder.js';
 import type { Http2Stream } from '../http2/stream.js';
 import { type GrpcStatus, Status } from './status.js';
 
-/** Without a dynamic table, the same blocks are valid on all connections. */
+/** Without an HPACK dynamic table, the same encoded header blocks are valid on all connections. */
 const ENCODER = new HeaderEncoder();
 const HEADERS = [':status', '200', 'content-type', 'application/grpc'] as const;
 const HEADERS_BLOCK = ENCODER.encode(HEADERS);

@@ -1,6 +1,6 @@
 import { ConfetdError } from '../../lib/index.js';
 import { unlessAborted, withTimeout } from '../../lib/io/index.js';
-import type { Messages, StreamMethod } from '../methods/method.js';
+import type { ServerStreamHandler, StreamMethod } from '../methods/method.js';
 import type { OpenStream, StreamContext } from './call.js';
 import { toGrpcStatus } from './status.js';
 
@@ -9,7 +9,7 @@ import { toGrpcStatus } from './status.js';
  * sent. With `stallMs`, the call is cancelled if the client receives nothing for that long.
  */
 export function serverStream<Request, Response>(
-  method: StreamMethod<Request, Messages<Request, Response>>,
+  method: StreamMethod<Request, ServerStreamHandler<Request, Response>>,
   context: Pick<StreamContext, 'clock' | 'log'>,
   stallMs?: number,
 ): OpenStream<Request, Response> {
@@ -29,6 +29,7 @@ export function serverStream<Request, Response>(
       };
       const stream = method(call.caller, {
         end,
+        // Runs when permissions change. `slice` limits the work in one iteration of the event loop.
         *reauthorize(slice) {
           checkPermission();
           if (slice.consume(1)) yield;

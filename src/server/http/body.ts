@@ -3,12 +3,15 @@ import { ConfetdError, GRPC_STATUS } from '../../lib/index.js';
 import type { RequestBudget } from '../listener/request-budget.js';
 import { json, send } from './response.js';
 
-/** The memory overhead of a chunk. It is charged to the budget, because the client decides how small chunks are. */
+/**
+ * The memory overhead of a chunk. It is charged to the server's memory budget for requests, because the client decides
+ * how small chunks are.
+ */
 const CHUNK_OVERHEAD_BYTES = 512;
 
 /**
  * The body of a request. It is read or discarded, and its length is limited in both cases: a client must not be able to
- * send data forever. The server limits the time.
+ * send data forever. The HTTP server's request timeout limits how long it may take.
  */
 export class RequestBody {
   readonly #request: IncomingMessage;
@@ -47,7 +50,7 @@ export class RequestBody {
     }
   }
 
-  /** Called by the budget: responds with status 429, and makes {@link read} reject. */
+  /** Called when the memory budget for requests is exhausted: responds with status 429, and makes {@link read} reject. */
   evict(): void {
     const message = 'confetd: too many unfinished requests, and this one is among the oldest: send it again';
     const reply = json(429, { error: message, message, code: GRPC_STATUS.resource_exhausted });

@@ -20,6 +20,7 @@ export class HttpCaller implements Caller {
     return this.request.response.socket?.remoteAddress ?? '';
   }
 
+  /** The denial message for a local account outside --admin-group; undefined for other callers. */
   get restriction(): string | undefined {
     const { headers, response } = this.request;
     return restrictionMessage(response.req.socket, headers[REQUIRE_AUTHENTICATION]);
@@ -31,7 +32,10 @@ export class HttpCaller implements Caller {
     return login === undefined ? { token: '', certificate } : { token: '', certificate, login };
   }
 
-  /** Empty for requests through a proxy: the certificate would be that of the proxy. */
+  /**
+   * The common name of the client certificate. Empty for requests through a proxy: the certificate would be that of the
+   * proxy.
+   */
   get certificate(): string {
     const { headers, response } = this.request;
     return headers.via === undefined ? peerCommonName(response.socket) : '';

@@ -10,7 +10,7 @@ const DIRECTORY = fileURLToPath(new URL('../ui', import.meta.url));
 
 let files: Promise<PageFiles> | undefined;
 
-/** Reads the files of the web page when they are first requested. */
+/** Reads the static files of the web UI when they are first requested. */
 export function readPage(): Promise<PageFiles> {
   files ??= readAll();
   return files;

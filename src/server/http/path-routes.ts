@@ -41,7 +41,7 @@ function pathRoute<Results, Path extends keyof Results & string>(
 
 /** `/health`, `/version` and `/members` return JSON in etcd's format. */
 export const PATH_FORMATTERS: PathFormatters<PathResults> = {
-  // etcd doesn't declare this one as JSON.
+  // etcd sends this JSON with the content type text/plain.
   '/health': ({ healthy, reason }) =>
     text(
       healthy ? 200 : 503,

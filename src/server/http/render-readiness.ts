@@ -42,7 +42,7 @@ function evaluate(
     .map((error) => `config error\t${tsvField(error)}`);
   if (selected.length === 0 && dest !== null && filesKnown)
     return { status: 404, lines: [`no resource has dest ${tsvField(dest)}`] };
-  // The files of a for_each are known only after the keys have been loaded.
+  // The files of a resource with `for_each` (one per matching key) are known only after the keys have been loaded.
   const starting = !filesKnown && (dest === null || selected.length === 0);
   // While no changes of keys arrive, files that were up to date may be stale.
   const lost = status.sourceState === 'lost' && !starting;

@@ -41,7 +41,7 @@ export interface ConnectionDeps {
   readonly log: Log;
   readonly limits: Http2Limits;
   readonly memory: MemoryBudget;
-  /** A further limit for partial requests, which is shared with HTTP/1. */
+  /** An additional memory limit for partial requests, which is shared with HTTP/1. */
   readonly requestBudget?: RequestBudget;
   readonly serve: ServeStream;
   /**
@@ -58,7 +58,7 @@ export class Connection implements StreamOwner {
   readonly requestBudget: RequestBudget | undefined;
   readonly streamWindow: number;
   readonly #deps: ConnectionDeps;
-  readonly #budget: FrameBudget;
+  readonly #frameBudget: FrameBudget;
   readonly #keepAlive: KeepAlive;
   readonly #reader: FrameReader;
   readonly #decoder = new HeaderDecoder(
@@ -68,13 +68,13 @@ export class Connection implements StreamOwner {
   #streams = new Map<number, Http2Stream>();
   #deletions = 0;
   /** Number of cancelled requests that are still being worked on. */
-  #abandoned = 0;
+  #cancelledInProgress = 0;
   /** Streams that this side ended before the client did, the oldest first. */
   readonly #endedEarly = new Set<number>();
   /** The callbacks of unacknowledged pings, by the number in their payload. */
   readonly #pings = new Map<number, () => void>();
   #lastPingId = 0;
-  /** Headers that continue in the next frame. */
+  /** An incomplete header block, which a CONTINUATION frame must continue. */
   #block: HeaderBlock | undefined;
   #prefaceBytes = 0;
   #hasSettings = false;
@@ -95,8 +95,8 @@ export class Connection implements StreamOwner {
     this.#reader = new FrameReader(limits.maxFrameBytes, (type, flags, id, payload) =>
       this.#onFrame(type, flags, id, payload),
     );
-    this.#budget = new FrameBudget(clock);
-    this.output = new Output(socket, this.#budget, memory, () => deps.scheduleFlush(this));
+    this.#frameBudget = new FrameBudget(clock);
+    this.output = new Output(socket, this.#frameBudget, memory, () => deps.scheduleFlush(this));
     this.#keepAlive = new KeepAlive(
       clock,
       { intervalMs: limits.keepaliveIntervalMs, timeoutMs: limits.keepaliveTimeoutMs },
@@ -154,8 +154,8 @@ export class Connection implements StreamOwner {
   }
 
   keepSlotUntil(work: Promise<void>): void {
-    this.#abandoned++;
-    void work.finally(() => this.#abandoned--);
+    this.#cancelledInProgress++;
+    void work.finally(() => this.#cancelledInProgress--);
   }
 
   onStreamClosed(stream: Http2Stream, isEarly: boolean): void {
@@ -166,8 +166,9 @@ export class Connection implements StreamOwner {
   }
 
   /**
-   * V8 replaces the table of a Map after every few deletions. Once the Map is old, only a full garbage collection frees
-   * these tables, and until then they keep ended streams and their requests in memory. See docs/decisions/0010.
+   * V8 replaces the table of a Map after every few deletions. Once the Map is in the old generation of the heap, only a
+   * full garbage collection frees these tables, and until then they keep ended streams and their requests in memory.
+   * See docs/decisions/0010.
    */
   #copyStreams(): void {
     this.#streams = this.#streams.size === 0 ? new Map() : new Map(this.#streams);
@@ -242,7 +243,7 @@ export class Connection implements StreamOwner {
         return;
       case FRAME.continuation:
         if (this.#block === undefined) throw ConnectionError.protocol('CONTINUATION without HEADERS');
-        this.#budget.spend();
+        this.#frameBudget.spend();
         this.#block.add(flags, payload);
         this.#onHeaders(this.#block);
         return;
@@ -273,14 +274,14 @@ export class Connection implements StreamOwner {
         throw ConnectionError.protocol('PUSH_PROMISE from a client');
       default: // must be ignored (RFC 9113, section 4.1)
     }
-    this.#budget.spend();
+    this.#frameBudget.spend();
   }
 
   #onData(flags: number, id: number, payload: Buffer): void {
     this.#checkNotIdle(id);
     const isEnd = (flags & FLAG.endStream) !== 0;
     const bytes = (flags & FLAG.padded) === 0 ? payload : withoutPadding(payload);
-    if (bytes.length === 0 && !isEnd) this.#budget.spend();
+    if (bytes.length === 0 && !isEnd) this.#frameBudget.spend();
     this.#receiveWindow -= payload.length;
     if (this.#receiveWindow < 0)
       throw new ConnectionError(CODE.flowControl, 'DATA exceeds the window of the connection');
@@ -313,7 +314,7 @@ export class Connection implements StreamOwner {
     const { limits, serve } = this.#deps;
     if (!headers.isComplete) this.#streamError(id, CODE.enhanceYourCalm);
     else if (!headers.areValid) this.#streamError(id, CODE.protocol);
-    else if (this.#streams.size + this.#abandoned >= limits.maxConcurrentStreams)
+    else if (this.#streams.size + this.#cancelledInProgress >= limits.maxConcurrentStreams)
       this.#streamError(id, CODE.refusedStream);
     else {
       const stream = new Http2Stream(id, headers, this.#sendWindow, this);
@@ -339,7 +340,7 @@ export class Connection implements StreamOwner {
 
   /** Resets a stream, which may already be closed, because of a stream error (RFC 9113, section 5.4.2). */
   #streamError(id: number, code: number): void {
-    this.#budget.spend();
+    this.#frameBudget.spend();
     const stream = this.#streams.get(id);
     if (stream !== undefined) {
       stream.fail(code);

@@ -46,7 +46,10 @@ export const SOCKET_DATA_LIMIT_BYTES = 256 * 1024;
 export const SOCKET_PAUSE_BYTES = 1024 * 1024;
 /** Unsent bytes of one connection's responses above which no more of its requests are served. */
 export const MAX_UNSENT_BYTES = 32 * 1024 * 1024;
-/** How many streams are remembered that this side ended first: frames for them may still be in flight. */
+/**
+ * Maximum number of remembered streams that the server ended before the client did: frames for these streams may still
+ * be in flight.
+ */
 export const MAX_ENDED_EARLY = 1_000;
 
 const MAX_OVERHEAD_FRAMES = 10_000;
@@ -56,7 +59,7 @@ const FRAMES_PER_RESPONSE = 4;
 
 /**
  * Limits the frames that cost time without doing useful work, such as pings, settings, empty data and requests that are
- * reset immediately. Clients need some of them, in proportion to what they receive.
+ * reset immediately. Clients need some of these frames, in proportion to the responses that they receive.
  */
 export class FrameBudget {
   readonly #clock: Clock;

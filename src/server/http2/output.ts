@@ -18,7 +18,7 @@ export interface BlockedStream {
  */
 export class Output {
   readonly #socket: Duplex;
-  readonly #budget: FrameBudget;
+  readonly #frameBudget: FrameBudget;
   readonly #scheduleFlush: () => void;
   readonly #frames = new FrameWriter();
   readonly #sendQueue = new Set<BlockedStream>();
@@ -39,7 +39,7 @@ export class Output {
   constructor(socket: Duplex, budget: FrameBudget, memory: MemoryBudget, scheduleFlush: () => void) {
     this.#socket = socket;
     this.#memory = memory;
-    this.#budget = budget;
+    this.#frameBudget = budget;
     this.#scheduleFlush = scheduleFlush;
     socket.on('drain', () => {
       socket.resume();
@@ -54,7 +54,7 @@ export class Output {
   }
 
   headers(stream: number, block: Buffer, isEnd: boolean): void {
-    this.#budget.refund();
+    this.#frameBudget.refund();
     // The first block sets the dynamic table's size to 0, which clients that allow only a small table require.
     this.frames.headers(stream, this.#hasSentHeaders ? block : Buffer.concat([NO_TABLE, block]), isEnd);
     this.#hasSentHeaders = true;
@@ -68,7 +68,7 @@ export class Output {
     const end = Math.min(to, from + Math.min(this.#sendableBytes(), MAX_FRAME_BYTES));
     if (end <= from) return from;
     this.#window -= end - from;
-    this.#budget.refund();
+    this.#frameBudget.refund();
     this.frames.frame(FRAME.data, 0, stream, bytes, from, end);
     return end;
   }

@@ -19,7 +19,7 @@ export class RequestHeaders {
   readonly fields: readonly string[];
   /** False if the list was too long, and its end is missing. */
   readonly isComplete: boolean;
-  /** Size in memory, approximately. */
+  /** The approximate size in memory. */
   readonly bytes: number;
   readonly method: string;
   readonly path: string;

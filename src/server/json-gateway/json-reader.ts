@@ -103,7 +103,7 @@ export class JsonReader {
     SCALAR.lastIndex = this.#at;
     const [text] = SCALAR.exec(this.#text) ?? this.#throwSyntaxError('');
     const after = this.#text[this.#at + text.length];
-    // The rest of a number that is incomplete, such as `1.` or `1e`.
+    // The number is incomplete, such as `1.` or `1e`.
     if (after === '.' || after === 'e' || after === 'E') this.#throwSyntaxError('');
     this.#at += text.length;
     if (text === 'null') return null;

@@ -6,7 +6,7 @@ const RISKS = {
   clients: 'read and change all keys, and so the files made from them',
   /** A proxy doesn't know whether its cluster has users. */
   proxy: 'reach the cluster, and read and change all keys unless it has authentication enabled',
-  /** A daemon without a member. */
+  /** The API of a daemon that only renders files. */
   render: 'see what is rendered',
   peers: 'act as a member and change all keys',
 } as const;
@@ -16,7 +16,7 @@ type Service = keyof typeof RISKS;
 const LOOPBACK_HINT = ', or listen on this machine only: --listen-client-urls http://127.0.0.1:2379';
 const FIREWALL_HINT = 'if a firewall protects this port, --insecure-listen ends this warning';
 
-interface Port {
+interface ExposedPort {
   readonly service: Service;
   readonly address: string;
   readonly encrypted: boolean;
@@ -35,7 +35,7 @@ export interface ExposureOptions {
 /** The ports of this daemon that other machines can reach, and whether they are protected. */
 export class Exposure {
   readonly #options: ExposureOptions;
-  readonly #ports: Port[] = [];
+  readonly #ports: ExposedPort[] = [];
 
   constructor(options: ExposureOptions) {
     this.#options = options;
@@ -69,13 +69,13 @@ export class Exposure {
     });
   };
 
-  #authenticates({ service, encrypted }: Port): boolean {
+  #authenticates({ service, encrypted }: ExposedPort): boolean {
     if (service === 'peers') return encrypted && this.#options.requiresPeerCertificate;
     const needsCertificate = encrypted && this.#options.requiresClientCertificate;
     return needsCertificate || (service === 'clients' && this.#options.isAuthEnabled());
   }
 }
 
-function formatWarning(ports: readonly Port[], warning: string): string[] {
+function formatWarning(ports: readonly ExposedPort[], warning: string): string[] {
   return ports.length === 0 ? [] : [`${ports.map(({ address }) => address).join(', ')}: ${warning}`];
 }

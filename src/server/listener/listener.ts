@@ -155,7 +155,7 @@ export class Listener {
     const closed = this.#servers.map(
       (server) => new Promise<void>((resolve) => server.close(() => resolve())),
     );
-    // Clients open connections in reserve; no call is active on them.
+    // Clients may open connections before they need them; no call is active on those.
     for (const socket of this.#sniffing) socket.destroy();
     const timer = clock.schedule(this.#limits.graceMs, () => {
       log.warn({ connections: this.#sockets.size }, 'closing connections that did not end in time');

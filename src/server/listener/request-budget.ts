@@ -1,4 +1,6 @@
-/** Chosen so that the daemon, including the garbage that such requests produce, fits a host with 1 GiB. */
+/**
+ * Chosen so that the daemon, including the garbage that unfinished requests leave on the heap, fits a host with 1 GiB.
+ */
 const MAX_BYTES = 128 * 1024 * 1024;
 
 /** A request that has been partly received into memory. */

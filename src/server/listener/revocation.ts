@@ -12,7 +12,7 @@ const GENERALIZED_TIME = 0x18;
 const BEGIN = '-----BEGIN X509 CRL-----';
 const END = '-----END X509 CRL-----';
 
-/** A list may be long, so it is parsed in slices of about a millisecond. */
+/** A list may be long, so parsing yields to the event loop after each slice of about a millisecond of work. */
 const ENTRIES_PER_SLICE = 250;
 const CHARACTERS_PER_SLICE = 64 * 1024;
 

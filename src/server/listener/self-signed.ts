@@ -7,9 +7,9 @@ import { createCertificate, generatePrivateKey, privateKeyPem } from '../../lib/
 import { DAY_MS, EXPIRES_SOON_MS, type TlsFiles } from './tls-files.js';
 
 /**
- * The files of a self-signed certificate for clients or peers, named as in etcd: clients that know this certificate
- * still trust the daemon after a restart. They are created if there are none, or if the certificate expires soon. Fails
- * with `usage` if they can't be written.
+ * Returns the files of a self-signed certificate for clients or peers, named as in etcd: clients that know this
+ * certificate still trust the daemon after a restart. They are created if there are none, or if the certificate expires
+ * soon. Fails with `usage` if they can't be written.
  */
 export async function selfSignedCertificate(
   kind: 'client' | 'peer',
@@ -41,7 +41,7 @@ export async function selfSignedCertificate(
   try {
     await mkdir(directory, { recursive: true, mode: 0o700 });
     await writeFile(files.keyFile, privateKeyPem(key), { mode: 0o600, flush: true });
-    // The certificate's name appears last: where it exists, both files are complete.
+    // The certificate is renamed into place last: if it exists, both files are complete.
     await writeFile(`${files.certFile}.tmp`, certificate, { flush: true });
     await rename(`${files.certFile}.tmp`, files.certFile);
   } catch (error) {

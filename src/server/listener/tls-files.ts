@@ -14,7 +14,7 @@ export interface TlsFiles {
   readonly certFile: string;
   readonly keyFile: string;
   /**
-   * Whether this process generates the certificate at startup, and regenerates it at a start shortly before it expires.
+   * Whether this process generates the certificate at startup, and regenerates it at startup if it expires soon.
    */
   readonly selfSigned?: boolean;
   readonly trustedCaFile?: string;

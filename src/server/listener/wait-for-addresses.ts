@@ -18,8 +18,9 @@ export interface AddressWaitDeps {
 }
 
 /**
- * Waits until this host has all these addresses, which may come late at boot, or until the signal aborts. This comes before
- * the member starts: leases would expire while their clients can't reach it. Fails with `unavailable` after two minutes.
+ * Waits until this host has all these addresses, which may be assigned late during boot, or until the signal aborts.
+ * This must happen before the member starts: leases would expire while their clients can't reach it. Fails with
+ * `unavailable` after two minutes.
  */
 export async function waitForAddresses(
   addresses: readonly ConfiguredAddress[],

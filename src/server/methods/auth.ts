@@ -12,10 +12,12 @@ export function authMethods(
 ): AuthMethods {
   type ChangeCase = Parameters<typeof users.change>[0]['$case'];
   type Change<Case> = Extract<Parameters<typeof users.change>[0], { $case: Case }>;
+  /** Creates a method that proposes one kind of change to the users and roles. */
   const change = <Case extends ChangeCase>($case: Case) =>
     gate.method({
       permission: 'root',
-      run: (value: Change<Case>['value'], author) => users.change({ $case, value } as Change<Case>, author),
+      run: (value: Change<Case>['value'], principal) =>
+        users.change({ $case, value } as Change<Case>, principal),
     });
   return {
     authEnable: change('enable'),
@@ -23,7 +25,7 @@ export function authMethods(
     authStatus: gate.method({ permission: 'root', linearizableAuth: true, run: () => users.status() }),
     authenticate: gate.method({
       permission: 'none',
-      run: (request, _author, { address }) => users.authenticate(request, address),
+      run: (request, _principal, { address }) => users.authenticate(request, address),
     }),
     userAdd: change('userAdd'),
     userGet: gate.method({

@@ -9,7 +9,7 @@ import {
 import { INTERNAL_PRINCIPAL } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
 import { alarmName } from '../../store/index.js';
-import type { Messages } from './method.js';
+import type { ServerStreamHandler } from './method.js';
 import { type MemberGate, type Method, method, type StreamMethod } from './method.js';
 
 /** How long a check waits for a linearizable read. */
@@ -137,7 +137,10 @@ async function activeAlarms(member: MemberService): Promise<readonly string[]> {
 /** gRPC's health service. */
 export interface HealthMethods {
   readonly check: Method<HealthCheckRequest, HealthCheckResponse>;
-  readonly watch: StreamMethod<HealthCheckRequest, Messages<HealthCheckRequest, HealthCheckResponse>>;
+  readonly watch: StreamMethod<
+    HealthCheckRequest,
+    ServerStreamHandler<HealthCheckRequest, HealthCheckResponse>
+  >;
 }
 
 /**

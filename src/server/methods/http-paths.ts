@@ -74,7 +74,7 @@ export function peerPaths(versions: ApiVersions, member: () => MemberService | u
   };
 }
 
-/** The paths of a daemon without a member. It is healthy while it can watch its source. */
+/** The paths of a daemon without a member. It is healthy while it can watch the backend that its keys come from. */
 export function renderPaths(
   render: RenderControl,
   registry: Registry,

@@ -12,13 +12,17 @@ import type { MemberGate, ServiceMethods } from './method.js';
 import type { ResponseHeaders } from './response-headers.js';
 import { checkLeaseGrant } from './validation.js';
 
-/** Checking the permission for a lease reads some of its keys, which takes several microseconds. */
+/**
+ * Checking the permission for a lease reads some of its keys, which takes several microseconds. After this many checks
+ * (one slice of work), the event loop runs other tasks.
+ */
 const CHECKS_PER_SLICE = 200;
 
 interface LeaseDeps {
   readonly member: MemberService;
   readonly gate: MemberGate;
   readonly headers: ResponseHeaders;
+  /** Maps each kind of request to the key ranges for which it needs permission. */
   readonly accesses: Accesses;
   readonly clock: Clock;
 }
@@ -35,14 +39,14 @@ export function leaseMethods({
   return {
     leaseGrant: gate.method({
       permission: 'user',
-      run: async (request, author) => {
+      run: async (request, principal) => {
         checkLeaseGrant(request);
-        return await member.leaseGrant(request, author);
+        return await member.leaseGrant(request, principal);
       },
     }),
     leaseRevoke: gate.method({
       permission: accesses.leaseWrite,
-      run: (request, author) => member.leaseRevoke(request, author),
+      run: (request, principal) => member.leaseRevoke(request, principal),
     }),
     leaseKeepAlive: gate.stream({
       permission: accesses.leaseWrite,
@@ -53,23 +57,25 @@ export function leaseMethods({
     }),
     leaseTimeToLive: gate.method({
       permission: 'user',
-      run: async (request, author) => {
+      run: async (request, principal) => {
         const response = await member
           .leaseTimeToLive(request)
           .catch((error: unknown) => missingLeaseResponse(request, error, headers));
         if (response.keys.length === 0) return response;
         // The leader's list of keys may be newer than this member's permissions.
         await member.linearizable();
-        await runInSlices(requireAll(accesses.listed, response.keys, author.user), () => clock.yield());
+        await runInSlices(requireAll(accesses.listed, response.keys, principal.user), () => clock.yield());
         return response;
       },
     }),
     leaseLeases: gate.method({
       permission: 'user',
-      run: async (_request, author) => {
+      run: async (_request, principal) => {
         const response = await member.leaseLeases();
         // As in etcd, the list is for users who may read the keys of all leases.
-        await runInSlices(requireAll(accesses.leaseRead, response.leases, author.user), () => clock.yield());
+        await runInSlices(requireAll(accesses.leaseRead, response.leases, principal.user), () =>
+          clock.yield(),
+        );
         return response;
       },
     }),

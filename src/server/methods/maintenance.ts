@@ -15,7 +15,7 @@ import type { ResponseHeaders } from './response-headers.js';
 import type { ApiVersions } from './versions.js';
 import { duringDowngrade } from './versions.js';
 
-/** Size of one message: smaller ones are less efficient, and many clients accept at most 4 MiB. */
+/** Size of one message of a snapshot: smaller ones are less efficient, and many clients accept at most 4 MiB. */
 const BLOB_BYTES = 128 * 1024;
 
 interface MaintenanceDeps {
@@ -44,7 +44,7 @@ export function maintenanceMethods({
       learner: () => true,
       run: async () => statusResponse(member, headers, versions),
     }),
-    // Like moveLeader's, the response has no header: etcdctl prints `{}`.
+    // As with moveLeader, the response has no header: etcdctl prints `{}`.
     defragment: gate.method({
       permission: 'root',
       run: async () => {

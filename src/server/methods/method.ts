@@ -46,8 +46,8 @@ export interface UnarySpec<Request, Response>
   readonly check?: (request: Request) => void;
   /**
    * Authorizes the caller after a linearizable read, so that the permissions are current even if this member lags
-   * behind. Required for requests that affect the whole cluster, but are neither checked again in the log nor after a
-   * read.
+   * behind. Required for requests that affect the whole cluster, but are neither authorized again when their Raft entry
+   * is applied, nor after a read.
    */
   readonly linearizableAuth?: boolean;
 }
@@ -77,7 +77,7 @@ export interface Method<Request, Response> {
 
 /** A streaming method: opened once, then called with each message of the client. */
 export interface StreamMethod<Request, Handler> {
-  (caller: Caller, stream: StreamEvents): AuthorizedStream<Request, Handler>;
+  (caller: Caller, stream: StreamEvents): StreamAuthorization<Request, Handler>;
   readonly permission: AccessPolicy<Request>;
 }
 
@@ -89,13 +89,15 @@ export interface StreamEvents {
    */
   end(reason: ConfetdError): void;
   /**
-   * Users or roles have changed: the stream must cancel every request for which {@link AuthorizedStream.denial} now
-   * returns an error.
+   * Users or roles have changed: the stream must cancel every request for which {@link StreamAuthorization.denial} now
+   * returns an error. It must yield whenever `slice`, its budget of work for one iteration of the event loop, is used
+   * up.
    */
   reauthorize?(slice: SliceBudget): Sliced<void>;
 }
 
-export interface AuthorizedStream<Request, Handler> {
+/** Checks the caller's permission for the requests of one open stream. */
+export interface StreamAuthorization<Request, Handler> {
   /**
    * Authorizes one request of the stream, and returns the handler for it. The result is a promise only if authorization
    * must wait.
@@ -162,7 +164,7 @@ export class MemberGate {
     const authorizeAndRun = (request: Request, caller: Caller): Thenable<Response> => {
       if (permission === 'none') return runAs(request, ANONYMOUS, caller);
       if (!authRules.isEnabled)
-        return runAs(request, this.#authorizer.unauthenticatedAuthor(caller.certificate), caller);
+        return runAs(request, this.#authorizer.unauthenticatedPrincipal(caller.certificate), caller);
       const { credentials } = caller;
       // The requests that a learner serves are those that need no quorum.
       const isLocal = learner(request);
@@ -209,7 +211,7 @@ export class MemberGate {
     guest = '',
     run,
   }: MethodSpec<Request, Handler> & LearnerOption<boolean> & GuestOption): StreamMethod<Request, Handler> {
-    const open = (caller: Caller, events: StreamEvents): AuthorizedStream<Request, Handler> => {
+    const open = (caller: Caller, events: StreamEvents): StreamAuthorization<Request, Handler> => {
       const { requiresLeader } = caller;
       if (this.#member.isLearner && !learner) throw etcdError('learnerUnsupported');
       if (requiresLeader && this.#member.leader === 0n) throw etcdError('noLeader');
@@ -219,14 +221,15 @@ export class MemberGate {
       const { authRules } = this.#member;
       const authorizer = this.#authorizer;
       let principal = ANONYMOUS;
+      /** Changes whenever the user gets a new password. */
       let passwordTag = '';
-      const setAuthor = (identified: Principal): void => {
+      const setPrincipal = (identified: Principal): void => {
         principal = identified;
         passwordTag = authRules.passwordTag(identified.user);
       };
       /** A stream that was opened before authentication was enabled identifies its caller at the first check. */
       const currentUser = (): string => {
-        if (principal.user === '') setAuthor(authorizer.identifySync(caller.credentials));
+        if (principal.user === '') setPrincipal(authorizer.identifySync(caller.credentials));
         return principal.user;
       };
       const remove = this.#streams.add({
@@ -243,7 +246,7 @@ export class MemberGate {
         return run;
       };
       const onAuthorized = (identified: Principal): Handler => {
-        setAuthor(identified);
+        setPrincipal(identified);
         return checkedHandler();
       };
       return {
@@ -301,8 +304,8 @@ function never(): boolean {
  * for it.
  */
 export type ServiceMethods<Service> = {
-  readonly [Name in keyof Service]: Name extends keyof Streams
-    ? Streams[Name]
+  readonly [Name in keyof Service]: Name extends keyof StreamMethods
+    ? StreamMethods[Name]
     : Service[Name] extends {
           requestDeserialize(bytes: Buffer): infer Request;
           responseDeserialize(bytes: Buffer): infer Response;
@@ -312,20 +315,20 @@ export type ServiceMethods<Service> = {
 };
 
 /** Responds to one request with any number of messages. Throws the signal's reason when it is aborted. */
-export type Messages<Request, Response> = (
+export type ServerStreamHandler<Request, Response> = (
   request: Request,
   caller: Caller,
   signal: AbortSignal,
 ) => AsyncIterable<Response>;
 
 /** The streaming methods, with the type of their client messages. */
-export interface Streams {
+export interface StreamMethods {
   readonly watch: StreamMethod<WatchSpec, (spec: WatchSpec, sink: WatchSink) => Watcher>;
   readonly leaseKeepAlive: StreamMethod<
     LeaseKeepAliveRequest,
     (request: LeaseKeepAliveRequest) => Promise<LeaseKeepAliveResponse>
   >;
-  readonly rangeStream: StreamMethod<RangeRequest, Messages<RangeRequest, RangeStreamResponse>>;
-  readonly snapshot: StreamMethod<SnapshotRequest, Messages<SnapshotRequest, SnapshotResponse>>;
-  readonly observe: StreamMethod<LeaderRequest, Messages<LeaderRequest, LeaderResponse>>;
+  readonly rangeStream: StreamMethod<RangeRequest, ServerStreamHandler<RangeRequest, RangeStreamResponse>>;
+  readonly snapshot: StreamMethod<SnapshotRequest, ServerStreamHandler<SnapshotRequest, SnapshotResponse>>;
+  readonly observe: StreamMethod<LeaderRequest, ServerStreamHandler<LeaderRequest, LeaderResponse>>;
 }

@@ -1,7 +1,10 @@
 import { runInSlices, SliceBudget, type Sliced } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 
-/** Checking one watcher takes about a microsecond. */
+/**
+ * Number of watchers that are checked before yielding to the event loop (one slice of work). Each takes about a
+ * microsecond.
+ */
 const CHECKS_PER_SLICE = 1_000;
 
 export interface TrackedStream {
@@ -44,7 +47,7 @@ export class OpenStreams {
 
   /**
    * Must be called when permissions have changed. Checks the first thousand watchers synchronously, and the others in
-   * slices.
+   * later iterations of the event loop.
    */
   async reauthorize(): Promise<void> {
     this.#hasChanged = true;

@@ -6,7 +6,7 @@ import type {
   RenderWhyResponse,
 } from '../../proto/generated/render.js';
 
-/** The interface of the daemon's renderer for the API; the renderer itself runs in a worker. */
+/** The interface of the daemon's renderer for the API; the renderer itself runs in a worker thread. */
 export interface RenderControl {
   status(): Promise<RenderStatusResponse>;
   /**
@@ -19,8 +19,9 @@ export interface RenderControl {
   /** Ends the pause of a file, or of all files for ''. */
   resume(dest: string): Promise<void>;
   /**
-   * Releases a file that is blocked because of its source or because it was edited by hand; for '', every file that is
-   * blocked because of its source. Returns the paths of the released files.
+   * Releases a file that is blocked because its key source can't be trusted (it is another cluster, is older than the
+   * file, or has none of its keys) or because it was edited by hand; for '', every file that is blocked because of the
+   * source. Returns the paths of the released files.
    */
   accept(dest: string): Promise<readonly string[]>;
   /** Retries a file now, or all failed files for ''. Returns their paths. */

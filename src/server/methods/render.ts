@@ -27,8 +27,8 @@ export function renderMethods(render: RenderControl, authorizer: RenderAuthorize
     authorizer.allows(principal, subtrees, 'read');
   const canReadAll = (principal: Principal): boolean => authorizer.allows(principal, [''], 'read');
   /**
-   * The root account alone isn't enough: a program that runs as root may forward the requests of a user with few
-   * permissions.
+   * Whether the caller may see sensitive values unredacted (`--reveal`). The root account alone isn't enough: a program
+   * that runs as root may forward the requests of a user with few permissions.
    */
   const mayReveal = async (principal: Principal, caller: Caller): Promise<boolean> =>
     canReadAll(principal) && (await isRootOrOwnAccount(caller));
@@ -36,7 +36,8 @@ export function renderMethods(render: RenderControl, authorizer: RenderAuthorize
     principal: Principal,
     files: readonly File[],
   ) => {
-    // The thousands of files of a for_each have the same subtrees, and each decision reads the store.
+    // A resource with `for_each` may have thousands of files whose templates read the same subtrees of keys, and each
+    // decision reads the store.
     const cache = new Map<string, boolean>();
     return files.filter((file) => {
       const name = JSON.stringify(file.subtrees);
@@ -45,7 +46,7 @@ export function renderMethods(render: RenderControl, authorizer: RenderAuthorize
     });
   };
 
-  /** Rejects unless the author may control the updates of a file. `dest` is empty for all files. */
+  /** Rejects unless the principal may control the updates of a file. `dest` is empty for all files. */
   const authorizeChange = async (principal: Principal, dest: string): Promise<void> => {
     if (authorizer.allows(principal, [''], 'write')) return;
     const subtrees = dest === '' ? [] : await fileSubtrees(render, dest);

@@ -48,7 +48,7 @@ export class ResponseHeaders {
     };
   }
 
-  /** The ID of the cluster, in the format of the v2 API. */
+  /** The ID of the cluster in hex, as the v2 API reports it. */
   get clusterId(): string {
     return this.#member.identity.clusterId.toString(16);
   }

@@ -58,6 +58,7 @@ export interface MethodTable {
   readonly V2: V2Methods;
   /** Undefined if this daemon renders nothing. */
   readonly Render: RenderMethods | undefined;
+  /** The plain HTTP endpoints, such as /health and /metrics. */
   readonly paths: PathMethods;
   readonly limits: ApiLimits;
   /** Creates the headers of stream responses, which the protocols build themselves. */
@@ -87,6 +88,7 @@ export function createMethodTable(deps: MethodTableDeps): MethodTable {
   const limits = { ...DEFAULT_API_LIMITS, ...deps.limits };
   const gate = new MemberGate(member, clock, deps.electionTimeoutMs);
   const headers = new ResponseHeaders(member);
+  // Maps each kind of request to the key ranges for which it needs permission.
   const accesses = new Accesses((lease, from) => member.nextLeaseKey(lease, from));
   /** The cluster service's headers contain no revision: membership isn't part of the keyspace. */
   const withoutRevision = <T extends { header: ResponseHeader | undefined }>(response: T): T => {
@@ -99,7 +101,7 @@ export function createMethodTable(deps: MethodTableDeps): MethodTable {
         permission: accesses.range,
         learner: ({ serializable }) => serializable,
         check: checkRange,
-        run: (request, author) => member.range(request, author),
+        run: (request, principal) => member.range(request, principal),
       }),
       rangeStream: gate.stream({
         permission: accesses.range,
@@ -111,19 +113,22 @@ export function createMethodTable(deps: MethodTableDeps): MethodTable {
       put: gate.method({
         permission: accesses.put,
         check: (request) => checkPut(request, limits),
-        run: (request, author) => member.put(request, author),
+        run: (request, principal) => member.put(request, principal),
       }),
       deleteRange: gate.method({
         permission: accesses.deleteRange,
         check: (request) => checkDeleteRange(request, limits),
-        run: (request, author) => member.deleteRange(request, author),
+        run: (request, principal) => member.deleteRange(request, principal),
       }),
       txn: gate.method({
         permission: accesses.txn,
         check: (request) => checkTxn(request, limits),
-        run: (request, author) => member.txn(request, author),
+        run: (request, principal) => member.txn(request, principal),
       }),
-      compact: gate.method({ permission: 'root', run: (request, author) => member.compact(request, author) }),
+      compact: gate.method({
+        permission: 'root',
+        run: (request, principal) => member.compact(request, principal),
+      }),
     },
     Watch: {
       watch: gate.stream({ permission: accesses.watch, run: (spec, sink) => member.watch(spec, sink) }),
@@ -134,29 +139,29 @@ export function createMethodTable(deps: MethodTableDeps): MethodTable {
         permission: 'root',
         linearizableAuth: true,
         check: ({ peerURLs }) => void parsePeerUrls(peerURLs),
-        run: (request, author) => member.memberAdd(request, author).then(withoutRevision),
+        run: (request, principal) => member.memberAdd(request, principal).then(withoutRevision),
       }),
       memberRemove: gate.method({
         permission: 'root',
         linearizableAuth: true,
-        run: (request, author) => member.memberRemove(request, author).then(withoutRevision),
+        run: (request, principal) => member.memberRemove(request, principal).then(withoutRevision),
       }),
       memberUpdate: gate.method({
         permission: 'root',
         linearizableAuth: true,
-        run: (request, author) => member.memberUpdate(request, author).then(withoutRevision),
+        run: (request, principal) => member.memberUpdate(request, principal).then(withoutRevision),
       }),
       memberPromote: gate.method({
         permission: 'root',
         linearizableAuth: true,
-        run: (request, author) => member.memberPromote(request, author).then(withoutRevision),
+        run: (request, principal) => member.memberPromote(request, principal).then(withoutRevision),
       }),
       memberList: gate.method({
         permission: 'user',
-        run: async (request, author) => {
+        run: async (request, principal) => {
           const response = await member.memberList(request);
           // Authentication may have been enabled while the request was waiting.
-          recheckPermission(member.authRules, author, 'user', request);
+          recheckPermission(member.authRules, principal, 'user', request);
           return withoutRevision(response);
         },
       }),
@@ -168,7 +173,7 @@ export function createMethodTable(deps: MethodTableDeps): MethodTable {
         permission: accesses.range,
         learner: ({ serializable }) => serializable,
         check: checkChanges,
-        run: (request, author) => member.changes(request, author),
+        run: (request, principal) => member.changes(request, principal),
       }),
     },
     Health: healthMethods(gate),

@@ -24,6 +24,7 @@ export interface V2Methods {
   /** Whether a member with this ID was removed from the cluster. */
   readonly isRemoved: Method<bigint, boolean>;
   readonly statistics: Method<void, MemberStatistics>;
+  /** How often each v2 action (get, set, …) has succeeded and failed. */
   readonly actionCounts: Method<void, V2ActionCounts>;
 }
 
@@ -39,12 +40,12 @@ export function v2Methods(member: MemberService, gate: MemberGate): V2Methods {
       permission: (query) => nodeAccesses(query),
       guest: GUEST,
       learner: ({ quorum }) => !quorum,
-      run: async (query, author) => {
+      run: async (query, principal) => {
         const event = await keys.get(query);
         // Only the result shows whether the response reveals the contents of a directory.
         requirePermission(
           authRules,
-          author.user,
+          principal.user,
           event.node.isDirectory ? treeAccesses : nodeAccesses,
           query,
         );
@@ -55,7 +56,7 @@ export function v2Methods(member: MemberService, gate: MemberGate): V2Methods {
       permission: changeAccesses,
       guest: GUEST,
       check: ({ path }) => checkKey(toByteString(path)),
-      run: (request, author) => keys.change(request, author),
+      run: (request, principal) => keys.change(request, principal),
     }),
     watch: gate.stream({
       permission: (spec) => (spec.recursive ? treeAccesses(spec) : nodeAccesses(spec)),

@@ -96,7 +96,7 @@ function checkPutOp(request: PutRequest): void {
   if (request.key.length === 0) throw etcdError('emptyKey');
   if (request.ignoreValue && request.value.length !== 0) throw etcdError('valueProvided');
   if (request.ignoreLease && request.lease !== 0n) throw etcdError('leaseProvided');
-  // The store limits keys by their cost, which is at most two per byte.
+  // The store limits a key's cost: its length plus its number of zero bytes, so at most twice its length.
   if (request.key.length * 2 > MAX_KEY_COST) checkKey(toByteString(request.key));
 }
 

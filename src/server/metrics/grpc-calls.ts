@@ -11,10 +11,10 @@ const BOUNDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 /** All status codes of gRPC. */
 const CODES = Array.from({ length: 17 }, (_, code) => code);
 
-/** The part of a method's definition that the labels are made of. */
+/** The fields of a method's definition from which the labels are derived. */
 type CountedMethod = Pick<Definition, 'path' | 'requestStream' | 'responseStream'>;
 
-/** Calls of one method as plain numbers: labels are built when metrics are scraped, not on each call. */
+/** Counts the calls of one method in plain numbers: labels are built when metrics are scraped, not on each call. */
 export class MethodCounts {
   readonly labels: Readonly<Record<'grpc_type' | 'grpc_service' | 'grpc_method', string>>;
   readonly byCode = new Map<number, number>();

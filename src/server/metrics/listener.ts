@@ -35,7 +35,7 @@ export interface MetricsListenerOptions {
   /** The member's metrics; undefined if there is no member. */
   readonly registry: Registry | undefined;
   readonly member?: MemberService | undefined;
-  /** Whether a daemon without a member needs credentials for its keys. */
+  /** Whether a daemon without a member logs in to its store; if so, errors are redacted. */
   readonly hasStoreCredentials: boolean;
   /** Whether --admin-group denies some local accounts access to the keys. */
   readonly hasAdminGroup?: boolean;
@@ -254,7 +254,7 @@ async function checkBackend(render: Pick<RenderControl, 'status'>, clock: Clock)
   const startMs = clock.monotonicMs();
   const { status, message } = await requestStatus(render, clock);
   const source = status?.source ?? '';
-  // A source that no resource wants to watch counts as healthy.
+  // The key source is `idle` if no resource needs any keys, which counts as healthy.
   const healthy = status !== undefined && ['connected', 'idle'].includes(status.sourceState);
   return {
     healthy,

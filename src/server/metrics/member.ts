@@ -2,7 +2,7 @@ import { Counter, collectDefaultMetrics, Gauge, Histogram, type Registry } from 
 import type { MemberService } from '../../store/index.js';
 import { registerSeries } from './series.js';
 
-/** Measurements that only the member can take; it reports them here. */
+/** Callbacks through which the member reports the durations of its disk operations. */
 export interface MemberMeters {
   /** Duration of an fsync of the write-ahead log, in seconds. */
   walFsync(seconds: number): void;

@@ -7,12 +7,15 @@ import { registerHistogram, registerSeries } from './series.js';
 
 const STATES = ['in_sync', 'pending', 'failed', 'held'];
 
-/** Registers metrics of the renderer and its source. They are requested from the renderer at each scrape. */
+/**
+ * Registers metrics of the renderer and its source (the backend that the keys come from). They are requested from the
+ * renderer at each scrape.
+ */
 export function registerRenderMetrics(registry: Registry, render: RenderControl, clock: Clock): void {
   const poller = new StatusPoller(render, clock);
   const gauge = (name: string, help: string, read: (status: RenderStatusResponse) => number): void =>
     registerSeries(registry, Gauge, { name, help }, async () => [[read(await poller.get())]]);
-  // A source that no resource wants to watch counts as connected.
+  // The key source is `idle` if no resource needs any keys, which counts as connected.
   const connected = ({ sourceState }: RenderStatusResponse): boolean =>
     sourceState === 'connected' || sourceState === 'idle';
   const secondsSince = (unixMs: number): number =>
@@ -130,9 +133,9 @@ function registerResourceMetrics(registry: Registry, poller: StatusPoller): void
 function registerDurations(registry: Registry, poller: StatusPoller): void {
   const named = async (...names: readonly string[]) =>
     (await poller.get()).histograms.filter(({ name }) => names.includes(name));
-  const histogram = (name: string, help: string, meter: string): void =>
+  const histogram = (name: string, help: string, histogramName: string): void =>
     registerHistogram(registry, { name: `confetd_render_${name}_seconds`, help }, async () =>
-      (await named(meter)).map((durations) => [durations]),
+      (await named(histogramName)).map((durations) => [durations]),
     );
   histogram('duration', 'Duration of rendering a template in seconds, including lookups.', 'render');
   histogram(

@@ -25,7 +25,7 @@ export interface GrpcNetworkOptions {
   readonly limits?: Partial<PeerLimits>;
 }
 
-/** The network of real members: gRPC over HTTP/2 on their peer ports. */
+/** The production implementation of the network between members: gRPC over HTTP/2 on their peer ports. */
 export class GrpcNetwork implements PeerNetwork {
   /** The service for other members; must be passed to the peer port's listener immediately. */
   readonly service: PeerServer;
@@ -49,6 +49,7 @@ export class GrpcNetwork implements PeerNetwork {
     );
   }
 
+  /** Makes one call over a connection of its own, which is closed afterwards. */
   async call(url: string, request: PeerRequest, timeoutMs: number): Promise<PeerResponse> {
     const { clock, tls } = this.#options;
     if (this.#callsInFlight >= this.#limits.maxOneOffCalls) {

@@ -10,7 +10,10 @@ import { respondToPing } from '../../store/transport/index.js';
 import type { StreamCall, StreamHandler } from '../grpc/call.js';
 import { type GrpcStatus, Status } from '../grpc/status.js';
 
-/** Size limit of the first batch, which contains only a hello. */
+/**
+ * Size limit of the first batch, which contains only a hello: the handshake message that identifies the peer and its
+ * cluster.
+ */
 const MAX_HELLO_BYTES = 64 * 1024;
 
 export interface PeerServerDeps {
@@ -20,13 +23,16 @@ export interface PeerServerDeps {
   readonly traffic: PeerTraffic;
 }
 
-/** A peer that may talk to this member. */
+/** A peer whose handshake was accepted. */
 export interface AdmittedPeer {
   readonly host: PeerHandler;
   readonly hello: Hello;
 }
 
-/** Checks the hello of a peer and the member ID that it wants to reach. */
+/**
+ * Checks the hello of a peer and the member ID that it wants to reach. Resolves with the reason if the peer is
+ * rejected.
+ */
 export type Admit = (hello: Hello | undefined, to: bigint) => Promise<AdmittedPeer | HandshakeResult>;
 
 /** A listener for the streams of admitted peers. */
@@ -36,11 +42,11 @@ export interface StreamTracker {
 }
 
 /**
- * A peer's stream of messages, from its hello to its end. After the hello, the peer can send them over a direct connection
- * (transport/calls/direct.ts).
+ * A peer's stream of messages, from its hello to its end. After the hello, the peer can also send them over a direct
+ * connection: an upgraded HTTP/1.1 connection without the overhead of gRPC and HTTP/2 (transport/calls/direct.ts).
  */
 export class IncomingMessages implements StreamHandler<Buffer> {
-  /** Identifies this stream in the request for a direct connection. */
+  /** A random token with which the peer attaches a direct connection to this stream. */
   readonly ticket = randomBytes(16).toString('hex');
   readonly #call: StreamCall<Welcome>;
   readonly #deps: PeerServerDeps;

@@ -22,7 +22,10 @@ export class IncomingSnapshot implements StreamHandler<SnapshotChunk> {
   #stallTimer: Timer | undefined;
   #stats: PeerStats | undefined;
 
-  /** `begin` resolves when this transfer may replace an earlier one. */
+  /**
+   * `admit` checks the sender's handshake (its hello). `begin` stops any earlier transfer, and resolves when that has
+   * ended.
+   */
   constructor(
     call: StreamCall<SnapshotResponse>,
     deps: PeerServerDeps,

@@ -26,7 +26,7 @@ import {
 import { IncomingSnapshot } from './incoming-snapshot.js';
 
 const MAX_STREAMS = 256;
-/** Parts of snapshots fit into one frame, and are copied less often than from frames of 16 KiB. */
+/** Large enough for one chunk of a snapshot, which then needs less copying than with frames of 16 KiB. */
 const FRAME_BYTES = 256 * 1024;
 
 /** Batches are decoded by their stream, because they may also arrive without gRPC. */
@@ -41,7 +41,10 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
   readonly #server: Http2Server;
   /** The newest stream of each admitted member. */
   readonly #streams = new Map<bigint, IncomingMessages>();
-  /** The streams without a direct connection, by their tickets. */
+  /**
+   * The streams to which no direct connection (an upgraded HTTP/1.1 connection that bypasses gRPC) is attached yet, by
+   * their tickets: the random tokens with which peers request one.
+   */
   readonly #tickets = new Map<string, IncomingMessages>();
   #host: PeerHandler | undefined;
   #peerListener: IncomingPeerListener | undefined;
@@ -133,6 +136,7 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
     this.#peerListener?.onPeerDisconnected(id);
   }
 
+  /** Checks a peer's hello, the handshake message that identifies it and its cluster. */
   readonly #admit: Admit = async (hello, to) => {
     const host = this.#host;
     if (host === undefined) return HandshakeResult.STARTING;
@@ -142,7 +146,10 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
     return handshake === HandshakeResult.ADMITTED ? { host, hello } : handshake;
   };
 
-  /** The newer state supersedes the older one, and a leader that starts again has abandoned its first transfer. */
+  /**
+   * Stops the previous snapshot transfer: the new snapshot supersedes it, and a leader that sends a second one has
+   * abandoned the first.
+   */
   readonly #replaceTransfer = async (transfer: IncomingSnapshot): Promise<void> => {
     const previous = this.#transfer;
     this.#transfer = transfer;

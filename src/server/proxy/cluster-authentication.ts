@@ -6,7 +6,7 @@ import { KVService, RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import { framed } from '../../proto/index.js';
 import type { Authentication } from '../authorization/admin-group-gate.js';
 import { Status } from '../grpc/status.js';
-import type { Hops } from './headers.js';
+import type { LoopDetector } from './headers.js';
 import type { ConnectionPool } from './member-connections.js';
 
 const POLL_MS = 1_000;
@@ -15,14 +15,14 @@ const REQUEST = RangeRequest.fromPartial({ key: Buffer.of(0), serializable: true
 
 export interface ClusterAuthenticationDeps {
   readonly connections: Pick<ConnectionPool, 'ready'>;
-  readonly hops: Hops;
+  readonly loopDetector: LoopDetector;
   readonly clock: Clock;
 }
 
 /**
  * Detects whether a proxy's cluster has authentication enabled, by probing whether it denies a read without
- * credentials. It polls only while restricted clients are connected. If the cluster doesn't respond, the last result
- * stays.
+ * credentials. It polls only while clients outside --admin-group are connected. If the cluster doesn't respond, the
+ * last result stays.
  */
 export class ClusterAuthentication implements Authentication {
   isEnabled = false;
@@ -64,7 +64,7 @@ export class ClusterAuthentication implements Authentication {
 
   /** Resolves with undefined if no member gives a conclusive response. */
   async #probe(): Promise<boolean | undefined> {
-    const { connections, hops, clock } = this.#deps;
+    const { connections, loopDetector, clock } = this.#deps;
     const connection = await connections.ready();
     if (connection === undefined) return undefined;
     const { path, requestSerialize } = KVService.range;
@@ -73,7 +73,7 @@ export class ClusterAuthentication implements Authentication {
       ':path': path,
       'content-type': 'application/grpc',
       te: 'trailers',
-      via: hops.next(undefined, '2.0'),
+      via: loopDetector.next(undefined, '2.0'),
     });
     const timer = clock.schedule(PROBE_TIMEOUT_MS, () => call.close(constants.NGHTTP2_CANCEL));
     let status: IncomingHttpHeaders = {};

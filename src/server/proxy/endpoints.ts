@@ -1,6 +1,6 @@
 import type { Clock, Log, Random, Timer } from '../../lib/io/index.js';
 
-/** A member that has sent nothing for this long when a client gives up is deprioritized. */
+/** A member that has sent nothing for this long when a client cancels or times out is deprioritized. */
 export const UNRESPONSIVE_MS = 1_000;
 
 export interface EndpointsDeps {
@@ -35,8 +35,8 @@ export class Endpoints {
   }
 
   /**
-   * The usable URLs in the order in which to try them. The order is stable, so that a client's reads don't go back in
-   * time.
+   * The usable URLs in the order in which to try them. The order is stable, so that a client doesn't alternate between
+   * members and read older data than before.
    */
   get available(): readonly string[] {
     return this.#failed.size === 0 ? this.#all : this.#all.filter((url) => !this.#failed.has(url));

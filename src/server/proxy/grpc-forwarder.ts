@@ -11,14 +11,14 @@ import { type GrpcStatus, Status } from '../grpc/status.js';
 import type { Http2Stream } from '../http2/stream.js';
 import { ClientCall } from './client-call.js';
 import { type Endpoints, UNRESPONSIVE_MS } from './endpoints.js';
-import { type Hops, LOOP_DETECTED } from './headers.js';
+import { LOOP_DETECTED, type LoopDetector } from './headers.js';
 import type { ConnectionPool, MemberConnection } from './member-connections.js';
 import { methodEffect, READ_ONLY } from './read-only.js';
 
 export interface GrpcForwarderOptions {
   readonly connections: ConnectionPool;
   readonly endpoints: Endpoints;
-  readonly hops: Hops;
+  readonly loopDetector: LoopDetector;
   readonly clock: Clock;
   readonly readOnly: boolean;
   /** Called when a call ends without a member's response. */
@@ -47,7 +47,8 @@ export class GrpcForwarder {
     const call: ClientCall = new ClientCall(stream, () => this.#calls.delete(call));
     this.#calls.add(call);
     if (this.#isClosing) this.#reject(call, Status.UNAVAILABLE, STOPPING);
-    else if (this.#options.hops.isLoop(call.via)) this.#reject(call, Status.UNAVAILABLE, LOOP_DETECTED);
+    else if (this.#options.loopDetector.isLoop(call.via))
+      this.#reject(call, Status.UNAVAILABLE, LOOP_DETECTED);
     else void this.#forward(call);
   }
 
@@ -58,7 +59,7 @@ export class GrpcForwarder {
   }
 
   async #forward(call: ClientCall): Promise<void> {
-    const { connections, endpoints, clock, hops, readOnly } = this.#options;
+    const { connections, endpoints, clock, loopDetector, readOnly } = this.#options;
     const allowed = readOnly ? await this.#enforceReadOnly(call) : {};
     const connection = allowed && (await connections.ready());
     if (allowed === undefined || call.isClosed) return;
@@ -69,7 +70,7 @@ export class GrpcForwarder {
     const startMs = clock.monotonicMs();
     const authority = new URL(connection.url).host;
     relay(call, connection, {
-      headers: { ...call.headers, ':authority': authority, via: hops.next(call.via, '2.0') },
+      headers: { ...call.headers, ':authority': authority, via: loopDetector.next(call.via, '2.0') },
       head: allowed.head,
       onTimeout: () => {
         const isUnresponsive =

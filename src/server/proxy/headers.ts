@@ -27,12 +27,16 @@ function endToEnd({ rawHeaders, headers }: IncomingMessage, dropped: RegExp): st
 }
 
 /** The headers of a request to the member at `authority`. */
-export function requestHeaders(request: IncomingMessage, hops: Hops, authority: string): string[] {
+export function requestHeaders(
+  request: IncomingMessage,
+  loopDetector: LoopDetector,
+  authority: string,
+): string[] {
   const { headers, socket } = request;
   // The proxy has checked Host and Origin, and the member doesn't know the proxy's names.
   const list = ['Host', authority, ...endToEnd(request, /^(?:host|origin|via|x-forwarded-for)$/)];
   const from = [headers['x-forwarded-for'] ?? [], socket.remoteAddress ?? []].flat().join(', ');
-  list.push('X-Forwarded-For', from, 'Via', hops.next(headers.via, '1.1'));
+  list.push('X-Forwarded-For', from, 'Via', loopDetector.next(headers.via, '1.1'));
   if (restrictionMessage(socket) !== undefined) list.push(REQUIRE_AUTHENTICATION, 'true');
   // The length of the body is unknown, and without this header a member would take it for the next request.
   if (headers['transfer-encoding'] !== undefined) list.push('Transfer-Encoding', 'chunked');
@@ -51,7 +55,7 @@ export const LOOP_DETECTED =
  * Detects forwarding loops, which occur if a member's client URL leads to this proxy or if two proxies use each other.
  * Each proxy adds its name to the `Via` header (RFC 9110, section 7.6.3).
  */
-export class Hops {
+export class LoopDetector {
   /** Unique to this process. */
   readonly name: string;
 

@@ -21,7 +21,10 @@ export type ExchangeResult =
   | { readonly kind: 'done'; readonly status: number }
   /** The client has disconnected, after the member had sent nothing for `unresponsiveMs`. */
   | { readonly kind: 'abandoned'; readonly unresponsiveMs: number }
-  /** Nothing has been sent to the client, and if `wasSent` is false, nothing to the member. */
+  /**
+   * The request failed before anything was sent to the client. If `wasSent` is false, the member has received nothing
+   * either.
+   */
   | { readonly kind: 'failed'; readonly error: Error; readonly wasSent: boolean };
 
 /** A response without new data for this long counts as a long poll. */
@@ -149,8 +152,8 @@ interface PumpLimits {
 }
 
 /**
- * Copies a body as fast as the receiver accepts it, and then ends the receiver. Calls `onTimeout` if one of them takes too
- * long. Stops when `from` closes.
+ * Copies a body as fast as the receiver accepts it, and then ends the receiver. Calls `onTimeout` if a read or a write
+ * takes too long. Stops when `from` closes.
  */
 function pump(
   from: Readable,

@@ -8,13 +8,13 @@ import { connectError, parsePeerUrl } from '../../store/transport/index.js';
 import { hasBody } from '../http/body.js';
 import { json, send } from '../http/response.js';
 import { type Endpoints, UNRESPONSIVE_MS } from './endpoints.js';
-import { type Hops, LOOP_DETECTED, requestHeaders } from './headers.js';
+import { LOOP_DETECTED, type LoopDetector, requestHeaders } from './headers.js';
 import { HttpExchange, type HttpTimeouts } from './http-exchange.js';
 import { READ_ONLY } from './read-only.js';
 
 export interface HttpForwarderOptions {
   readonly endpoints: Endpoints;
-  readonly hops: Hops;
+  readonly loopDetector: LoopDetector;
   readonly clock: Clock;
   readonly timeouts: HttpTimeouts;
   readonly tls: (() => Promise<PeerTls>) | undefined;
@@ -38,9 +38,9 @@ export class HttpForwarder {
   readonly serve = (request: IncomingMessage, response: ServerResponse): void => {
     response.on('error', () => {});
     request.on('error', () => {});
-    const { hops, readOnly } = this.#options;
+    const { loopDetector, readOnly } = this.#options;
     const isRead = request.method === 'GET' || request.method === 'HEAD';
-    if (hops.isLoop(request.headers.via)) this.#reject(response, 508, LOOP_DETECTED);
+    if (loopDetector.isLoop(request.headers.via)) this.#reject(response, 508, LOOP_DETECTED);
     else if (readOnly && !isRead) this.#reject(response, 501, READ_ONLY);
     else {
       this.#forward(request, response, isRead && !hasBody(request)).catch((error: unknown) => {
@@ -94,7 +94,7 @@ export class HttpForwarder {
       servername: serverName(host),
       method: request.method,
       path: request.url,
-      headers: requestHeaders(request, this.#options.hops, authority),
+      headers: requestHeaders(request, this.#options.loopDetector, authority),
       agent: false,
       ...files,
     });

@@ -15,7 +15,8 @@ export interface MemberUrls {
   readonly clusterId: string | undefined;
 }
 
-export interface Senders {
+/** The functions that send HTTP requests to members. */
+export interface HttpSenders {
   /** For peer URLs. */
   readonly send: SendHttp;
   /** For client URLs, if their TLS settings differ from those of `send`. */
@@ -43,7 +44,7 @@ const MemberList = v.array(
  */
 export async function fetchMembers(
   peerUrls: readonly string[],
-  { send, sendToClientUrl = send }: Senders,
+  { send, sendToClientUrl = send }: HttpSenders,
   signal: AbortSignal,
   clusterId?: string,
 ): Promise<MemberUrls> {

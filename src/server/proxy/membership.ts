@@ -1,7 +1,7 @@
 import { messageOf } from '../../lib/index.js';
 import type { Clock, Log, Timer } from '../../lib/io/index.js';
 import type { Endpoints } from './endpoints.js';
-import { fetchMembers, type Senders } from './member-urls.js';
+import { fetchMembers, type HttpSenders } from './member-urls.js';
 import type { SavedCluster, SavedPeers } from './saved-peers.js';
 
 /** The refresh interval while no member is available. */
@@ -23,7 +23,7 @@ export interface KnownPeers extends Partial<SavedCluster> {
   readonly initial: readonly string[];
 }
 
-export interface MembershipDeps extends Senders {
+export interface MembershipDeps extends HttpSenders {
   readonly clock: Clock;
   readonly log: Log;
   readonly saved: Pick<SavedPeers, 'write'>;

@@ -33,10 +33,11 @@ export interface ProxyApiOptions {
   readonly registry: Registry;
   readonly grpc: GrpcForwarder;
   readonly http: RequestListener;
+  /** The allowed origins and host names of HTTP requests. */
   readonly browsers?: BrowserPolicy | undefined;
   /** Whether this daemon needs credentials for its keys; see {@link localRenderAuthorizer}. */
   readonly hasStoreCredentials: boolean;
-  /** Without it, every account of this host is served. */
+  /** The Unix group whose members may connect from this host without authentication; by default, all accounts may. */
   readonly adminGroup?: AdminGroup | undefined;
   /** Whether the cluster has authentication enabled. */
   readonly authentication: Authentication;
@@ -99,7 +100,7 @@ export class ProxyApi extends Listener {
     const router = httpRouter(routes, { maxBodyBytes: MAX_BODY_BYTES, log });
     const localPaths = new Set(routes.map(({ path }) => path));
     super({
-      // HTTP/1 needs no budget here: a body is read only as fast as the member takes it.
+      // HTTP/1 needs no memory budget here: a body is read only as fast as the member accepts it.
       grpc: new Http2Server({
         serve: gate.grpc(serve),
         limits: DEFAULT_HTTP2_LIMITS,

@@ -11,11 +11,11 @@ import { registerSeries } from '../metrics/series.js';
 import { ClusterAuthentication } from './cluster-authentication.js';
 import { Endpoints } from './endpoints.js';
 import { GrpcForwarder } from './grpc-forwarder.js';
-import { Hops } from './headers.js';
+import { LoopDetector } from './headers.js';
 import type { HttpTimeouts } from './http-exchange.js';
 import { HttpForwarder } from './http-forwarder.js';
 import { ConnectionPool } from './member-connections.js';
-import type { Senders } from './member-urls.js';
+import type { HttpSenders } from './member-urls.js';
 import { type KnownPeers, Membership } from './membership.js';
 import { ProxyApi, SELF_PATH } from './proxy-api.js';
 import type { SavedPeers } from './saved-peers.js';
@@ -24,10 +24,11 @@ export interface ProxyOptions {
   readonly peers: KnownPeers;
   /** Whether to reject all writes. */
   readonly readOnly: boolean;
+  /** The allowed origins and host names of HTTP requests. */
   readonly browsers?: BrowserPolicy | undefined;
   /** Whether the renderer needs credentials for its keys. */
   readonly hasStoreCredentials: boolean;
-  /** Without it, every account of this host is served. */
+  /** The Unix group whose members may connect from this host without authentication; by default, all accounts may. */
   readonly adminGroup?: AdminGroup | undefined;
   /** How long a member that failed isn't used. */
   readonly failureWaitMs: number;
@@ -36,7 +37,7 @@ export interface ProxyOptions {
   readonly timeouts: HttpTimeouts;
 }
 
-export interface ProxyDeps extends Senders {
+export interface ProxyDeps extends HttpSenders {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -58,7 +59,7 @@ const NO_LIMIT_MS = 2 ** 31 - 1;
 export class ClusterProxy {
   readonly registry = new Registry();
   readonly #deps: ProxyDeps;
-  readonly #hops: Hops;
+  readonly #loopDetector: LoopDetector;
   readonly #endpoints: Endpoints;
   readonly #connections: ConnectionPool;
   readonly #membership: Membership;
@@ -73,7 +74,7 @@ export class ClusterProxy {
     const log = rateLimitedLog(deps.log, clock);
     this.#deps = deps;
     this.#options = options;
-    this.#hops = new Hops(random);
+    this.#loopDetector = new LoopDetector(random);
     this.#endpoints = new Endpoints(failureWaitMs, { clock, random, log });
     this.#membership = new Membership(peers, this.#endpoints, refreshMs, {
       ...deps,
@@ -83,7 +84,7 @@ export class ClusterProxy {
     const dialTimeoutMs = timeouts.dialMs || NO_LIMIT_MS;
     this.#connections = new ConnectionPool(this.#endpoints, { clock, tls, dialTimeoutMs });
     const dropped = this.#registerMetrics();
-    const common = { endpoints: this.#endpoints, hops: this.#hops, clock, readOnly };
+    const common = { endpoints: this.#endpoints, loopDetector: this.#loopDetector, clock, readOnly };
     this.#grpc = new GrpcForwarder({
       ...common,
       connections: this.#connections,
@@ -113,9 +114,13 @@ export class ClusterProxy {
       browsers: this.#options.browsers,
       hasStoreCredentials: this.#options.hasStoreCredentials,
       adminGroup: this.#options.adminGroup,
-      authentication: new ClusterAuthentication({ connections: this.#connections, hops: this.#hops, clock }),
+      authentication: new ClusterAuthentication({
+        connections: this.#connections,
+        loopDetector: this.#loopDetector,
+        clock,
+      }),
       webPageUrls: this.#options.readOnly ? () => this.#endpoints.available : undefined,
-      self: () => ({ endpoints: this.#endpoints.available, name: this.#hops.name }),
+      self: () => ({ endpoints: this.#endpoints.available, name: this.#loopDetector.name }),
       clock,
       log,
       tls,
@@ -141,7 +146,7 @@ export class ClusterProxy {
     const { send, sendToClientUrl } = this.#deps;
     const request = { method: 'GET', url: new URL(SELF_PATH, url), timeoutMs: SELF_TIMEOUT_MS } as const;
     const response = await (sendToClientUrl ?? send)(request, signal).catch(() => undefined);
-    return response?.text.includes(this.#hops.name) === true;
+    return response?.text.includes(this.#loopDetector.name) === true;
   }
 
   #registerMetrics(): Counter<'protocol'> {

@@ -8,11 +8,14 @@ import type { Form } from './form.js';
 
 /** A request for `/v2/keys`. */
 export type KeyRequest =
-  | { readonly is: 'get'; readonly query: V2Query }
-  | { readonly is: 'watch'; readonly spec: V2WatchSpec; readonly stream: boolean }
-  | { readonly is: 'change'; readonly request: V2Request; readonly omitsNode: boolean };
+  | { readonly type: 'get'; readonly query: V2Query }
+  | { readonly type: 'watch'; readonly spec: V2WatchSpec; readonly stream: boolean }
+  | { readonly type: 'change'; readonly request: V2Request; readonly omitsNode: boolean };
 
-/** The latest time that Go can represent in nanoseconds: April 2262. In etcd, what expires later never does. */
+/**
+ * The latest time that Go can represent in nanoseconds: April 2262. In etcd, a key with a later expiry time never
+ * expires.
+ */
 const MAX_EXPIRES_AT_MS = 9_223_372_036_854;
 
 /**
@@ -42,8 +45,8 @@ export function parseKeyRequest(verb: Verb, path: ByteString, form: Form, nowMs:
 
   if (verb === 'GET' || verb === 'HEAD') {
     // In etcd, a quorum read doesn't wait.
-    if (wait && !quorum) return { is: 'watch', spec: { path, recursive, startIndex: waitIndex }, stream };
-    return { is: 'get', query: { path, recursive, quorum } };
+    if (wait && !quorum) return { type: 'watch', spec: { path, recursive, startIndex: waitIndex }, stream };
+    return { type: 'get', query: { path, recursive, quorum } };
   }
   const request: V2Request = {
     kind: KINDS[verb],
@@ -57,7 +60,7 @@ export function parseKeyRequest(verb: Verb, path: ByteString, form: Form, nowMs:
     prevIndex,
     ttl: ttl === 'never' ? undefined : ttl,
   };
-  return { is: 'change', request, omitsNode: noValueOnSuccess && verb !== 'DELETE' };
+  return { type: 'change', request, omitsNode: noValueOnSuccess && verb !== 'DELETE' };
 }
 
 const KINDS = {

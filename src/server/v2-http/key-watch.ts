@@ -29,7 +29,7 @@ export class KeyWatch implements V2WatchSink, Flushable {
   readonly #response: ServerResponse;
   readonly #deps: KeyWatchDeps;
   readonly #stream: boolean;
-  #authorized: ReturnType<V2Methods['watch']> | undefined;
+  #authorization: ReturnType<V2Methods['watch']> | undefined;
   #watcher: Watcher | undefined;
   #pending = '';
   /** Whether the response's buffer is full. */
@@ -48,30 +48,31 @@ export class KeyWatch implements V2WatchSink, Flushable {
    * watch is denied or its index was compacted.
    */
   static async start(
-    { spec, stream }: Extract<KeyRequest, { is: 'watch' }>,
+    { spec, stream }: Extract<KeyRequest, { type: 'watch' }>,
     caller: HttpCaller,
     response: ServerResponse,
     deps: KeyWatchDeps,
   ): Promise<void> {
     const keyWatch = new KeyWatch(response, deps, stream);
-    const authorized = deps.methods.watch(caller, {
+    const authorization = deps.methods.watch(caller, {
       end: () => keyWatch.#finish('shutdown'),
+      // Runs when permissions change. `slice` limits the work in one iteration of the event loop.
       *reauthorize(slice) {
         // The client will reconnect, and then gets status 401.
-        if (authorized.denial(spec) !== undefined) keyWatch.#finish('shutdown');
+        if (authorization.denial(spec) !== undefined) keyWatch.#finish('shutdown');
         if (slice.consume(1)) yield;
       },
     });
     try {
-      const watch = await authorized.authorize(spec);
+      const watch = await authorization.authorize(spec);
       // If the client has disconnected meanwhile, nothing would cancel the watcher.
-      if (response.destroyed) return authorized.close();
+      if (response.destroyed) return authorization.close();
       keyWatch.#watcher = watch(spec, keyWatch);
     } catch (error) {
-      authorized.close();
+      authorization.close();
       throw error;
     }
-    keyWatch.#authorized = authorized;
+    keyWatch.#authorization = authorization;
     deps.waiting.clients++;
     response.on('close', () => keyWatch.#close());
     if (stream) response.on('drain', () => keyWatch.#onDrain());
@@ -121,7 +122,7 @@ export class KeyWatch implements V2WatchSink, Flushable {
   #close(): void {
     this.#deps.waiting.clients--;
     this.#watcher?.cancel();
-    this.#authorized?.close();
+    this.#authorization?.close();
   }
 }
 

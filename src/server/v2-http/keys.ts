@@ -40,11 +40,11 @@ async function serve(request: HttpRequest, deps: KeysRouteDeps): Promise<Reply |
   const path = cleanPath(request.path.slice(PREFIX.length)).replace(/(?<=.)\/$/s, '');
   const parsed = parseKeyRequest(verb, path, await readForm(request), clock.wallMs());
   const caller = new HttpCaller(request);
-  if (parsed.is === 'watch') {
+  if (parsed.type === 'watch') {
     await KeyWatch.start(parsed, caller, response, deps);
     return;
   }
-  const event = await (parsed.is === 'get'
+  const event = await (parsed.type === 'get'
     ? methods.get(parsed.query, caller)
     : methods.change(parsed.request, caller));
   const reply: Omit<Reply, 'body'> = {
@@ -52,7 +52,8 @@ async function serve(request: HttpRequest, deps: KeysRouteDeps): Promise<Reply |
     contentType: 'application/json',
     headers: headers.v2Keys(event.index),
   };
-  if (parsed.is === 'change' && parsed.omitsNode) return { ...reply, body: `{"action":"${event.action}"}\n` };
+  if (parsed.type === 'change' && parsed.omitsNode)
+    return { ...reply, body: `{"action":"${event.action}"}\n` };
   await sendChunked(response, reply, eventJson(event, clock.wallMs()), clock);
   return;
 }

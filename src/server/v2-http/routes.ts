@@ -21,6 +21,7 @@ const AUTH_ROUTE: Route = {
 /** etcd's v2 API. */
 export function v2Routes({ V2, Cluster, headers, limits }: MethodTable, clock: Clock): Route[] {
   const { clusterId } = headers;
+  // The number of open watches, for `/v2/stats/store`.
   const waiting = { clients: 0 };
   return [
     keysRoute({

@@ -49,7 +49,7 @@ function selfStats(stats: MemberStatistics, nowMs: number): GoJsonObject {
       startTime: goTime(leaderSinceMs),
     },
     recvAppendRequestCnt: received.count,
-    // Like etcd, without the rates if there is no traffic.
+    // As in etcd, the rates are omitted if there is no traffic.
     ...(received.perSecond > 0
       ? { recvPkgRate: received.perSecond, recvBandwidthRate: received.bytesPerSecond }
       : {}),

@@ -30,11 +30,11 @@ class Screen implements StatusStream {
   }
 }
 
-function setup(options: { isTTY?: boolean; columns?: number; term?: string; wanted?: boolean } = {}) {
+function setup(options: { isTTY?: boolean; columns?: number; term?: string; enabled?: boolean } = {}) {
   const screen = new Screen(options);
   const clock = new ManualClock();
   const env = { TERM: options.term ?? 'xterm' };
-  const progress = new Progress({ stream: screen, clock, env, wanted: options.wanted ?? true });
+  const progress = new Progress({ stream: screen, clock, env, enabled: options.enabled ?? true });
   return { screen, clock, progress };
 }
 
@@ -105,7 +105,7 @@ describe('the status line', () => {
     expect(screen.current).toBe('');
     clock.advance(150);
     expect(screen.current).toBe('waiting for 1 s');
-    progress.around(() => screen.write('out/a  written\n'));
+    progress.withLineCleared(() => screen.write('out/a  written\n'));
     expect(screen.lines).toEqual(['the source is lost', 'out/a  written']);
   });
 
@@ -137,12 +137,12 @@ describe('the status line', () => {
   test.each([
     ['on a pipe', { isTTY: false }],
     ['with TERM=dumb', { term: 'dumb' }],
-    ['if it is turned off', { wanted: false }],
+    ['if it is turned off', { enabled: false }],
   ])('is disabled %s: nothing is written, and no timer runs', (_name, options) => {
     const { screen, clock, progress } = setup(options);
     progress.show(waiting);
     clock.advance(5_000);
-    progress.around(() => undefined);
+    progress.withLineCleared(() => undefined);
     progress.done();
     expect([progress.enabled, screen.writes, clock.timers]).toEqual([false, 0, 0]);
   });

@@ -2,9 +2,9 @@ import type { UserCredentials } from '../../../client/index.js';
 import { EXIT, ExitError } from '../../exit-error.js';
 import type { CliDeps } from '../deps.js';
 
-/** The parts of an invocation from which a password can be read. */
+/** The inputs from which a password can be read. */
 interface PasswordInput {
-  readonly deps: Pick<CliDeps, 'askSecret'>;
+  readonly deps: Pick<CliDeps, 'promptSecret'>;
   readonly readLine: () => Promise<string>;
 }
 
@@ -43,5 +43,5 @@ export function requireNonEmpty(password: string): string {
 
 /** Prompts for a password. Without a terminal, reads the next line of standard input instead. */
 export function promptPassword({ deps, readLine }: PasswordInput, prompt: string): Promise<string> {
-  return deps.askSecret?.(prompt) ?? readLine();
+  return deps.promptSecret?.(prompt) ?? readLine();
 }

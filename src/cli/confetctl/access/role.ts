@@ -145,6 +145,6 @@ function permittedRange([key = '', end, ...more]: readonly string[], flags: Rang
   if (end !== undefined && fromKey) throw badArguments('unexpected endkey argument with --from-key flag');
   if (more.length > 0) throw badArguments(`unexpected argument ${JSON.stringify(more[0])} after endkey`);
   const range = keyRange(utf8(key), end === undefined ? undefined : utf8(end), flags);
-  // The lowest key stands for the empty one, which can't exist.
+  // An empty key isn't valid, so the lowest key replaces it.
   return range.key.length > 0 ? range : { ...range, key: Buffer.of(0) };
 }

@@ -16,7 +16,7 @@ const CERTIFICATE_DAYS = 730;
 export type CertificateProfile = Pick<CertificateOptions, 'subject' | 'hosts' | 'usages'>;
 
 /** A CA whose certificate and key are in a directory of their own. */
-export class Authority {
+export class CertificateAuthority {
   /** The CA's certificate in PEM format. */
   readonly certificate: string;
   readonly #key: KeyObject;
@@ -32,7 +32,7 @@ export class Authority {
    * Reads the CA from its directory. Returns undefined if there is none.
    * @throws `usage` if its files are invalid, or if it expires within a day.
    */
-  static async open(directory: string, nowMs: number): Promise<Authority | undefined> {
+  static async open(directory: string, nowMs: number): Promise<CertificateAuthority | undefined> {
     const [certFile, keyFile] = [join(directory, 'ca.crt'), join(directory, 'ca.key')];
     let certificate: string;
     try {
@@ -49,7 +49,7 @@ export class Authority {
         const remedy = 'make a new CA in another directory, with --dir';
         throw new ConfetdError('usage', `${certFile} is valid until ${parsed.validTo}: ${remedy}`);
       }
-      return new Authority(certificate, key, nowMs);
+      return new CertificateAuthority(certificate, key, nowMs);
     } catch (error) {
       if (error instanceof ConfetdError) throw error;
       throw new ConfetdError('usage', `${keyFile}: ${messageOf(error)}`, { cause: error });
@@ -59,7 +59,7 @@ export class Authority {
   /** Generates a CA, and returns it with the contents of the files that {@link open} reads. */
   static async create(
     nowMs: number,
-  ): Promise<{ readonly authority: Authority; readonly files: Readonly<Record<string, string>> }> {
+  ): Promise<{ readonly authority: CertificateAuthority; readonly files: Readonly<Record<string, string>> }> {
     const key = generatePrivateKey();
     // Error messages name the CA, so each has a name of its own.
     const name = `confetd CA ${randomBytes(3).toString('hex')}`;
@@ -73,7 +73,7 @@ export class Authority {
       validToMs: nowMs + CA_DAYS * DAY_MS,
     });
     return {
-      authority: new Authority(certificate, key, nowMs),
+      authority: new CertificateAuthority(certificate, key, nowMs),
       files: { 'ca.crt': certificate, 'ca.key': privateKeyPem(key) },
     };
   }

@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import { flag } from '../../../lib/flags/index.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { addHosts, addUser, renewCertificates } from './directory.js';
-import type { CertifiedHost } from './host.js';
+import type { CertificateHost } from './host.js';
 
 const DIR_FLAG = {
   dir: flag.string('directory of the CA and the certificates', { default: 'certs' }),
@@ -26,7 +26,7 @@ export const certsInit = command({
     );
     if (duplicate !== undefined) throw badArguments(`${duplicate.name} is given twice`);
     const { deps } = invocation;
-    const { added, joins, validToMs } = await addHosts(dir, hosts, deps.clock.wallMs());
+    const { added, joinsCluster, validToMs } = await addHosts(dir, hosts, deps.clock.wallMs());
     if (added.length === 0) {
       await invocation.print(`${dir} has certificates for these hosts already; nothing was changed\n`);
       return;
@@ -36,7 +36,7 @@ export const certsInit = command({
     await invocation.print(
       [
         `Created ${names}, valid until ${formatDate(validToMs)}. Copy each directory to its host.\n\n`,
-        ...(joins
+        ...(joinsCluster
           ? [
               'Add each host to the cluster from here, and start it before you add the next one:\n',
               `  . ${dir}/admin/env\n`,
@@ -48,9 +48,9 @@ export const certsInit = command({
           : []),
         'As root on each host, with the Debian package installed:\n',
         ...added.map(({ name }) => `  confetd-setup ./${name}\n`),
-        joins ? 'For a proxy, skip `member add`, and add --proxy to this command.\n' : '',
+        joinsCluster ? 'For a proxy, skip `member add`, and add --proxy to this command.\n' : '',
         'Without the package, run confetd --config-file DIRECTORY/confetd.yml.\n',
-        ...(joins
+        ...(joinsCluster
           ? []
           : [
               '\nTest the cluster from here, with confetctl or etcdctl:\n',
@@ -98,7 +98,7 @@ export const certsRenew = command({
   },
 });
 
-function parseHost(text: string): CertifiedHost {
+function parseHost(text: string): CertificateHost {
   const [, name = '', list = ''] = /^([\w.-]+)=(.+)$/.exec(text) ?? [];
   const addresses = list.split(',');
   const invalid = addresses.find(

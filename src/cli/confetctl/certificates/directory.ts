@@ -8,8 +8,13 @@ import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
 import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
 import { generatePrivateKey, privateKeyPem } from '../../../lib/node/index.js';
-import { Authority, type CertificateProfile, createDirectory, TEMPORARY_MARKER } from './authority.js';
-import { type CertifiedHost, clientUrl, hostConfig, hostProfiles, peerUrl } from './host.js';
+import {
+  CertificateAuthority,
+  type CertificateProfile,
+  createDirectory,
+  TEMPORARY_MARKER,
+} from './authority.js';
+import { type CertificateHost, clientUrl, hostConfig, hostProfiles, peerUrl } from './host.js';
 
 const ADMIN = 'admin';
 
@@ -22,14 +27,14 @@ interface AddedHosts {
   /** The hosts that had no certificates yet. */
   readonly added: readonly { readonly name: string; readonly peerUrl: string }[];
   /** Whether there were hosts before, so that the added ones join an existing cluster. */
-  readonly joins: boolean;
+  readonly joinsCluster: boolean;
   readonly validToMs: number;
 }
 
 /** Creates the directories of the hosts that have none, and on the first run also those of the CA and the administrator. */
 export async function addHosts(
   directory: string,
-  requested: readonly CertifiedHost[],
+  requested: readonly CertificateHost[],
   nowMs: number,
 ): Promise<AddedHosts> {
   const hosts = requested.map(({ name, addresses }) => ({
@@ -48,30 +53,30 @@ export async function addHosts(
   const added = hosts.filter(({ name }) => !existing.some((candidate) => candidate.name === name));
   const members = [...existing, ...added];
   rejectSharedAddress(members, existing, directory);
-  const joins = existing.length > 0;
-  const hostFiles = async (authority: Authority, host: CertifiedHost) => ({
+  const joinsCluster = existing.length > 0;
+  const hostFiles = async (authority: CertificateAuthority, host: CertificateHost) => ({
     ...(await newFiles(authority, hostProfiles(host))),
     // A host that is added later joins the members that exist by then.
-    'confetd.yml': hostConfig(host, members, joins),
+    'confetd.yml': hostConfig(host, members, joinsCluster),
   });
-  const result = (authority: Authority) => ({
+  const result = (authority: CertificateAuthority) => ({
     added: added.map((host) => ({ name: host.name, peerUrl: peerUrl(host) })),
-    joins,
+    joinsCluster,
     validToMs: authority.validToMs,
   });
-  const opened = await Authority.open(join(directory, 'ca'), nowMs);
+  const opened = await CertificateAuthority.open(join(directory, 'ca'), nowMs);
   if (opened !== undefined) {
     for (const host of added)
       await createDirectory(join(directory, host.name), await hostFiles(opened, host));
     return result(opened);
   }
-  if (joins) {
+  if (joinsCluster) {
     throw new ConfetdError(
       'usage',
       `${join(directory, 'ca')} is missing, which has signed the other certificates in ${directory}: put it back, or make new certificates in another directory, with --dir`,
     );
   }
-  const { authority, files } = await Authority.create(nowMs);
+  const { authority, files } = await CertificateAuthority.create(nowMs);
   const tree = { ...prefixPaths('ca', files) };
   for (const host of added) Object.assign(tree, prefixPaths(host.name, await hostFiles(authority, host)));
   Object.assign(tree, prefixPaths(ADMIN, await clientFiles(authority, directory, ADMIN, members)));
@@ -108,17 +113,17 @@ export async function renewCertificates(
   return { names: owners.map(([name]) => name), validToMs: authority.validToMs };
 }
 
-async function existingAuthority(directory: string, nowMs: number): Promise<Authority> {
-  const authority = await Authority.open(join(directory, 'ca'), nowMs);
+async function existingAuthority(directory: string, nowMs: number): Promise<CertificateAuthority> {
+  const authority = await CertificateAuthority.open(join(directory, 'ca'), nowMs);
   if (authority !== undefined) return authority;
   throw new ConfetdError('usage', `${join(directory, 'ca')} is missing: run \`certs init\` first`);
 }
 
 async function clientFiles(
-  authority: Authority,
+  authority: CertificateAuthority,
   directory: string,
   name: string,
-  members: readonly CertifiedHost[],
+  members: readonly CertificateHost[],
 ): Promise<Record<string, string>> {
   return {
     ...(await newFiles(authority, clientProfiles(name))),
@@ -129,8 +134,8 @@ async function clientFiles(
 
 /** The first address of each host must be unique, because peers connect to it. Further names, such as that of the whole cluster, may be shared. */
 function rejectSharedAddress(
-  members: readonly CertifiedHost[],
-  existing: readonly CertifiedHost[],
+  members: readonly CertificateHost[],
+  existing: readonly CertificateHost[],
   directory: string,
 ): void {
   for (const [index, { name, addresses }] of members.entries()) {
@@ -151,7 +156,7 @@ function prefixPaths(directory: string, files: Readonly<Record<string, string>>)
 }
 
 async function newFiles(
-  authority: Authority,
+  authority: CertificateAuthority,
   certificates: Readonly<Record<string, CertificateProfile>>,
 ): Promise<Record<string, string>> {
   const files: Record<string, string> = { 'ca.crt': authority.certificate };
@@ -163,10 +168,10 @@ async function newFiles(
   return files;
 }
 
-/** The key stays, so that only one file has to be replaced on the host. */
+/** The private key is reused, so that only one file has to be replaced on the host. */
 async function replaceCertificate(
   path: string,
-  authority: Authority,
+  authority: CertificateAuthority,
   profile: CertificateProfile,
 ): Promise<void> {
   try {
@@ -194,8 +199,8 @@ async function listUsers(directory: string): Promise<readonly string[]> {
 }
 
 /** Reads the hosts and their addresses from their server certificates. */
-async function readHosts(directory: string): Promise<readonly CertifiedHost[]> {
-  const hosts: CertifiedHost[] = [];
+async function readHosts(directory: string): Promise<readonly CertificateHost[]> {
+  const hosts: CertificateHost[] = [];
   for (const name of await listSubdirectories(directory)) {
     const path = join(directory, name, 'server.crt');
     try {

@@ -3,7 +3,7 @@ import { isLoopback } from '../../../lib/index.js';
 import type { CertificateProfile } from './authority.js';
 
 /** A host with its names and addresses, of which the first is advertised. */
-export interface CertifiedHost {
+export interface CertificateHost {
   readonly name: string;
   readonly addresses: readonly string[];
 }
@@ -15,7 +15,7 @@ const PEER_COMMON_NAME = 'confetd-peer';
 export function hostProfiles({
   name,
   addresses,
-}: CertifiedHost): Readonly<Record<string, CertificateProfile>> {
+}: CertificateHost): Readonly<Record<string, CertificateProfile>> {
   return {
     server: { subject: name, hosts: addresses, usages: ['server'] },
     peer: { subject: PEER_COMMON_NAME, hosts: addresses, usages: ['server', 'client'] },
@@ -23,16 +23,20 @@ export function hostProfiles({
   };
 }
 
-export function clientUrl(host: CertifiedHost): string {
+export function clientUrl(host: CertificateHost): string {
   return `https://${urlHost(host.addresses[0])}:2379`;
 }
 
-export function peerUrl(host: CertifiedHost): string {
+export function peerUrl(host: CertificateHost): string {
   return `https://${urlHost(host.addresses[0])}:2380`;
 }
 
 /** Builds a host's confetd.yml, which is also a valid configuration file for etcd. */
-export function hostConfig(host: CertifiedHost, members: readonly CertifiedHost[], joins: boolean): string {
+export function hostConfig(
+  host: CertificateHost,
+  members: readonly CertificateHost[],
+  joinsCluster: boolean,
+): string {
   // A name may resolve to an address that isn't on this host, such as that of a load balancer.
   const address = host.addresses.find((candidate) => isIP(candidate) !== 0) ?? '0.0.0.0';
   const bound = urlHost(address);
@@ -44,7 +48,7 @@ advertise-client-urls: ${clientUrl(host)}
 listen-peer-urls: https://${bound}:2380
 initial-advertise-peer-urls: ${peerUrl(host)}
 initial-cluster: ${members.map((member) => `${member.name}=${peerUrl(member)}`).join(',')}
-initial-cluster-state: ${joins ? 'existing' : 'new'}
+initial-cluster-state: ${joinsCluster ? 'existing' : 'new'}
 client-transport-security:
   cert-file: server.crt
   key-file: server.key

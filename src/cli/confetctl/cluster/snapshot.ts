@@ -22,7 +22,7 @@ export const snapshotSave = command({
     const client = await invocation.client();
     const files = await invocation.deps.snapshots();
     let version = '';
-    const responses = client.snapshot(endpoint, invocation.deps.interruption());
+    const responses = client.snapshot(endpoint, invocation.deps.interruptSignal());
     const blobs = async function* (): AsyncGenerator<Buffer, void> {
       for await (const response of responses) {
         version ||= response.version;

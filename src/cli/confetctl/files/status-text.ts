@@ -7,7 +7,7 @@ import type {
   ResourceStatus,
   ServiceStatus,
 } from '../../../proto/generated/render.js';
-import { INDENT, labeled, type Mark, type Marks, wrap } from '../../output/layout.js';
+import { INDENT, type Indicator, type Indicators, labeled, wrap } from '../../output/layout.js';
 import { formatAge, formatTimestamp } from '../../output/time.js';
 import { shortenPath, shortenPathsIn } from './paths.js';
 
@@ -15,40 +15,46 @@ import { shortenPath, shortenPathsIn } from './paths.js';
 const MAX_KEYS = 3;
 
 /** Formats the state of each file in 80 columns: one line per file, followed by the reason if the file is out of sync. */
-export function statusText(response: RenderStatusResponse, nowMs: number, marks: Marks): string {
+export function statusText(response: RenderStatusResponse, nowMs: number, indicators: Indicators): string {
   const { resources, configErrors, warnings, registrations, source, sourceState } = response;
   const width = Math.max(0, ...resources.map(({ dest }) => shortenPath(dest).length));
   const isHealthyLocalStore = source === 'embedded' && (sourceState === '' || sourceState === 'connected');
   const lines = [
-    // The member's own store is only mentioned when the member is cut off from its cluster.
+    // The source (where the keys come from) is omitted if it is the member's own store, except when the member is cut
+    // off from its cluster.
     ...(isHealthyLocalStore ? [] : wrap(sourceLine(response, nowMs), '')),
-    ...resources.flatMap((resource) => fileStatusLines(resource, width, marks, nowMs)),
+    ...resources.flatMap((resource) => fileStatusLines(resource, width, indicators, nowMs)),
     ...wrap(unlistedFilesNote(response), ''),
-    ...registrations.flatMap((registration) => registrationLines(registration, marks)),
+    ...registrations.flatMap((registration) => registrationLines(registration, indicators)),
     ...configErrors.flatMap((error) => wrap(`config error: ${error}`, '')),
     ...warnings.flatMap((warning) => wrap(`warning: ${warning}`, '')),
   ];
   return lines.map((line) => `${printableLine(line)}\n`).join('');
 }
 
-function fileStatusLines(resource: ResourceStatus, width: number, marks: Marks, nowMs: number): string[] {
+function fileStatusLines(
+  resource: ResourceStatus,
+  width: number,
+  indicators: Indicators,
+  nowMs: number,
+): string[] {
   const { dest, lastError, warning, cause, lines } = resource;
   const [path, state] = [shortenPath(dest), describeState(resource)];
-  const mark = marks[fileMark(resource)];
+  const indicator = indicators[fileIndicator(resource)];
   return [
-    ...labeled(`${mark} ${path.padEnd(width)}`, state),
+    ...labeled(`${indicator} ${path.padEnd(width)}`, state),
     ...wrap(shortenPathsIn(trimCheckPrefix(lastError)), INDENT),
     ...wrap(cause === undefined ? '' : describeCause(cause, lines, nowMs), INDENT),
     ...wrap(warning === '' ? '' : `warning: ${warning}`, INDENT),
   ];
 }
 
-function registrationLines({ key, state, text }: RegistrationStatus, marks: Marks): string[] {
-  const mark = marks[state === 'registered' ? 'ok' : state === 'starting' ? 'pending' : 'failed'];
-  return labeled(`${mark} ${key}`, text);
+function registrationLines({ key, state, text }: RegistrationStatus, indicators: Indicators): string[] {
+  const indicator = indicators[state === 'registered' ? 'ok' : state === 'starting' ? 'pending' : 'failed'];
+  return labeled(`${indicator} ${key}`, text);
 }
 
-function fileMark({ state, lastError }: ResourceStatus): Mark {
+function fileIndicator({ state, lastError }: ResourceStatus): Indicator {
   if (state === 'in_sync') return 'ok';
   if (state === 'held') return 'held';
   return state === 'failed' || lastError !== '' ? 'failed' : 'pending';
@@ -108,8 +114,8 @@ function trimCheckPrefix(error: string): string {
 }
 
 /**
- * Describes the source, such as `source etcdv3 at revision 57, seen 12s ago: lost since 2026-11-21T12:00:00Z (3m2s):
- * h:2379: connection refused`.
+ * Describes the backend that the keys come from, such as `source etcdv3 at revision 57, seen 12s ago: lost since
+ * 2026-11-21T12:00:00Z (3m2s): h:2379: connection refused`.
  */
 export function sourceLine(response: RenderStatusResponse, nowMs: number): string {
   const { source, sourceRevision, sourceRevisionAt, sourceState, sourceSince, sourceWhere, sourceError } =

@@ -6,7 +6,7 @@ import { EXIT, ExitError, failure } from '../../exit-error.js';
 import type { Columns } from '../../output/columns.js';
 import { fieldLine } from '../../output/fields.js';
 import { jsonLine, snakeCase } from '../../output/json-line.js';
-import { type Marks, marksFor } from '../../output/layout.js';
+import { chooseIndicators, type Indicators } from '../../output/layout.js';
 import { listTable } from '../../output/table.js';
 import { goQuote } from '../../output/text.js';
 import { formatAge, formatTimestamp } from '../../output/time.js';
@@ -24,8 +24,8 @@ export const renderStatus = command({
     'is the path of a file, or the name of its resource. -w table shows more columns.',
   async run(invocation) {
     const { clock } = invocation.deps;
-    const marks = marksFor(invocation.deps);
-    const format = selectFormat(invocation.globals['write-out'], marks);
+    const indicators = chooseIndicators(invocation.deps);
+    const format = selectFormat(invocation.globals['write-out'], indicators);
     const { endpoints } = invocation.globals;
     if (endpoints.length > 1) {
       const hosts = await Promise.all(endpoints.map((endpoint) => fetchStatus(invocation, endpoint)));
@@ -61,7 +61,7 @@ interface EndpointResult {
   readonly response?: RenderStatusResponse;
   /** Why there is no response. */
   readonly error?: string;
-  /** False for a host that has no renderer. */
+  /** False also for a host that has no renderer, although `error` is set. */
   readonly failed: boolean;
 }
 
@@ -93,10 +93,10 @@ function hostsJson(hosts: readonly EndpointResult[]): string {
 
 type Format = (response: RenderStatusResponse, nowMs: number) => string;
 
-function selectFormat(name: string, marks: Marks): Format {
+function selectFormat(name: string, indicators: Indicators): Format {
   switch (name) {
     case 'simple':
-      return (response, nowMs) => statusText(response, nowMs, marks);
+      return (response, nowMs) => statusText(response, nowMs, indicators);
     case 'table':
       return formatTable;
     case 'json':

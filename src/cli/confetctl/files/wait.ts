@@ -38,9 +38,10 @@ export const renderWait = command({
     for (const error of result.errors) await invocation.deps.stderr(`${shortenPathsIn(error)}\n`);
     if (result.timedOut) throw failure(timeoutMessage(result, timeout));
     if (result.errors.length > 0) {
-      if (result.stuck === 0) throw failure('conf.d or a template has errors: see confetctl render status');
+      if (result.failedCount === 0)
+        throw failure('conf.d or a template has errors: see confetctl render status');
       throw failure(
-        `${plural(result.stuck, 'file')} could not be brought to revision ${revision}: see confetctl render status`,
+        `${plural(result.failedCount, 'file')} could not be brought to revision ${revision}: see confetctl render status`,
       );
     }
   },
@@ -54,7 +55,7 @@ interface WaitResult {
   /** Errors of files that are out of sync with the revision, each in one or more lines, and of conf.d and templates. */
   readonly errors: readonly string[];
   /** Number of files that are out of sync because of an error; other errors come from conf.d and templates. */
-  readonly stuck: number;
+  readonly failedCount: number;
   /** Files that are still being processed. */
   readonly pending: readonly string[];
   /** The newest revision that the renderer has received. */
@@ -77,7 +78,7 @@ function summarize(
     (resource) =>
       !changedByRevision.has(resource.dest) && resource.swappedAt > (swappedAt.get(resource.dest) ?? 0),
   );
-  const stuck = after.resources.filter(isStuck).map(({ dest, lastError }) => `${dest}: ${lastError}`);
+  const fileErrors = after.resources.filter(hasFailed).map(({ dest, lastError }) => `${dest}: ${lastError}`);
   return {
     revision,
     files: [
@@ -90,19 +91,19 @@ function summarize(
     ],
     latencyMs,
     timedOut,
-    stuck: stuck.length,
+    failedCount: fileErrors.length,
     errors: [
-      ...stuck,
-      ...after.configErrors.filter((error) => !stuck.some((message) => message.includes(error))),
+      ...fileErrors,
+      ...after.configErrors.filter((error) => !fileErrors.some((message) => message.includes(error))),
     ],
     pending: after.resources
-      .filter((resource) => resource.state === 'pending' && !isStuck(resource))
+      .filter((resource) => resource.state === 'pending' && !hasFailed(resource))
       .map(({ dest }) => dest),
     sourceRevision: after.sourceRevision,
   };
 
-  /** Whether a file failed or is held before it reached the revision, or was installed but not reloaded. */
-  function isStuck({ lastError, state, appliedRevision }: ResourceStatus): boolean {
+  /** Whether a file failed or was blocked before it reached the revision, or was installed but not reloaded. */
+  function hasFailed({ lastError, state, appliedRevision }: ResourceStatus): boolean {
     return lastError !== '' && (state === 'pending' || appliedRevision < revision);
   }
 }

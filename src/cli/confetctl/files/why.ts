@@ -80,7 +80,10 @@ function overviewLines({ status, file, line, templateFiles, item }: RenderWhyRes
   ];
 }
 
-/** Describes the last changes, the render pass that they caused, its result, and later passes. */
+/**
+ * Describes the last changes, the pass (one reconciliation of the file: render, check, install, reload) that they
+ * caused, its result, and later passes.
+ */
 function historyLines(response: RenderWhyResponse, nowMs: number): string[] {
   const { status, cause, caused, newest, passes } = response;
   const lines: string[] = [];
@@ -96,7 +99,7 @@ function historyLines(response: RenderWhyResponse, nowMs: number): string[] {
     if (newest !== undefined && newest.revision > 0)
       lines.push(field('newest key', `${newest.key}  revision ${newest.revision}`));
   }
-  // A change that fails early leaves the results of an earlier one.
+  // If a change fails before its commands run, the recorded results still belong to an earlier revision.
   lines.push(...(attempts.get(revision) ?? []));
   for (const [earlier, attemptLines] of [...attempts].sort(([a], [b]) => b - a))
     if (earlier !== revision)

@@ -5,10 +5,10 @@ import { byteText } from '../../../lib/text/index.js';
 import { failure } from '../../exit-error.js';
 import { prefixRange } from '../arguments.js';
 
-/** The range of confetd's own keys. */
+/** The key range in which confetd stores the status reports of hosts, and rollouts. */
 export const RESERVED_RANGE = prefixRange(toBytes(RESERVED_DIRECTORY));
 
-/** Reads the last report of every host. */
+/** Reads the last status report of every host. */
 export async function readHosts(client: Pick<Client, 'range'>): Promise<readonly FleetHost[]> {
   const { kvs } = await client.range(RESERVED_RANGE).catch(explainDenial);
   return parseHosts(new Map(kvs.map(({ key, value }) => [byteText(key), byteText(value)])));

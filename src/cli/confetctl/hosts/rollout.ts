@@ -39,14 +39,14 @@ const STATES: Readonly<Record<RolloutRecord['state'], string>> = {
 function formatText(rollouts: readonly Rollout[]): string {
   if (rollouts.length === 0) return 'there has been no rollout: see `rollout` in docs/resources.md\n';
   const lines = rollouts.flatMap(({ name, revision, state, reason, slotHolders }) => [
-    ...labeled(`${name}  rev ${revision}`, activity(state, slotHolders)),
+    ...labeled(`${name}  rev ${revision}`, describeActivity(state, slotHolders)),
     ...wrap(reason, INDENT),
   ]);
   return lines.map((line) => `${printableLine(line)}\n`).join('');
 }
 
-/** Nothing records the end of a rollout, because a host that was down may still need a rollout slot. */
-function activity(state: RolloutRecord['state'], slotHolders: readonly string[]): string {
+/** Nothing records the end of a rollout, because a host that was down may still have to apply the change. */
+function describeActivity(state: RolloutRecord['state'], slotHolders: readonly string[]): string {
   if (slotHolders.length > 0) return `${STATES[state]}, changing now: ${slotHolders.join(', ')}`;
   return state === 'running' ? 'no host is changing' : STATES[state];
 }

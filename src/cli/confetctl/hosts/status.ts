@@ -3,7 +3,14 @@ import { withTimeout } from '../../../lib/io/index.js';
 import { plural, printableLine } from '../../../lib/text/index.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine, snakeCase } from '../../output/json-line.js';
-import { INDENT, labeled, type Mark, type Marks, marksFor, wrap } from '../../output/layout.js';
+import {
+  chooseIndicators,
+  INDENT,
+  type Indicator,
+  type Indicators,
+  labeled,
+  wrap,
+} from '../../output/layout.js';
 import { textOrJson } from '../../output/printer.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { NO_HOSTS, readHosts } from './reports.js';
@@ -13,7 +20,7 @@ const SEARCH_TIMEOUT_MS = 3_000;
 
 interface HostStatus extends FleetHost {
   /** The revision of a change that the host hasn't processed yet; undefined if none is known. */
-  readonly wanted?: number;
+  readonly wantedRevision?: number;
 }
 
 export const fleetStatus = command({
@@ -23,10 +30,10 @@ export const fleetStatus = command({
     'the list until it is removed with `fleet forget`.',
   async run(invocation) {
     if (invocation.args.length > 0) throw badArguments('fleet status takes no arguments');
-    const marks = marksFor(invocation.deps);
+    const indicators = chooseIndicators(invocation.deps);
     const format = textOrJson(
       invocation.globals['write-out'],
-      (hosts: readonly HostStatus[]) => formatText(hosts, marks),
+      (hosts: readonly HostStatus[]) => formatText(hosts, indicators),
       formatJson,
     );
     const hosts = await readHosts(await invocation.client());
@@ -48,9 +55,9 @@ async function withWantedRevisions(
       if (report === undefined) return host;
       // The reports are shown in any case: the user may lack the permission for these keys, and etcd has no such history.
       const search = changes.in(report.subtrees).catch(() => undefined);
-      const wanted = await withTimeout(invocation.deps.clock, SEARCH_TIMEOUT_MS, search);
-      if (wanted === undefined) return host;
-      if (wanted > report.revision) return { ...host, wanted };
+      const wantedRevision = await withTimeout(invocation.deps.clock, SEARCH_TIMEOUT_MS, search);
+      if (wantedRevision === undefined) return host;
+      if (wantedRevision > report.revision) return { ...host, wantedRevision };
       // A host doesn't report revisions that change none of its keys, so it counts as being at the newest reported revision.
       return isAlive ? { ...host, report: { ...report, revision: Math.max(...revisions) } } : host;
     }),
@@ -58,34 +65,34 @@ async function withWantedRevisions(
 }
 
 /** Hosts with a problem are listed first. */
-const ORDER: readonly Mark[] = ['failed', 'held', 'offline', 'pending', 'ok'];
+const ORDER: readonly Indicator[] = ['failed', 'held', 'offline', 'pending', 'ok'];
 
-function hostMark({ isAlive, report, wanted }: HostStatus): Mark {
+function hostIndicator({ isAlive, report, wantedRevision }: HostStatus): Indicator {
   if (!isAlive || report === undefined) return 'offline';
   if (report.errors.length > 0 || report.files.some(({ state }) => state === 'failed')) return 'failed';
   if (report.problemCount > 0) return 'held';
-  return wanted === undefined && report.pending === 0 ? 'ok' : 'pending';
+  return wantedRevision === undefined && report.pending === 0 ? 'ok' : 'pending';
 }
 
-function formatText(hosts: readonly HostStatus[], marks: Marks): string {
+function formatText(hosts: readonly HostStatus[], indicators: Indicators): string {
   const width = Math.max(...hosts.map(({ name }) => name.length));
   const sorted = hosts
-    .map((host) => ({ host, state: hostMark(host) }))
+    .map((host) => ({ host, state: hostIndicator(host) }))
     .sort((a, b) => ORDER.indexOf(a.state) - ORDER.indexOf(b.state));
   const lines = sorted.flatMap(({ host, state }) => [
-    ...labeled(`${marks[state]} ${host.name.padEnd(width)}`, summary(host)),
+    ...labeled(`${indicators[state]} ${host.name.padEnd(width)}`, summary(host)),
     ...details(host),
   ]);
   return lines.map((line) => `${printableLine(line)}\n`).join('');
 }
 
-function summary({ isAlive, report, wanted }: HostStatus): string {
+function summary({ isAlive, report, wantedRevision }: HostStatus): string {
   if (report === undefined) return 'reports in the format of a newer version';
   const { total, problemCount, pending, revision } = report;
   const files = plural(total, 'file');
   const state = problemCount + pending === 0 ? files : `${problemCount + pending} of ${files} not in sync`;
-  const reached = wanted !== undefined && pending > 0 ? '' : `, rev ${revision}`;
-  const lag = wanted === undefined ? '' : `, wanted ${wanted}`;
+  const reached = wantedRevision !== undefined && pending > 0 ? '' : `, rev ${revision}`;
+  const lag = wantedRevision === undefined ? '' : `, wanted ${wantedRevision}`;
   return `${isAlive ? '' : 'not running, or cut off; last report: '}${state}${reached}${lag}`;
 }
 
@@ -106,10 +113,10 @@ const MAX_WAITING = 3;
 
 function formatJson(hosts: readonly HostStatus[]): string {
   return jsonLine({
-    hosts: hosts.map(({ name, isAlive, report, wanted }) => ({
+    hosts: hosts.map(({ name, isAlive, report, wantedRevision }) => ({
       name,
       alive: isAlive,
-      wanted_revision: wanted,
+      wanted_revision: wantedRevision,
       report:
         report === undefined
           ? null

@@ -38,7 +38,7 @@ export const fleetWait = command({
 
 /**
  * Waits until every running host has processed the changes up to a revision, prints the progress of each, and fails
- * if one of them hasn't applied it. Changes before `since` don't matter. Returns false if no host reports.
+ * if one of them hasn't applied it. Changes before the revision `since` are ignored. Returns false if no host reports.
  */
 export async function awaitHosts(
   invocation: Invocation,
@@ -92,7 +92,7 @@ export async function awaitHosts(
 
 interface HostResult {
   readonly host: FleetHost;
-  /** The failed or held files that lack one of the awaited changes. */
+  /** The failed or blocked files that lack one of the awaited changes. */
   readonly behind: readonly ProblemFile[];
   readonly progress: Progress;
 }

@@ -40,7 +40,7 @@ function formatText(
     ({ name }) =>
       `${name} is not running, or cut off from the store\n  to do: start its confetd; if the host no longer exists, run \`confetctl fleet forget ${shellOperand(name)}\`\n`,
   );
-  // Files are often held because of a failure on another host.
+  // Files are often blocked because of a failure on another host.
   const sorted = problems.toSorted((a, b) => Number(b.state === 'failed') - Number(a.state === 'failed'));
   const paragraphs = [...sorted.map(describeProblem), ...offlineNotes];
   if (paragraphs.length > 0) return paragraphs.join('\n');
@@ -75,7 +75,9 @@ function advice({ dest, state, hosts, others }: FleetProblem): string {
   return 'to do: no host accepts the change, so correct or undo it: see `confetctl history` and `confetctl rollback`';
 }
 
-/** Only the host of a file can explain it or retry it. The reason of a held file names the command that releases it. */
+/**
+ * Only the host of a file can explain it or retry it. The reason of a blocked file names the command that releases it.
+ */
 function suggestedCommands({ dest, state, hosts }: FleetProblem): readonly string[] {
   if (dest === undefined || state === 'waiting') return [];
   const verbs = state === 'failed' ? ['why', 'retry'] : ['why'];

@@ -32,7 +32,7 @@ export const execWatch = command({
       throw badArguments('exec-watch needs one key and a command: exec-watch [--prefix] KEY -- cmd args…');
     }
     const { clock } = deps;
-    const interrupted = deps.interruption();
+    const interrupted = deps.interruptSignal();
     const client = await invocation.client();
     // Keeps messages and the output of the command in order.
     const output = new Mutex();

@@ -52,7 +52,7 @@ export const rollback = command({
   },
 });
 
-/** Reads all pairs of a range at one revision; 0 means the newest. */
+/** Reads all key-value pairs of a range at one revision; 0 means the newest. */
 async function readRange(
   client: Client,
   range: RangeSelector,
@@ -175,9 +175,9 @@ interface Restoration {
 }
 
 /**
- * Computes the changes that restore the earlier pairs; both lists are in key order. An existing key keeps its lease. A
- * missing key that was attached to a lease expired with it or was deleted later; without the lease it would exist
- * forever, so it isn't restored but listed in `leased`.
+ * Computes the changes that restore the earlier key-value pairs; both lists are in key order. An existing key keeps its
+ * lease. A missing key that was attached to a lease expired with it or was deleted later; without the lease it would
+ * exist forever, so it isn't restored but listed in `leased`.
  */
 function planRollback(
   earlier: readonly KeyValue[],

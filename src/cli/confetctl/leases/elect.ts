@@ -33,7 +33,7 @@ export const elect = command({
       waitingFor: `the leader of ${name} to resign`,
       expiryMessage: 'elect: session expired',
     };
-    await withLock(invocation, session, ({ hold }) => hold());
+    await withLock(invocation, session, ({ holdUntilInterrupted }) => holdUntilInterrupted());
   },
 });
 
@@ -41,7 +41,7 @@ export const elect = command({
 async function observe(invocation: Invocation, prefix: Buffer): Promise<void> {
   const printer = await invocation.printer();
   const client = await invocation.client();
-  const interrupted = invocation.deps.interruption();
+  const interrupted = invocation.deps.interruptSignal();
   const printLeader = (header: ResponseHeader | undefined, kv: KeyValue): Promise<void> =>
     invocation.print(printer.get({ header, kvs: [kv], more: false, count: 0 }));
   while (!interrupted.aborted) {

@@ -23,8 +23,8 @@ export const lock = command({
       waitingFor: `the lock ${name}`,
       expiryMessage: 'session expired: the lock may be held by another',
     };
-    await withLock(invocation, session, async ({ key, revision, hold }) => {
-      if (exec.length === 0) return await hold();
+    await withLock(invocation, session, async ({ key, revision, holdUntilInterrupted }) => {
+      if (exec.length === 0) return await holdUntilInterrupted();
       const exit = await deps.execute(exec, {
         ETCD_LOCK_KEY: key.toString('utf8'),
         ETCD_LOCK_REV: String(revision),

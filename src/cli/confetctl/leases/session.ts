@@ -24,7 +24,7 @@ export interface HeldLock {
    * Prints the key, and resolves when the user interrupts the command; rejects if the session expires, because another
    * client may then acquire the lock.
    */
-  readonly hold: () => Promise<void>;
+  readonly holdUntilInterrupted: () => Promise<void>;
 }
 
 export interface SessionOptions {
@@ -51,7 +51,7 @@ export async function withLock(
 ): Promise<void> {
   const printer = await invocation.printer();
   const client = await invocation.client();
-  const interrupted = invocation.deps.interruption();
+  const interrupted = invocation.deps.interruptSignal();
   const { ID: lease } = await client.leaseGrant({ TTL: ttl });
   const session = new AbortController();
   // Rejects if the lease expires; resolves only when the session is closed.
@@ -69,11 +69,11 @@ export async function withLock(
     progress.done();
     // The user interrupted the command before it acquired the lock.
     if (revision === undefined) throw failure('context canceled');
-    const hold = async (): Promise<void> => {
+    const holdUntilInterrupted = async (): Promise<void> => {
       await invocation.print(printer.get(await client.range({ key })));
       await unlessAborted(leaseExpiry, interrupted);
     };
-    await body({ key, revision, hold });
+    await body({ key, revision, holdUntilInterrupted });
   } finally {
     progress.done();
     session.abort();

@@ -11,6 +11,8 @@ import { jsonLine } from '../../output/json-line.js';
 import { textOrJson } from '../../output/printer.js';
 import { badArguments, command, type Invocation } from '../command.js';
 
+// A recipe describes how confetd checks, reloads and verifies one kind of service, such as nginx.
+
 export const CONFDIR_FLAG = {
   confdir: flag.string(
     'directory that contains conf.d/ and services/; default /etc/confetd, or /etc/confd if only that has resources',

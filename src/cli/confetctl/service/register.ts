@@ -27,7 +27,10 @@ const FLAGS = {
 const REMOVAL_TIMEOUT_MS = 5_000;
 /** Grace period for processes that the command has left running. */
 const PROCESS_GROUP_GRACE_MS = 1_000;
-/** These two bound the timeout of a request. A renewal must leave time to try other endpoints before the lease expires. */
+/**
+ * The next two constants bound the timeout of a request. A renewal must leave time to try other endpoints before the
+ * lease expires.
+ */
 const MIN_REQUEST_TIMEOUT_MS = 500;
 const REQUESTS_PER_TTL = 5;
 
@@ -100,18 +103,18 @@ function parseSettings(flags: FlagValues<typeof FLAGS>): { ttl: number; probe: P
   if (flags['probe-interval'] < 100) throw badArguments('--probe-interval must be at least 100ms');
   if (timeoutMs <= 0) throw badArguments('--probe-timeout must be positive');
   if (drain < 0) throw badArguments('--drain must not be negative');
-  const parts = {
+  const targets = {
     http: flags['probe-http'] || undefined,
     tcp: flags['probe-tcp'] || undefined,
     command: flags['probe-command'] || undefined,
   };
   for (const [key, isValid, expected] of PROBE_ADDRESSES) {
-    const text = parts[key];
+    const text = targets[key];
     if (text !== undefined && !isValid(text))
       throw badArguments(`--probe-${key} is ${JSON.stringify(text)}: expected ${expected}`);
   }
-  const hasProbe = Object.values(parts).some((part) => part !== undefined);
-  return { ttl: Math.ceil(ttl / 1_000), probe: hasProbe ? { ...parts, timeoutMs } : undefined };
+  const hasProbe = Object.values(targets).some((target) => target !== undefined);
+  return { ttl: Math.ceil(ttl / 1_000), probe: hasProbe ? { ...targets, timeoutMs } : undefined };
 }
 
 function describeChildExit(exit: ChildExit): string {

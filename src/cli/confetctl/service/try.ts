@@ -21,7 +21,7 @@ import {
 } from '../../../render/service/index.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine } from '../../output/json-line.js';
-import { marksFor } from '../../output/layout.js';
+import { chooseIndicators } from '../../output/layout.js';
 import { textOrJson } from '../../output/printer.js';
 import { badArguments, command } from '../command.js';
 import type { CliDeps } from '../deps.js';
@@ -44,9 +44,10 @@ export const serviceTry = command({
     const line = serviceLine(serviceNameArgument(invocation), set);
     const recipe = parseServiceLine(line, await loadRecipes(confdir, invocation), deps.env);
     const findings = await runChecks(recipe, await deps.serviceHost());
-    const marks = marksFor(deps);
+    const indicators = chooseIndicators(deps);
     const lines = findings.map(
-      ({ about, ok, text }) => `${ok ? marks.ok : marks.failed} ${about.padEnd(LABEL_WIDTH)}  ${text}\n`,
+      ({ about, ok, text }) =>
+        `${ok ? indicators.ok : indicators.failed} ${about.padEnd(LABEL_WIDTH)}  ${text}\n`,
     );
     const json = {
       ok: findings.every(({ ok }) => ok),
@@ -71,7 +72,10 @@ function serviceLine(name: string, set: readonly string[]): string {
   return `service = { ${[`name = ${JSON.stringify(name)}`, ...settings].join(', ')} }`;
 }
 
-/** Parses the line with the parser of conf.d, so that the user gets the same errors. */
+/**
+ * Parses the line with the parser of conf.d, so that the user gets the same errors. Returns the recipe (how to check,
+ * reload and verify the service) with the settings filled in.
+ */
 function parseServiceLine(line: string, recipes: Recipes, env: CliDeps['env']): FilledRecipe {
   const problems: Problem[] = [];
   const root = openDocument(Buffer.from(line), '', problems)?.root;
@@ -127,7 +131,7 @@ async function checkInstalled({ spec, versionCmd }: FilledRecipe, host: Host): P
   return { ok, text: ok ? (version ?? program) : `${commandTitle(versionCmd)}: ${outcome}` };
 }
 
-/** Runs the recipe's check on the installed files. */
+/** Runs the service's own configuration check, such as `nginx -t`, on the installed files. */
 async function checkConfiguration({ config, verifyCmd }: FilledRecipe, host: Host): Promise<CheckResult> {
   if (verifyCmd === undefined) return { ok: true, text: 'there is no check for it' };
   const { ok, outcome, output } = await host.run(verifyCmd, { timeoutMs: COMMAND_TIMEOUT_MS });
@@ -138,8 +142,9 @@ async function checkConfiguration({ config, verifyCmd }: FilledRecipe, host: Hos
 }
 
 /**
- * Checks that the recipe's proof strategy works here: polled without a baseline, as after a start, it must find the
- * configuration active. A log has nothing to show before a reload, so only its baseline is captured.
+ * Checks that the proof, the evidence that a service has loaded its configuration, can be read on this host. Normally
+ * it is compared with a baseline from before the reload; without one, as after a start, it must show the configuration
+ * as active. A log has nothing to show before a reload, so only its baseline is captured.
  */
 async function checkProof(spec: ServiceSpec, host: Host, lookup: ProcessLookup): Promise<CheckResult> {
   // For a oneshot unit, the exit code of the reload command is the proof.

@@ -21,7 +21,7 @@ export const clusterHealth = command({
       await print('cluster may be unhealthy: failed to list members\n');
       throw error;
     });
-    const interrupted = forever ? deps.interruption() : undefined;
+    const interrupted = forever ? deps.interruptSignal() : undefined;
     for (;;) {
       let healthy = 0;
       for (const member of members) {

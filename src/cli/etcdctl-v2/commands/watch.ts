@@ -22,7 +22,7 @@ export const watch = command({
     const key = keyArgument(invocation);
     const client = await invocation.client();
     const { deps } = invocation;
-    for await (const change of watchKey(client, { key, recursive, afterIndex }, deps.interruption())) {
+    for await (const change of watchKey(client, { key, recursive, afterIndex }, deps.interruptSignal())) {
       if (change.node.dir === true) continue;
       if (recursive) await deps.stdout(Buffer.from(`[${change.action}] ${change.node.key ?? ''}\n`));
       await invocation.print(change);
@@ -48,7 +48,7 @@ export const execWatch = command({
     const client = await invocation.client();
     const running = new Set<Promise<CommandExit>>();
     const failed = new AbortController();
-    const signal = AbortSignal.any([deps.interruption(), failed.signal]);
+    const signal = AbortSignal.any([deps.interruptSignal(), failed.signal]);
     for await (const { action, node } of watchKey(client, { key, recursive, afterIndex }, signal)) {
       if (node.dir === true) {
         await deps.stderr(`Ignored dir ${node.key ?? ''} change\n`);

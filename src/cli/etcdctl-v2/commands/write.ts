@@ -32,7 +32,11 @@ export const mk = command({
     ...TTL_FLAG,
   },
   run: (invocation, { ttl, 'in-order': inOrder }) =>
-    store(invocation, ttl, inOrder ? { method: 'POST' } : { query: { prevExist: 'false' }, once: true }),
+    store(
+      invocation,
+      ttl,
+      inOrder ? { method: 'POST' } : { query: { prevExist: 'false' }, atMostOnce: true },
+    ),
 });
 
 export const update = command({
@@ -69,7 +73,7 @@ function directoryCommand(prevExist: string | undefined, description: string): C
         key,
         query: { dir: 'true', prevExist },
         form: { ttl: ttlField(flags.ttl) },
-        once: prevExist === 'false',
+        atMostOnce: prevExist === 'false',
       });
       if (invocation.globals.output !== 'simple') await invocation.print(response);
     },
@@ -102,7 +106,7 @@ export const rmdir = command({
 async function remove(invocation: Invocation, query: RequestParameters): Promise<void> {
   const key = keyArgument(invocation);
   const client = await invocation.client();
-  const response = await keysRequest(client, { method: 'DELETE', key, query, once: true });
+  const response = await keysRequest(client, { method: 'DELETE', key, query, atMostOnce: true });
   if (response.node.dir !== true || invocation.globals.output !== 'simple') await invocation.print(response);
 }
 

@@ -1,13 +1,14 @@
 import type { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../../proto/generated/etcd_rpc.js';
-import type { Streams } from '../../methods/method.js';
+import type { StreamMethods } from '../../methods/method.js';
 import type { OpenStream, StreamCall, StreamContext, StreamHandler } from '../call.js';
 import { toGrpcStatus } from '../status.js';
 
-type Authorized = ReturnType<Streams['leaseKeepAlive']>;
+/** Checks the caller's permission for each request of one stream. */
+type Authorization = ReturnType<StreamMethods['leaseKeepAlive']>;
 
 /** Lease.LeaseKeepAlive: responds in the order of the requests, with a limited number of concurrent renewals. */
 export function keepAliveHandler(
-  method: Streams['leaseKeepAlive'],
+  method: StreamMethods['leaseKeepAlive'],
   context: StreamContext,
 ): OpenStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse> {
   return (call) => new KeepAliveStream(context, call, method);
@@ -15,16 +16,16 @@ export function keepAliveHandler(
 
 async function renew(
   request: LeaseKeepAliveRequest,
-  authorized: Authorized,
+  authorization: Authorization,
 ): Promise<LeaseKeepAliveResponse> {
-  const handler = await authorized.authorize(request);
+  const handler = await authorization.authorize(request);
   return await handler(request);
 }
 
 class KeepAliveStream implements StreamHandler<LeaseKeepAliveRequest> {
   readonly #context: StreamContext;
   readonly #call: StreamCall<LeaseKeepAliveResponse>;
-  readonly #authorized: Authorized | undefined;
+  readonly #authorization: Authorization | undefined;
   /** Settles after the last renewal in flight. Renewals run concurrently; this chain only orders their responses. */
   #tail: Promise<void> = Promise.resolve();
   #inFlight = 0;
@@ -33,21 +34,21 @@ class KeepAliveStream implements StreamHandler<LeaseKeepAliveRequest> {
   constructor(
     context: StreamContext,
     call: StreamCall<LeaseKeepAliveResponse>,
-    method: Streams['leaseKeepAlive'],
+    method: StreamMethods['leaseKeepAlive'],
   ) {
     this.#context = context;
     this.#call = call;
     try {
-      this.#authorized = method(call.caller, { end: (reason) => this.#fail(reason) });
+      this.#authorization = method(call.caller, { end: (reason) => this.#fail(reason) });
     } catch (error) {
       this.#fail(error);
     }
   }
 
   onMessage(request: LeaseKeepAliveRequest): void {
-    if (this.#ended || this.#authorized === undefined) return;
+    if (this.#ended || this.#authorization === undefined) return;
     if (++this.#inFlight >= this.#context.limits.maxKeepAlivesInFlight) this.#call.pause();
-    const renewed = renew(request, this.#authorized);
+    const renewed = renew(request, this.#authorization);
     // Awaited in order below; until then a rejection must not count as unhandled.
     renewed.catch(() => {});
     this.#tail = this.#tail
@@ -79,7 +80,7 @@ class KeepAliveStream implements StreamHandler<LeaseKeepAliveRequest> {
 
   #close(): void {
     this.#ended = true;
-    this.#authorized?.close();
+    this.#authorization?.close();
   }
 
   #fail(error: unknown): void {

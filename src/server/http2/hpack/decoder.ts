@@ -19,8 +19,8 @@ export interface HeaderLimits {
 
 /**
  * Decodes the header blocks that one peer sends (RFC 7541). `build` converts each list of alternating names and values
- * to what the caller needs. Most blocks of a connection are identical and don't change the table, so their results are
- * cached.
+ * to the caller's representation. Most blocks of a connection are identical and don't change the table, so their
+ * results are cached.
  */
 export class HeaderDecoder<Headers> {
   readonly #limits: HeaderLimits;

@@ -26,7 +26,7 @@ export class HeaderEncoder {
   }
 }
 
-/** Signals that the dynamic table isn't used from now on. */
+/** A dynamic table size update to 0: the dynamic table isn't used from now on. */
 export const NO_TABLE = integer(0x20, 5, 0);
 
 /**

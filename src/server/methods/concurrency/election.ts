@@ -66,7 +66,10 @@ export function electionMethods(
   };
 }
 
-/** Yields the current leader, each value that it proclaims, and every later leader. Short terms may be missed. */
+/**
+ * Yields the current leader, each value that it proclaims, and every later leader. A leader that resigns quickly may be
+ * missed.
+ */
 async function* observeLeaders(
   deps: ElectionDeps,
   name: Buffer,
@@ -89,8 +92,8 @@ async function* observeLeaders(
       continue;
     }
     yield { header, kv };
-    const term = { key: toByteString(kv.key), end: '', ...filters };
-    for await (const { revision, events } of watchBatches(member, term, signal)) {
+    const leaderWatch = { key: toByteString(kv.key), end: '', ...filters };
+    for await (const { revision, events } of watchBatches(member, leaderWatch, signal)) {
       const [event] = events;
       if (event === undefined || event.type === 'delete') break;
       yield { header: headers.at(revision), kv: toRpcKeyValue(event.kv) };

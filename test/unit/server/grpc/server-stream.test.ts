@@ -4,7 +4,7 @@ import { etcdError } from '../../../../src/lib/etcd-errors.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { serverStream } from '../../../../src/server/grpc/server-stream.js';
 import { type GrpcStatus, Status } from '../../../../src/server/grpc/status.js';
-import type { Messages, StreamMethod } from '../../../../src/server/methods/method.js';
+import type { ServerStreamHandler, StreamMethod } from '../../../../src/server/methods/method.js';
 import { ANONYMOUS_CALLER } from '../../../../src/store/auth/types.js';
 import { VirtualClock } from '../../../sim/clock.js';
 
@@ -20,7 +20,7 @@ test('a message is not sent if its permission was revoked while it was produced'
     denial: () => denial,
     close: () => {},
   });
-  const method: StreamMethod<object, Messages<object, string>> = Object.assign(open, {
+  const method: StreamMethod<object, ServerStreamHandler<object, string>> = Object.assign(open, {
     permission: 'user' as const,
   });
   const sent: string[] = [];

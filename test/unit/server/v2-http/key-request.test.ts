@@ -14,16 +14,16 @@ const parse = (verb: Verb, fields: string) => {
 describe('a request for /v2/keys', () => {
   it('can read, and wait', () => {
     expect(parse('GET', 'recursive=t&quorum=1')).toEqual({
-      is: 'get',
+      type: 'get',
       query: { path: '/a', recursive: true, quorum: true },
     });
     expect(parse('GET', 'wait=true&waitIndex=7&recursive=0&stream=T')).toEqual({
-      is: 'watch',
+      type: 'watch',
       spec: { path: '/a', recursive: false, startIndex: 7 },
       stream: true,
     });
-    expect(parse('GET', 'wait=true&quorum=true').is).toBe('get');
-    expect(parse('GET', 'wait=false&waitIndex=7').is).toBe('get');
+    expect(parse('GET', 'wait=true&quorum=true').type).toBe('get');
+    expect(parse('GET', 'wait=false&waitIndex=7').type).toBe('get');
   });
 
   it('can change a node, with conditions and a TTL', () => {

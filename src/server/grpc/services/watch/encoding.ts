@@ -22,7 +22,7 @@ function encodeFields(fields: Partial<WatchResponse>): Buffer {
   return WatchResponse.encode({ ...NO_FIELDS, ...fields }).finish();
 }
 
-/** Always the same buffer for 0, which most watchers have: see {@link EventCache.response}. */
+/** Returns the same buffer each time for the ID 0, which most watchers have: see {@link EventCache.response}. */
 export function encodeWatchId(watchId: bigint): Buffer {
   return watchId === 0n ? EMPTY : encodeFields({ watchId });
 }

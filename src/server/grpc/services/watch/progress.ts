@@ -6,9 +6,10 @@ export const PROGRESS_INTERVAL_MS = 10 * 60 * 1000;
 /** Interval for retrying a progress request that arrived while a watcher was behind. */
 const RETRY_MS = 50;
 
+/** The Watch stream whose progress is reported. A subscription is one of its watch IDs. */
 export interface ProgressOwner {
   subscriptions(): Iterable<WatchSubscription>;
-  /** Undefined means the whole stream (watch_id -1). */
+  /** Sends a progress notification; undefined means one for the whole stream (watch_id -1). */
   send(subscription: WatchSubscription | undefined): void;
 }
 

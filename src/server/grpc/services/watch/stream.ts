@@ -10,7 +10,7 @@ import {
 } from '../../../../proto/generated/etcd_rpc.js';
 import type { WatchSpec } from '../../../../store/mvcc/index.js';
 import { maxReceiveBytes } from '../../../methods/limits.js';
-import type { Streams } from '../../../methods/method.js';
+import type { StreamMethods } from '../../../methods/method.js';
 import type { OpenStream, StreamCall, StreamContext, StreamHandler } from '../../call.js';
 import { codeName, toGrpcStatus } from '../../status.js';
 import { EventCache } from './encoding.js';
@@ -25,11 +25,13 @@ const WATCH_RANGE_EMPTY = 'mvcc: watcher range is empty';
 const WATCH_ID_DUPLICATE = 'mvcc: duplicate watch ID provided on the WatchStream';
 const WATCH_COMPACTED = etcdMessage('compacted');
 
-type Authorized = ReturnType<Streams['watch']>;
-type Watch = Awaited<ReturnType<Authorized['authorize']>>;
+/** Checks the caller's permission for each request of one stream. */
+type Authorization = ReturnType<StreamMethods['watch']>;
+/** Creates a watcher in the store. The stream gets this function only for a request that is permitted. */
+type CreateWatcher = Awaited<ReturnType<Authorization['authorize']>>;
 
 /** Objects shared by all streams of a server. */
-interface WatchShared {
+interface WatchStreamDeps {
   readonly context: StreamContext;
   readonly events: EventCache;
   readonly progressIntervalMs: number;
@@ -50,16 +52,16 @@ export const WATCH_DEFINITION = {
 } satisfies ServiceDefinition;
 
 export function watchHandler(
-  method: Streams['watch'],
+  method: StreamMethods['watch'],
   context: StreamContext,
   options: WatchOptions,
 ): OpenStream<WatchRequest, Buffer> {
-  const shared: WatchShared = {
+  const deps: WatchStreamDeps = {
     context,
     events: new EventCache(),
     progressIntervalMs: options.progressIntervalMs ?? PROGRESS_INTERVAL_MS,
   };
-  return (call) => new WatchStream(shared, call, method);
+  return (call) => new WatchStream(deps, call, method);
 }
 
 /** One Watch call: handles its requests in order, owns its watchers, and bounds its unsent responses. */
@@ -72,23 +74,24 @@ class WatchStream implements SubscriptionOwner, StreamHandler<WatchRequest> {
   readonly #subscriptions = new Map<bigint, WatchSubscription>();
   /** Subscriptions that are paused by backpressure, the longest-waiting first. */
   readonly #stalled = new Set<WatchSubscription>();
+  /** Subscriptions with buffered events, which the next microtask flushes. */
   #dirty: WatchSubscription[] = [];
   #nextId = 0n;
   #ended = false;
-  readonly #authorized: Authorized | undefined;
+  readonly #authorization: Authorization | undefined;
 
-  constructor(shared: WatchShared, call: StreamCall<Buffer>, method: Streams['watch']) {
-    const { context } = shared;
+  constructor(deps: WatchStreamDeps, call: StreamCall<Buffer>, method: StreamMethods['watch']) {
+    const { context } = deps;
     this.#context = context;
     this.#call = call;
-    this.events = shared.events;
+    this.events = deps.events;
     this.output = new WatchOutput(call, context.limits.watchBufferBytes);
-    this.#progress = new WatchProgress(context.clock, shared.progressIntervalMs, {
+    this.#progress = new WatchProgress(context.clock, deps.progressIntervalMs, {
       subscriptions: () => this.#subscriptions.values(),
       send: (subscription) => this.#respond({ watchId: subscription?.spec.id ?? NO_WATCHER }),
     });
     try {
-      this.#authorized = method(call.caller, {
+      this.#authorization = method(call.caller, {
         end: (reason) => this.#fail(reason),
         reauthorize: (slice) => this.#reauthorize(slice),
       });
@@ -98,10 +101,10 @@ class WatchStream implements SubscriptionOwner, StreamHandler<WatchRequest> {
   }
 
   onMessage({ requestUnion }: WatchRequest): void {
-    if (this.#ended || this.#authorized === undefined) return;
+    if (this.#ended || this.#authorization === undefined) return;
     try {
       if (requestUnion?.$case === 'createRequest')
-        this.#authorizeAndCreate(requestUnion.value, this.#authorized);
+        this.#authorizeAndCreate(requestUnion.value, this.#authorization);
       else if (requestUnion?.$case === 'cancelRequest') this.#cancel(requestUnion.value.watchId);
       else if (requestUnion?.$case === 'progressRequest') this.#progress.request();
     } catch (error) {
@@ -122,7 +125,7 @@ class WatchStream implements SubscriptionOwner, StreamHandler<WatchRequest> {
   onCancel(): undefined {
     if (this.#ended) return;
     this.#ended = true;
-    this.#authorized?.close();
+    this.#authorization?.close();
     this.#progress.stop();
     this.#stalled.clear();
     for (const subscription of this.#subscriptions.values()) {
@@ -132,10 +135,13 @@ class WatchStream implements SubscriptionOwner, StreamHandler<WatchRequest> {
     this.#subscriptions.clear();
   }
 
-  /** Cancels the watchers that the client isn't permitted to have any more. */
+  /**
+   * Cancels the watchers that the client isn't permitted to have any more. Yields to the event loop when `slice` is
+   * used up.
+   */
   *#reauthorize(slice: SliceBudget): Sliced<void> {
     for (const subscription of this.#subscriptions.values()) {
-      const denial = this.#authorized?.denial(subscription.spec.watch);
+      const denial = this.#authorization?.denial(subscription.spec.watch);
       if (denial !== undefined) {
         subscription.flush();
         this.#remove(subscription);
@@ -182,7 +188,7 @@ class WatchStream implements SubscriptionOwner, StreamHandler<WatchRequest> {
     this.#call.end(toGrpcStatus(error, this.#context.log));
   }
 
-  #authorizeAndCreate(request: WatchCreateRequest, authorized: Authorized): void {
+  #authorizeAndCreate(request: WatchCreateRequest, authorization: Authorization): void {
     const spec: WatchSpec = {
       key: request.key.length === 0 ? '\0' : toByteString(request.key),
       end: toByteString(request.rangeEnd),
@@ -194,20 +200,20 @@ class WatchStream implements SubscriptionOwner, StreamHandler<WatchRequest> {
       if (error instanceof ConfetdError) this.#rejectCreate(cancelReason(error));
       else this.#fail(error);
     };
-    let watch: Watch | Promise<Watch>;
+    let createWatcher: CreateWatcher | Promise<CreateWatcher>;
     try {
-      watch = authorized.authorize(spec);
+      createWatcher = authorization.authorize(spec);
     } catch (error) {
       reject(error);
       return;
     }
-    if (!(watch instanceof Promise)) {
-      this.#create(request, spec, watch);
+    if (!(createWatcher instanceof Promise)) {
+      this.#create(request, spec, createWatcher);
       return;
     }
     this.#call.pause();
     // Later requests wait until the client is authenticated, so that they are handled in order.
-    void watch
+    void createWatcher
       .then((handler) => {
         if (!this.#ended) this.#create(request, spec, handler);
       })
@@ -220,7 +226,7 @@ class WatchStream implements SubscriptionOwner, StreamHandler<WatchRequest> {
     this.#respond({ watchId: NO_WATCHER, created: true, canceled: true, cancelReason: reason });
   }
 
-  #create(request: WatchCreateRequest, spec: WatchSpec, watch: Watch): void {
+  #create(request: WatchCreateRequest, spec: WatchSpec, createWatcher: CreateWatcher): void {
     const reason = this.#validateCreate(request, spec);
     if (reason !== undefined) {
       this.#rejectCreate(reason);
@@ -240,7 +246,7 @@ class WatchStream implements SubscriptionOwner, StreamHandler<WatchRequest> {
     this.#subscriptions.set(id, subscription);
     // Sent first, so that the watcher's events follow it.
     this.#respond({ watchId: id, created: true });
-    const watcher = watch(spec, subscription);
+    const watcher = createWatcher(spec, subscription);
     if (this.#subscriptions.get(id) !== subscription) return;
     subscription.watcher = watcher;
     if (request.progressNotify) this.#progress.startNotifications();

@@ -5,7 +5,7 @@ import { type EventCache, encodeWatchId, joinResponse } from './encoding.js';
 /** Merged events are sent when they reach this size. */
 const MERGE_BYTES = 64 * 1024;
 
-/** The options of one watcher. */
+/** The options from a WatchCreateRequest. */
 export interface SubscriptionSpec {
   readonly id: bigint;
   readonly watch: WatchSpec;
@@ -19,7 +19,7 @@ export interface SubscriptionSpec {
 export interface SubscriptionOwner {
   readonly output: WatchOutput;
   readonly events: EventCache;
-  /** The encoded header of a revision. */
+  /** Returns the encoded response header for a revision. */
   header(revision: number): Buffer;
   /** The subscription has buffered events, and must be flushed before the event loop continues. */
   scheduleFlush(subscription: WatchSubscription): void;
@@ -29,8 +29,9 @@ export interface SubscriptionOwner {
 }
 
 /**
- * One watcher of a stream: converts revisions to responses. Live revisions are sent immediately; while history is
- * replayed, complete revisions are merged to reduce the number of responses.
+ * One watch ID of a Watch stream: converts the revisions that the store's watcher delivers to responses. Newly
+ * committed (live) revisions are sent immediately; while history is replayed, complete revisions are merged to reduce
+ * the number of responses.
  */
 export class WatchSubscription implements WatchSink {
   readonly spec: SubscriptionSpec;
@@ -112,18 +113,18 @@ export class WatchSubscription implements WatchSink {
 
   #sendFragments(revision: number, events: readonly Buffer[]): void {
     const header = this.#owner.header(revision);
-    let part: Buffer[] = [];
+    let fragment: Buffer[] = [];
     let bytes = 0;
     for (const event of events) {
-      if (part.length > 0 && bytes + event.length >= this.spec.fragmentBytes) {
-        this.#owner.output.send(joinResponse(header, this.#id, part, true));
-        part = [];
+      if (fragment.length > 0 && bytes + event.length >= this.spec.fragmentBytes) {
+        this.#owner.output.send(joinResponse(header, this.#id, fragment, true));
+        fragment = [];
         bytes = 0;
       }
-      part.push(event);
+      fragment.push(event);
       bytes += event.length;
     }
-    this.#owner.output.send(joinResponse(header, this.#id, part, false));
+    this.#owner.output.send(joinResponse(header, this.#id, fragment, false));
   }
 }
 

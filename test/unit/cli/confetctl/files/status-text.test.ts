@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { statusText } from '../../../../../src/cli/confetctl/files/status-text.js';
-import { ASCII_MARKS, isUtf8Locale, UNICODE_MARKS } from '../../../../../src/cli/output/layout.js';
+import { ASCII_INDICATORS, isUtf8Locale, UNICODE_INDICATORS } from '../../../../../src/cli/output/layout.js';
 import {
   RenderStatusResponse,
   type ResourceStatus,
@@ -9,14 +9,18 @@ import {
 
 const cwd = process.cwd();
 
-function text(resources: readonly Partial<ResourceStatus>[], marks = UNICODE_MARKS, more = {}): string {
+function text(
+  resources: readonly Partial<ResourceStatus>[],
+  indicators = UNICODE_INDICATORS,
+  more = {},
+): string {
   const response = RenderStatusResponse.fromPartial({ source: 'embedded', ...more });
   for (const resource of resources)
     response.resources.push({
       ...RenderStatusResponse.fromPartial({ resources: [{}] }).resources[0],
       ...resource,
     } as ResourceStatus);
-  return statusText(response, 1_000_000, marks);
+  return statusText(response, 1_000_000, indicators);
 }
 
 const upToDate = { dest: `${cwd}/out/haproxy.cfg`, state: 'in_sync', appliedRevision: 4, wantedRevision: 4 };
@@ -42,7 +46,7 @@ test('prints one line per file, followed by its error', () => {
 });
 
 test('uses ASCII marks unless the locale is UTF-8', () => {
-  expect(text([upToDate, failed], ASCII_MARKS)).toMatch(
+  expect(text([upToDate, failed], ASCII_INDICATORS)).toMatch(
     /^ok {6}out\/haproxy\.cfg {2}rev 4\nFAILED {2}out\/nginx\.conf /,
   );
   expect(isUtf8Locale({ LANG: 'en_US.UTF-8' })).toBe(true);
@@ -102,13 +106,17 @@ test('shows the error and the cause of a change that a service has rejected', ()
 test('wraps at 80 columns, but never splits a word', () => {
   const long = `/srv/${'directory/'.repeat(6)}nginx.conf`;
   const error = `the template says so: ${'many words of it '.repeat(20)}`;
-  const shown = text([{ ...failed, dest: long, lastError: error, warning: error }, upToDate], UNICODE_MARKS, {
-    configErrors: [error],
-    warnings: [error],
-    source: 'etcdv3',
-    sourceState: 'lost',
-    sourceError: error,
-  });
+  const shown = text(
+    [{ ...failed, dest: long, lastError: error, warning: error }, upToDate],
+    UNICODE_INDICATORS,
+    {
+      configErrors: [error],
+      warnings: [error],
+      source: 'etcdv3',
+      sourceState: 'lost',
+      sourceError: error,
+    },
+  );
   expect(shown).toContain(`\n✗ ${long}\n    rev 3, wanted 4; retry in 1 s\n    the template says so:`);
   expect(shown).toMatch(/^source etcdv3 at revision 0: lost since/);
   expect(shown).toContain('\n    warning: the template');
@@ -118,10 +126,10 @@ test('wraps at 80 columns, but never splits a word', () => {
 });
 
 test('counts the files that the user may not see', () => {
-  expect(text([], UNICODE_MARKS, { hidden: 1 })).toBe(
+  expect(text([], UNICODE_INDICATORS, { hidden: 1 })).toBe(
     '1 file is not shown: this user may not read all keys that the templates may see\n',
   );
-  expect(text([upToDate], UNICODE_MARKS, { hidden: 2 })).toBe(
+  expect(text([upToDate], UNICODE_INDICATORS, { hidden: 2 })).toBe(
     '✓ out/haproxy.cfg  rev 4\n2 files are not shown: this user may not read all keys that the templates may\n  see\n',
   );
 });
