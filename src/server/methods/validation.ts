@@ -14,7 +14,7 @@ import {
   TxnRequest,
 } from '../../proto/generated/etcd_rpc.js';
 import type { ChangesRequest } from '../../proto/generated/history.js';
-import { checkKey, MAX_KEY_COST } from '../../store/mvcc/index.js';
+import { checkKey, MAX_ENCODED_KEY_BYTES } from '../../store/mvcc/index.js';
 import type { ApiLimits } from './limits.js';
 import { checkWriteConflicts } from './txn-conflicts.js';
 
@@ -97,7 +97,7 @@ function checkPutOp(request: PutRequest): void {
   if (request.ignoreValue && request.value.length !== 0) throw etcdError('valueProvided');
   if (request.ignoreLease && request.lease !== 0n) throw etcdError('leaseProvided');
   // The store limits a key's cost: its length plus its number of zero bytes, so at most twice its length.
-  if (request.key.length * 2 > MAX_KEY_COST) checkKey(toByteString(request.key));
+  if (request.key.length * 2 > MAX_ENCODED_KEY_BYTES) checkKey(toByteString(request.key));
 }
 
 function checkDeleteOp(request: DeleteRangeRequest): void {

@@ -21,7 +21,8 @@ export interface ClusterAuthenticationDeps {
 
 /**
  * Detects whether a proxy's cluster has authentication enabled, by probing whether it denies a read without
- * credentials. It polls only while clients outside --admin-group are connected. If the cluster doesn't respond, the
+ * credentials. It polls only while local accounts outside the Unix group of --admin-group are connected.
+ * If the cluster doesn't respond, the
  * last result stays.
  */
 export class ClusterAuthentication implements Authentication {

@@ -10,7 +10,7 @@ import {
 import { type Permission, User } from '../../proto/generated/etcd_auth.js';
 import type * as rpc from '../../proto/generated/etcd_rpc.js';
 import type { AuthChange } from '../../proto/generated/member.js';
-import { keyFits, MAX_KEY_COST, scanChunks, type WriteTxn } from '../mvcc/index.js';
+import { keyFits, MAX_ENCODED_KEY_BYTES, scanChunks, type WriteTxn } from '../mvcc/index.js';
 import { decodeHash } from './passwords.js';
 import {
   type AuthWrites,
@@ -211,7 +211,7 @@ function checkName(name: string): void {
   if (keyFits(utf8ToByteString(name))) return;
   throw new ConfetdError(
     'invalid_argument',
-    `confetd: the name of a user or role is too long: expected at most ${MAX_KEY_COST} bytes`,
+    `confetd: the name of a user or role is too long: expected at most ${MAX_ENCODED_KEY_BYTES} bytes`,
   );
 }
 

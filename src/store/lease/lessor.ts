@@ -3,7 +3,7 @@ import type { Clock } from '../../lib/io/index.js';
 import type { V2Ttl } from '../../proto/generated/member.js';
 import { StoredLease } from '../../proto/generated/store.js';
 import {
-  isTtlLease,
+  isV2TtlLease,
   type KeyValue,
   leaseBytes,
   type Store,
@@ -95,7 +95,7 @@ export class Lessor {
 
   /** Whether clients can use this lease. */
   has(id: bigint): boolean {
-    return this.#leases.has(id) && !isTtlLease(id);
+    return this.#leases.has(id) && !isV2TtlLease(id);
   }
 
   /**
@@ -106,7 +106,7 @@ export class Lessor {
     // The proposer generates an ID if the client gave none, so none of our members proposes 0.
     if (id === 0n) throw etcdError('leaseNotFound');
     if (ttl > MAX_TTL_SECONDS) throw etcdError('leaseTtlTooLarge');
-    if (this.#leases.has(id) || isTtlLease(id)) throw etcdError('leaseExists');
+    if (this.#leases.has(id) || isV2TtlLease(id)) throw etcdError('leaseExists');
     this.#put(txn, { id, ttl, path: NO_PATH, expiresAtMs: 0 });
   }
 
@@ -124,7 +124,7 @@ export class Lessor {
 
   /** Removes the lease behind a v2 TTL. Does nothing for other leases, which are removed only by revocation. */
   endTtl(txn: WriteTxn, id: bigint): void {
-    if (!isTtlLease(id)) return;
+    if (!isV2TtlLease(id)) return;
     txn.table('leases').remove(leaseBytes(id));
     // This is safe even if the entry isn't complete yet: only the leader's expiry uses the leases of TTLs.
     this.#leases.delete(id);
@@ -177,7 +177,7 @@ export class Lessor {
   /** Undefined if clients can't use the lease or it has expired. Only the leader knows the remaining time. */
   timeToLive(id: bigint): LeaseStatus | undefined {
     const lease = this.#leases.get(id);
-    if (lease === undefined || isTtlLease(id)) return undefined;
+    if (lease === undefined || isV2TtlLease(id)) return undefined;
     if (!this.#primary) return { id, grantedTtl: lease.ttl, ttl: lease.ttl };
     const remainingMs = lease.deadlineMs - this.#clock.monotonicMs();
     return remainingMs <= 0 ? undefined : { id, grantedTtl: lease.ttl, ttl: Math.floor(remainingMs / 1_000) };
@@ -185,7 +185,7 @@ export class Lessor {
 
   /** The IDs of all leases that clients can use, sorted. */
   list(): bigint[] {
-    return [...this.#leases.keys()].filter((id) => !isTtlLease(id)).sort((a, b) => (a < b ? -1 : 1));
+    return [...this.#leases.keys()].filter((id) => !isV2TtlLease(id)).sort((a, b) => (a < b ? -1 : 1));
   }
 
   /** This member became the leader: restarts the full TTL of every lease. */

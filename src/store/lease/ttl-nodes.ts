@@ -1,6 +1,6 @@
 import { type ByteString, toByteString } from '../../lib/index.js';
 import { StoredLease } from '../../proto/generated/store.js';
-import { isTtlLease, leaseBytes, type RowReads } from '../mvcc/index.js';
+import { isV2TtlLease, leaseBytes, type RowReads } from '../mvcc/index.js';
 
 /** The node of the v2 API to which a TTL belongs; undefined if the lease no longer exists. */
 export function ttlNodePath(leases: Pick<RowReads, 'get'>, id: bigint): ByteString | undefined {
@@ -10,7 +10,7 @@ export function ttlNodePath(leases: Pick<RowReads, 'get'>, id: bigint): ByteStri
 
 /** When a node expires, as shown to clients: Unix time in milliseconds. Undefined if it has no TTL. */
 export function nodeExpiry(leases: Pick<RowReads, 'get'>, lease: bigint): number | undefined {
-  if (!isTtlLease(lease)) return undefined;
+  if (!isV2TtlLease(lease)) return undefined;
   const row = leases.get(leaseBytes(lease));
   return row === undefined ? undefined : StoredLease.decode(row).expiresAtMs || undefined;
 }

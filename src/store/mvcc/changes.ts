@@ -4,14 +4,14 @@ import { decodeEvent } from './events.js';
 import {
   type Bounds,
   eventKey,
+  eventSubRevision,
   latestBounds,
   pastBounds,
   pastKey,
   revisionOfEvent,
-  subOfEvent,
 } from './keys.js';
 import { recordAt } from './read/single-key.js';
-import { decodeRecord, endRevisionOf, modRevisionOf } from './record.js';
+import { decodeRecord, modRevisionOf, supersededAt } from './record.js';
 import type { TableAccess } from './table-access.js';
 import type { KeyRange, Origin } from './types.js';
 
@@ -125,7 +125,7 @@ function* scanKey(store: ChangesSource, { key, before }: ChangesQuery): Generato
   });
   for (const record of readVersions(store, key, before.revision)) {
     const { value, modRevision } = decodeRecord(key, record);
-    const endRevision = endRevisionOf(record);
+    const endRevision = supersededAt(record);
     if (put !== undefined)
       yield step(put.revision, put.value, put.revision === endRevision ? value : undefined);
     if (endRevision !== 0 && endRevision < before.revision && endRevision !== put?.revision) {
@@ -154,7 +154,7 @@ function* readVersions(
     const range = { start: pastKey(key, 0), end: pastKey(key, end), limit: VERSION_ROWS, reverse: true };
     const { rows: versions } = rows.chunk('past', range);
     for (const { value: record } of versions) {
-      if (endRevisionOf(record) <= compacted) return;
+      if (supersededAt(record) <= compacted) return;
       end = modRevisionOf(record);
       yield record;
     }
@@ -172,7 +172,7 @@ function* scanRange({ rows, compacted }: ChangesSource, query: ChangesQuery): Ge
     for (const { key: rowKey, value: row } of events) {
       const { type, key, previous } = decodeEvent(row);
       const revision = revisionOfEvent(rowKey);
-      const position = { revision, sub: subOfEvent(rowKey) };
+      const position = { revision, sub: eventSubRevision(rowKey) };
       // Without a key, it is a revision that changed only directories of the v2 API.
       const isSelected = key !== '' && key >= start && (end === undefined || key < end);
       if (!isSelected) yield { position };

@@ -1,8 +1,8 @@
 import { crc32c } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
-import { MAX_KEY_COST } from './keys.js';
+import { MAX_ENCODED_KEY_BYTES } from './keys.js';
 import type { Version, VersionScan } from './read/version-scan.js';
-import { copyHeader, endRevisionOf, HEADER_BYTES, modRevisionOf, VALUE_OFFSET } from './record.js';
+import { copyHeader, HEADER_BYTES, modRevisionOf, supersededAt, VALUE_OFFSET } from './record.js';
 
 /** A hash takes about a second for a million keys, so it alternates between working and pausing for this long. */
 export const HASH_STEP_MS = 1;
@@ -20,7 +20,7 @@ export interface StoreHash {
 
 /** Hashed for each version: the key's length, the key, the record's header, the value's length and the value. */
 const LENGTH_BYTES = 4;
-const HEAD_BYTES = 2 * LENGTH_BYTES + MAX_KEY_COST + HEADER_BYTES;
+const HEAD_BYTES = 2 * LENGTH_BYTES + MAX_ENCODED_KEY_BYTES + HEADER_BYTES;
 
 /**
  * CRC32C of "key" and of every version readable between two revisions, both inclusive, in the order of (key, revision).
@@ -61,7 +61,7 @@ export class VersionHash {
   }
 
   add({ key, record }: Version): void {
-    const endRevision = endRevisionOf(record);
+    const endRevision = supersededAt(record);
     if (modRevisionOf(record) > this.#revision || (endRevision !== 0 && endRevision <= this.#compacted))
       return;
     const head = this.#head;

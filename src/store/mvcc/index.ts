@@ -25,26 +25,33 @@ export { decodeEvent, encodeEvent } from './events.js';
 export {
   checkKey,
   eventKey,
+  eventSubRevision,
   keyFits,
   keyOfPast,
   leaseBytes,
   leaseKeyKey,
-  MAX_KEY_COST,
+  MAX_ENCODED_KEY_BYTES,
   pastKey,
   revisionAt,
   revisionBytes,
   revisionOfEvent,
-  subOfEvent,
 } from './keys.js';
 export { CONF_STATE_ROW, encodeCompacted, readApplied, readCompacted } from './meta.js';
 export { rangeQuery } from './read/range-scan.js';
 export type { ReadView } from './read/read-view.js';
 export { recordAt } from './read/single-key.js';
-export { decodeRecord, encodeRecord, endRecord, endRevisionOf, leaseOf, modRevisionOf } from './record.js';
+export {
+  decodeRecord,
+  encodeRecord,
+  leaseOf,
+  modRevisionOf,
+  supersededAt,
+  toSupersededRecord,
+} from './record.js';
 export { Store } from './store.js';
 export { type RowAccess, type RowReads, scanChunks, tableRows } from './table-access.js';
 export { Tables } from './tables.js';
-export { clientLease, isTtlLease, ttlLease } from './ttl-leases.js';
+export { clientLease, isV2TtlLease, ttlLease } from './ttl-leases.js';
 export { TxnBuffer } from './txn-buffer.js';
 export type {
   KeyRange,

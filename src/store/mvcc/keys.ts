@@ -4,7 +4,7 @@ import { type ByteString, ConfetdError, FROM_KEY_END, prefixEnd } from '../../li
  * Limit for a key's length plus its number of zero bytes, so that every table key that contains it fits LMDB's 1,978
  * bytes.
  */
-export const MAX_KEY_COST = 1_900;
+export const MAX_ENCODED_KEY_BYTES = 1_900;
 
 const ZERO = '\0';
 const ESCAPED_ZERO = '\0\u00ff';
@@ -13,10 +13,10 @@ const REVISION_BYTES = 8;
 
 /** Whether a key can be stored. Depends only on the key, so that all members agree. */
 export function keyFits(key: ByteString): boolean {
-  if (key.length > MAX_KEY_COST) return false;
+  if (key.length > MAX_ENCODED_KEY_BYTES) return false;
   // No key costs more than twice its length.
-  if (key.length * 2 <= MAX_KEY_COST || !key.includes(ZERO)) return true;
-  return escapeKey(key).length <= MAX_KEY_COST;
+  if (key.length * 2 <= MAX_ENCODED_KEY_BYTES || !key.includes(ZERO)) return true;
+  return escapeKey(key).length <= MAX_ENCODED_KEY_BYTES;
 }
 
 /** Throws `invalid_argument` if {@link keyFits} is false. Call this before proposing, and again before a put. */
@@ -24,7 +24,7 @@ export function checkKey(key: ByteString): void {
   if (keyFits(key)) return;
   throw new ConfetdError(
     'invalid_argument',
-    `etcdserver: key is too long: its bytes, zero bytes counted twice, may be at most ${MAX_KEY_COST}`,
+    `etcdserver: key is too long: its bytes, zero bytes counted twice, may be at most ${MAX_ENCODED_KEY_BYTES}`,
   );
 }
 
@@ -93,7 +93,7 @@ export function revisionOfEvent(key: ByteString): number {
 }
 
 /** Position of an event within its revision. */
-export function subOfEvent(key: ByteString): number {
+export function eventSubRevision(key: ByteString): number {
   return uint32At(key, REVISION_BYTES);
 }
 

@@ -44,7 +44,7 @@ export function copyHeader(target: Buffer, at: number, record: Buffer, endRevisi
 }
 
 /** The record as stored in `past`: visible to reads from its mod revision up to, but not including, `endRevision`. */
-export function endRecord(record: Buffer, endRevision: number): Buffer {
+export function toSupersededRecord(record: Buffer, endRevision: number): Buffer {
   // Half the cost of Buffer.from.
   const ended = Buffer.allocUnsafe(record.length);
   ended.set(record);
@@ -79,13 +79,13 @@ export function createRevisionOf(record: Buffer): number {
 }
 
 /** The revision that ended this version; 0 if it is the latest. */
-export function endRevisionOf(record: Buffer): number {
+export function supersededAt(record: Buffer): number {
   return record.readUIntBE(END_REVISION, 6);
 }
 
 /** Whether a read at `revision` sees this version. At most one version of a key is visible at a revision. */
 export function visibleAt(record: Buffer, revision: number): boolean {
   if (modRevisionOf(record) > revision) return false;
-  const endRevision = endRevisionOf(record);
+  const endRevision = supersededAt(record);
   return endRevision === 0 || endRevision > revision;
 }

@@ -12,11 +12,11 @@ export function ttlLease(revision: number): bigint {
   return MIN_TTL_LEASE + BigInt(revision);
 }
 
-export function isTtlLease(id: bigint): boolean {
+export function isV2TtlLease(id: bigint): boolean {
   return id <= MAX_TTL_LEASE;
 }
 
 /** A key's lease as v3 clients see it: a TTL of the v2 API isn't a lease to them. */
 export function clientLease(id: bigint): bigint {
-  return isTtlLease(id) ? 0n : id;
+  return isV2TtlLease(id) ? 0n : id;
 }

@@ -14,7 +14,7 @@ import {
 } from './keys.js';
 import { RangeScan, scanInSlices, singleKeyResult } from './read/range-scan.js';
 import { keyValueAt } from './read/single-key.js';
-import { decodeRecord, encodeRecord, endRecord } from './record.js';
+import { decodeRecord, encodeRecord, toSupersededRecord } from './record.js';
 import { type RowAccess, scanChunks, type TableAccess, tableRows } from './table-access.js';
 import type { TxnBuffer } from './txn-buffer.js';
 import type { KeyValue, Origin, RangeQuery, RangeResult } from './types.js';
@@ -304,7 +304,11 @@ export class WriteTxn {
   /** Keeps a replaced version for reads at older revisions. A version created in this same revision isn't needed. */
   #moveToPast(version: KeyValue, record: Buffer): void {
     if (version.modRevision === this.#newRevision) return;
-    this.#rows.put('past', pastKey(version.key, version.modRevision), endRecord(record, this.#newRevision));
+    this.#rows.put(
+      'past',
+      pastKey(version.key, version.modRevision),
+      toSupersededRecord(record, this.#newRevision),
+    );
   }
 
   #moveLease(key: ByteString, from: bigint, to: bigint): void {

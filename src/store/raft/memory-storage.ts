@@ -17,7 +17,7 @@ function memoryBytes({ data }: Entry): number {
   return data.length + ENTRY_OVERHEAD_BYTES;
 }
 
-/** Entries [from, end) of a list: at least one if there is any, and at most `maxBytes` of data beyond that. */
+/** Entries [from, end) of a list: at most `maxBytes` of data in total, but at least one entry if there is any. */
 export function limitSize(list: readonly Entry[], from: number, end: number, maxBytes: number): Entry[] {
   let to = from;
   for (let bytes = 0; to < end; to++) {

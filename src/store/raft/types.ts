@@ -75,7 +75,7 @@ export interface LogStorage {
   lastIndex(): number;
   /** Undefined for an index before `firstIndex() - 1` or after `lastIndex()`. */
   term(index: number): number | undefined;
-  /** Entries [low, high): at least one if there is any, and at most `maxBytes` of data beyond that. */
+  /** Entries [low, high): at most `maxBytes` of data in total, but at least one entry if there is any. */
   entries(low: number, high: number, maxBytes: number): readonly Entry[] | EntriesUnavailable;
   /**
    * Describes the state that a follower older than `firstIndex()` needs: index, term and configuration at the applied

@@ -7,8 +7,8 @@ import {
   type Backend,
   decodeEvent,
   decodeRecord,
-  endRevisionOf,
   eventKey,
+  eventSubRevision,
   keyOfPast,
   modRevisionOf,
   type Row,
@@ -17,7 +17,7 @@ import {
   recordAt,
   revisionBytes,
   revisionOfEvent,
-  subOfEvent,
+  supersededAt,
   type TableName,
 } from '../mvcc/index.js';
 import { BoltWriter } from './bbolt/writer.js';
@@ -103,7 +103,7 @@ async function writeKeys(options: ExportOptions, writer: BoltWriter): Promise<vo
       const revision = revisionOfEvent(rowKey);
       const isDelete = type === 'delete';
       const row = isDelete ? encodeDeleted(key) : encodeVersion(state, key, revision);
-      await writer.put(writeRevision({ revision, sub: subOfEvent(rowKey), isDelete }), row);
+      await writer.put(writeRevision({ revision, sub: eventSubRevision(rowKey), isDelete }), row);
     }
   }
 }
@@ -120,7 +120,7 @@ async function writeRetainedVersions(
   const { state, openScratch } = options;
   const sort = new RevisionSort(openScratch);
   const add = (key: ByteString, record: Buffer): Promise<void> | undefined => {
-    const until = endRevisionOf(record);
+    const until = supersededAt(record);
     const revision = modRevisionOf(record);
     const isRetained = revision < compacted && (until === 0 || until > compacted);
     return isRetained ? sort.add({ revision, key }) : undefined;

@@ -4,18 +4,18 @@ import { StoredLease } from '../../proto/generated/store.js';
 import {
   encodeEvent,
   encodeRecord,
-  endRecord,
   eventKey,
   keyFits,
   LEASE_KEY_ROW,
   leaseKeyKey,
   leaseOf,
-  MAX_KEY_COST,
+  MAX_ENCODED_KEY_BYTES,
   modRevisionOf,
   pastKey,
   revisionAt,
   type TableName,
   type Tables,
+  toSupersededRecord,
 } from '../mvcc/index.js';
 import type { BoltReader, Pair } from './bbolt/reader.js';
 import {
@@ -114,7 +114,7 @@ function importChange(tables: Tables, compacted: number, change: EtcdRevision, k
   if (!keyFits(key)) {
     throw new ConfetdError(
       'invalid_argument',
-      `the key ${JSON.stringify(`${byteStringToUtf8(key.slice(0, 60))}…`)} is too long: its bytes, zero bytes counted twice, may be at most ${MAX_KEY_COST}; delete it in etcd and save another snapshot`,
+      `the key ${JSON.stringify(`${byteStringToUtf8(key.slice(0, 60))}…`)} is too long: its bytes, zero bytes counted twice, may be at most ${MAX_ENCODED_KEY_BYTES}; delete it in etcd and save another snapshot`,
     );
   }
   const before = tables.get('latest', key);
@@ -122,7 +122,7 @@ function importChange(tables: Tables, compacted: number, change: EtcdRevision, k
   const leaseBefore = before === undefined ? 0n : leaseOf(before);
   const lease = isDelete ? 0n : kv.lease;
   if (before !== undefined && revision > compacted) {
-    tables.put('past', pastKey(key, previous), endRecord(before, revision));
+    tables.put('past', pastKey(key, previous), toSupersededRecord(before, revision));
   }
   if (isDelete) tables.remove('latest', key);
   else tables.put('latest', key, encodeRecord({ ...kv, key, modRevision: revision }));

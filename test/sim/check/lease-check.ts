@@ -1,5 +1,5 @@
 import type { Clock } from '../../../src/lib/io/clock.js';
-import { isTtlLease } from '../../../src/store/mvcc/ttl-leases.js';
+import { isV2TtlLease } from '../../../src/store/mvcc/ttl-leases.js';
 import { HEARTBEAT_MS } from '../machine.js';
 import type { Model } from './model.js';
 import type { Violations } from './violations.js';
@@ -130,7 +130,7 @@ export class LeaseCheck {
     const deleted = new Set(this.#model.events(revision).map(({ key }) => key));
     for (const { key, lease } of this.#model.range('\0', '\0', revision - 1)) {
       // The expiry of a v2 directory deletes its contents as well.
-      if (lease === id ? !deleted.has(key) : deleted.has(key) && !isTtlLease(id))
+      if (lease === id ? !deleted.has(key) : deleted.has(key) && !isV2TtlLease(id))
         this.#violations.add(
           'the keys of a lease are deleted with it',
           `${describeLease(id)} ended at ${revision}: ${key} was not deleted`,

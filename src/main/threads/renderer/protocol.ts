@@ -30,7 +30,7 @@ export interface RendererMethods extends Omit<RenderControl, 'preview'> {
   shutdown(reloadTimeoutMs: number): Promise<void>;
   /** Delivers keys and their changes from the member in the main thread. */
   feed(message: FeedMessage): void;
-  /** A slot may have become available in a rollout for which this host is waiting. */
+  /** A rollout limits how many hosts change a service at a time. One of its slots may now be free for this host. */
   slotAvailable(rollout: string): void;
 }
 
@@ -39,7 +39,7 @@ export interface MainThreadMethods extends Pick<RolloutSlots, 'acquire' | 'relea
   /** Asks the member to read or watch keys. */
   feed(request: FeedRequest): void;
   event(event: RenderEvent): void;
-  /** conf.d has been loaded and has these `[[register]]` tables. */
+  /** conf.d has been loaded and has these `[[register]]` tables: keys that exist while a local service is healthy. */
   registrations(specs: readonly RegistrationSpec[]): void;
   /** A template that was quarantined for crashing the thread may be rendered again. */
   unquarantined(template: string): void;

@@ -15,7 +15,7 @@ export type Keyspaces =
   | 'both'
   /** etcd 3.0 to 3.5 without --enable-v2: it may have v2 keys that it doesn't serve. */
   | 'v2 disabled'
-  /** etcd 3.6 or later, which doesn't start with v2 keys. */
+  /** etcd 3.6 or later, which can't have v2 keys. */
   | 'v3';
 
 const VERSION_RESPONSE = v.object({ etcdserver: v.string() });

@@ -12,7 +12,7 @@ import {
   type TxnRequest,
 } from '../../../proto/generated/etcd_rpc.js';
 import { V2Request_Kind } from '../../../proto/generated/member.js';
-import { isTtlLease } from '../../mvcc/index.js';
+import { isV2TtlLease } from '../../mvcc/index.js';
 import { applyChange, expireNode } from '../../v2/index.js';
 import type { RequestKind } from '../log/entry-codec.js';
 import { applyClusterVersion, applyDowngrade } from './cluster-version.js';
@@ -158,7 +158,7 @@ function applyLeaseGrant(context: ApplyContext, request: LeaseGrantRequest): Lea
 
 /** Deletes the lease and its keys, in sorted order and in one revision. */
 function* applyLeaseRevoke(context: ApplyContext, request: LeaseRevokeRequest): Sliced<LeaseRevokeResponse> {
-  if (isTtlLease(request.ID)) yield* expireNode(context, request.ID);
+  if (isV2TtlLease(request.ID)) yield* expireNode(context, request.ID);
   else yield* context.lessor.revoke(context.txn, request.ID);
   return { header: revisionHeader(context.txn.revision) };
 }

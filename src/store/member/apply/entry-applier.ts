@@ -10,7 +10,7 @@ import { ConfChange, ConfState, type Entry, EntryType } from '../../../proto/gen
 import type { AuthState } from '../../auth/index.js';
 import { listMembers } from '../../cluster/index.js';
 import type { Lessor } from '../../lease/index.js';
-import { CONF_STATE_ROW, isTtlLease, type Origin, type Store, type WriteTxn } from '../../mvcc/index.js';
+import { CONF_STATE_ROW, isV2TtlLease, type Origin, type Store, type WriteTxn } from '../../mvcc/index.js';
 import type { RawNode } from '../../raft/index.js';
 import { requestedAction, type V2Stats } from '../../v2/index.js';
 import { decodeRequest, type RequestKind } from '../log/entry-codec.js';
@@ -161,7 +161,7 @@ export class EntryApplier {
   #countV2(kind: SlicedKind, succeeded: boolean): void {
     const { v2Stats } = this.#deps;
     if (kind.$case === 'v2') v2Stats.record(requestedAction(kind.value), succeeded);
-    else if (kind.$case === 'leaseRevoke' && isTtlLease(kind.value.ID)) v2Stats.record('expire', succeeded);
+    else if (kind.$case === 'leaseRevoke' && isV2TtlLease(kind.value.ID)) v2Stats.record('expire', succeeded);
   }
 
   #applyConfChange(entry: Entry): ApplyResult {

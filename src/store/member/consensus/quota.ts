@@ -58,7 +58,7 @@ export class Quota {
   }
 
   /**
-   * Measures the state, and logs a warning when it comes close to the quota. Returns the size of the history in bytes.
+   * Measures the size of the database, and logs a warning when it comes close to the quota. Returns the size of the history in bytes.
    */
   measure(): number {
     const { store, clock, limitBytes, log } = this.#deps;

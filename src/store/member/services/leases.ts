@@ -3,7 +3,7 @@ import type { Clock } from '../../../lib/io/index.js';
 import type * as rpc from '../../../proto/generated/etcd_rpc.js';
 import type { Principal } from '../../auth/index.js';
 import type { Lessor } from '../../lease/index.js';
-import { isTtlLease, type Store } from '../../mvcc/index.js';
+import { isV2TtlLease, type Store } from '../../mvcc/index.js';
 import { revisionHeader } from '../apply/convert.js';
 import type { Leadership } from '../consensus/leadership.js';
 import type { Proposer } from '../consensus/proposer.js';
@@ -74,7 +74,7 @@ export class Leases {
 
   async revoke(request: rpc.LeaseRevokeRequest, principal: Principal): Promise<rpc.LeaseRevokeResponse> {
     // TTLs of the v2 API are also leases; only the leader revokes those.
-    if (isTtlLease(request.ID)) throw etcdError('leaseNotFound');
+    if (isV2TtlLease(request.ID)) throw etcdError('leaseNotFound');
     return await this.#deps.proposer.propose({ $case: 'leaseRevoke', value: request }, principal);
   }
 

@@ -1,6 +1,6 @@
 import type { Log } from '../../../lib/io/index.js';
 import type { LeaseClock, Lessor } from '../../lease/index.js';
-import { isTtlLease } from '../../mvcc/index.js';
+import { isV2TtlLease } from '../../mvcc/index.js';
 import type { RawNode } from '../../raft/index.js';
 import type { BackgroundTask, MemberEvent } from '../consensus/events.js';
 import type { Proposer } from '../consensus/proposer.js';
@@ -64,8 +64,8 @@ export class LeaseExpiry implements BackgroundTask {
 
   /**
    * Detects stalls, during which clients can't renew. A renewal needs a running process, a quorum and an applied log;
-   * that of a v2 TTL also needs a write. If one of these is blocked, there is no tick, no response from the quorum, or
-   * a pending entry while none is applied. A leader that is merely busy still applies entries.
+   * that of a v2 TTL also needs a write. A stopped process shows as a missing tick, a lost quorum as missing responses,
+   * and a blocked log as a pending entry while none is applied. A leader that is merely busy still applies entries.
    */
   #checkProgress(nowMs: number): void {
     const { loop, raft, leaseClock, lessor, options, log } = this.#deps;
@@ -88,7 +88,7 @@ export class LeaseExpiry implements BackgroundTask {
       if (this.#revoking.has(id)) continue;
       this.#revoking.add(id);
       this.#deps.proposer.proposeInBackground({
-        action: isTtlLease(id)
+        action: isV2TtlLease(id)
           ? 'delete a key whose TTL has expired'
           : `revoke the expired lease ${id.toString(16)}`,
         kind: { $case: 'leaseRevoke', value: { ID: id } },

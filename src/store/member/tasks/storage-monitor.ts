@@ -21,7 +21,7 @@ export interface StorageMonitorDeps {
   readonly leadership: Pick<Leadership, 'stepDown'>;
 }
 
-/** Measures the state and triggers compactions of its history. Transfers leadership while the disk is full. */
+/** Measures the size of the database, and triggers compactions. Transfers leadership while the disk is full. */
 export class StorageMonitor implements BackgroundTask {
   readonly #deps: StorageMonitorDeps;
   #isLeader = false;

@@ -3,7 +3,8 @@ import type { Delay } from '../../../lib/io/index.js';
 
 /**
  * Tables of the state. `latest`: key → its newest version. `past`: (key, revision) → a version that was replaced or
- * deleted. `events`: (revision, position) → a change. `authors`: see authors.ts. `leaseKeys`: (lease, key) → no
+ * deleted. `events`: (revision, position) → a change. `authors`: a number → the user and member that made revisions.
+ * `leaseKeys`: (lease, key) → no
  * value. `meta`: the store's own metadata, and what a member must know before it opens its log. The other tables belong
  * to the modules that they are named after.
  */
@@ -20,6 +21,7 @@ export const TABLES = [
   'auth',
   'users',
   'roles',
+  // The directories of the v2 API.
   'directories',
   'meta',
 ] as const;
@@ -106,6 +108,6 @@ export interface Backend {
   size(): StateSize;
   /** A consistent copy of everything written so far. */
   copy(): Promise<BackendCopy>;
-  /** No write may be in progress, except one that was abandoned. */
+  /** No write may be in progress, except one that the caller no longer waits for. */
   close(): Promise<void>;
 }

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { crc32c } from '../../../../src/lib/crc32c.js';
 import { runToCompletion } from '../../../../src/lib/sliced.js';
 import { VersionHash } from '../../../../src/store/mvcc/hash.js';
-import { encodeRecord, endRecord } from '../../../../src/store/mvcc/record.js';
+import { encodeRecord, toSupersededRecord } from '../../../../src/store/mvcc/record.js';
 import { VirtualClock } from '../../../sim/clock.js';
 import { entry, openStore, put } from './harness.js';
 
@@ -15,7 +15,7 @@ const version = (key: string, modRevision: number, until: number, value = 'v') =
     version: 1,
     lease: 0n,
   };
-  return { key, record: endRecord(encodeRecord(kv), until) };
+  return { key, record: toSupersededRecord(encodeRecord(kv), until) };
 };
 
 function hash(versions: ReturnType<typeof version>[]): number {

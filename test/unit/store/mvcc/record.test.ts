@@ -4,9 +4,9 @@ import {
   createRevisionOf,
   decodeRecord,
   encodeRecord,
-  endRecord,
-  endRevisionOf,
   modRevisionOf,
+  supersededAt,
+  toSupersededRecord,
   visibleAt,
 } from '../../../../src/store/mvcc/record.js';
 
@@ -25,12 +25,12 @@ it('reads back what it wrote', () => {
   fc.assert(
     fc.property(pair, fc.integer({ min: 1, max: MAX }), (kv, until) => {
       const record = encodeRecord(kv);
-      const ended = endRecord(record, until);
+      const ended = toSupersededRecord(record, until);
       expect(decodeRecord('k', record)).toEqual(kv);
       expect(decodeRecord('k', ended)).toEqual(kv);
       expect(decodeRecord('k', ended, false)).toEqual({ ...kv, value: Buffer.alloc(0) });
       expect([createRevisionOf(ended), modRevisionOf(ended)]).toEqual([kv.createRevision, kv.modRevision]);
-      expect([endRevisionOf(record), endRevisionOf(ended)]).toEqual([0, until]);
+      expect([supersededAt(record), supersededAt(ended)]).toEqual([0, until]);
     }),
   );
 });
@@ -53,7 +53,7 @@ it('is visible from its mod revision until just before its end revision', () => 
   });
   const at = (stored: Buffer) => [4, 5, 8, 9].map((revision) => visibleAt(stored, revision));
   expect(at(record)).toEqual([false, true, true, true]);
-  expect(at(endRecord(record, 9))).toEqual([false, true, true, false]);
+  expect(at(toSupersededRecord(record, 9))).toEqual([false, true, true, false]);
 });
 
 it('rejects an unknown layout', () => {

@@ -3,7 +3,7 @@ import { ConfetdError } from '../../../../src/lib/errors.js';
 import { runToCompletion } from '../../../../src/lib/sliced.js';
 import { V2Record } from '../../../../src/proto/generated/store.js';
 import type { Backend } from '../../../../src/store/mvcc/backend/backend.js';
-import { MAX_KEY_COST } from '../../../../src/store/mvcc/keys.js';
+import { MAX_ENCODED_KEY_BYTES } from '../../../../src/store/mvcc/keys.js';
 import { currentPair } from '../../../support/current-pair.js';
 import { MemoryBackend } from '../../../support/memory-backend.js';
 import { entry, openStore, put, query, Recorder, remove, show } from './harness.js';
@@ -122,7 +122,7 @@ describe('store', () => {
 
   it('rejects a key that is too long, with zero bytes counted twice, before it has any effect', () => {
     const store = openStore();
-    const fits = ['k'.repeat(MAX_KEY_COST), '\0'.repeat(MAX_KEY_COST / 2)];
+    const fits = ['k'.repeat(MAX_ENCODED_KEY_BYTES), '\0'.repeat(MAX_ENCODED_KEY_BYTES / 2)];
     for (const key of fits) put(store, key, 'v');
     for (const key of fits) put(store, key, 'w');
     for (const key of fits.map((longest) => `${longest}k`)) {
@@ -138,7 +138,7 @@ describe('store', () => {
 
   it('reads ranges whose bounds are longer than any key', () => {
     const store = openStore();
-    for (const key of ['a', 'k'.repeat(MAX_KEY_COST), 'z']) put(store, key);
+    for (const key of ['a', 'k'.repeat(MAX_ENCODED_KEY_BYTES), 'z']) put(store, key);
     const count = (key: string, end: string, revision = 0) => store.range(query(key, end, { revision }));
     for (const revision of [0, 3]) {
       const after = revision === 0 ? 1 : 0;
