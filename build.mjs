@@ -29,7 +29,7 @@ function quickAddressTests() {
   };
 }
 
-// No module of src/ does anything when it is imported. So an import from an index.ts loads the modules that have the
+// Importing a module of src/ has no effect outside of it. So an import from an index.ts loads the modules that have the
 // imported names, and not all that the index lists.
 const treeshake = { moduleSideEffects: [{ test: /^(?!.*\/node_modules\/).*\.ts$/, sideEffects: false }] };
 

@@ -78,6 +78,8 @@ await build({
   input: 'packaging/man-pages.ts',
   external: /^[^./]/,
   platform: 'node',
+  // See build.mjs.
+  checks: { ineffectiveDynamicImport: false },
   // As deep as src/*/: see build.mjs.
   output: { dir: 'dist/.man' },
 });

@@ -8,6 +8,8 @@ await build({
   input: { main: 'test/sim/main.ts', worker: 'test/sim/worker.ts' },
   external: /^[^./]/,
   platform: 'node',
+  // See ../../build.mjs.
+  checks: { ineffectiveDynamicImport: false },
   // As deep as src/*/, since files of the package, such as package.json, are found by a relative path.
   output: { dir: 'dist/.sim', sourcemap: true, chunkFileNames: '[name].js' },
 });
