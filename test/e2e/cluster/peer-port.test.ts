@@ -29,8 +29,8 @@ const WARNING = 'the peer port does not require a certificate';
 /** Calls each method of the peer port with this hello, and returns the first responses. */
 async function callPeerPort({ peerUrl }: ClusterMember, fields: Partial<Hello>) {
   const hello = Hello.fromPartial({ instance: 1n, protocol: 1, logVersion: 100, ...fields });
-  const ports = { clock: new NodeClock(), log: silentLog, tls: undefined, limits: DEFAULT_PEER_LIMITS };
-  const session = await dial(peerUrl, ports, 10_000);
+  const deps = { clock: new NodeClock(), log: silentLog, tls: undefined, limits: DEFAULT_PEER_LIMITS };
+  const session = await dial(peerUrl, deps, 10_000);
   const call = (kind: PeerRequest['kind']) => {
     const outgoing = session.call(PeerService.call);
     outgoing.request(PeerRequest.fromPartial({ hello, kind }));
@@ -90,7 +90,7 @@ describe('a single-member cluster', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => 
       clusterId: await getClusterId(single),
       memberId: 7n,
     });
-    expect(described).toMatchObject({ refusal: HandshakeResult.ALONE, kind: undefined });
+    expect(described).toMatchObject({ handshake: HandshakeResult.ALONE, kind: undefined });
     expect(rejections).toEqual(new Set(['ALONE']));
     for (const path of ['/members', '/version', '/'])
       expect((await fetch(single.peerUrl + path)).status, path).toBe(403);
