@@ -10,7 +10,7 @@ ip link add lan type bridge
 ip link set lan up
 mkdir -p "$here/bin"
 install -m 755 "$repo/test/e2e/operations/systemctl" "$here/bin"
-install -m 755 "$repo/test/notify-socket.pl" "$here/bin"
+install -m 755 "$repo/test/support/notify-socket.pl" "$here/bin"
 printf '#!/bin/sh\nexec cat /var/log/confetd.log\n' >"$here/bin/journalctl"
 for program in confetd confetctl; do
   printf '#!/bin/sh\nexec node %s/bin/%s.cjs "$@"\n' "$repo" $program >"$here/bin/$program"
