@@ -16,6 +16,7 @@ export {
   wellFormed,
 } from './byte-text.js';
 export { closestMatch, didYouMean, didYouMeanClause } from './did-you-mean.js';
+export { filesNamed, type NamedFile } from './file-names.js';
 export { type FloatVerb, formatFloat } from './go-float.js';
 export { type GoJson, type GoJsonObject, goJson, goJsonString } from './go-json.js';
 export { goQuote, goQuoteRune, isPrintable, parseBool, unquote, unquoteChar } from './go-strconv.js';

@@ -79,8 +79,7 @@ export async function runRender(
   const { resources, problems } = await load(flags.confdir, confdirOptions(flags));
   if (!json) for (const problem of problems) log.warn({}, `${problem.severity}: ${formatProblem(problem)}`);
   const selectors = commandFlags.resource === '' ? args : [...args, commandFlags.resource];
-  const select = (candidates: readonly Resource[]) =>
-    selectResources(selectors, candidates, { confdir: flags.confdir, cwd: process.cwd() });
+  const select = (candidates: readonly Resource[]) => selectResources(selectors, candidates, process.cwd());
 
   const report = (result: RenderResult) => {
     const isTerminal = process.stdout.isTTY === true;

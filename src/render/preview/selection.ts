@@ -1,6 +1,6 @@
-import { basename, relative, resolve } from 'node:path';
+import { basename, resolve } from 'node:path';
 import { ConfetdError } from '../../lib/index.js';
-import { truncatedList } from '../../lib/text/index.js';
+import { filesNamed, truncatedList } from '../../lib/text/index.js';
 import type { Resource } from '../confdir/index.js';
 
 /** Maximum number of candidates that an error lists. */
@@ -13,15 +13,12 @@ const MAX_CANDIDATES = 20;
 export function selectResources(
   selectors: readonly string[],
   resources: readonly Resource[],
-  { confdir, cwd }: { readonly confdir: string; readonly cwd: string },
+  cwd: string,
 ): (resource: Resource) => boolean {
   if (selectors.length === 0) return () => true;
-  const directory = resolve(confdir, 'conf.d');
-  const matches = (selector: string, { dest, position, name }: Resource): boolean => {
+  const matches = (selector: string, resource: Resource): boolean => {
     const path = resolve(cwd, selector);
-    const file = position.file;
-    const names = [name, name.replace(/[#[].*$/s, ''), relative(directory, file)];
-    return path === dest || path === resolve(cwd, file) || names.includes(selector);
+    return path === resolve(cwd, resource.position.file) || filesNamed([resource], selector, path).length > 0;
   };
   for (const selector of selectors) {
     if (resources.some((resource) => matches(selector, resource))) continue;

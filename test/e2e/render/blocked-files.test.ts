@@ -63,7 +63,7 @@ test('render accept --all and --accept-source release the blocked files', async 
   );
   await eventually(() => expect(file()).toBe('\n'));
   expect((await daemon.confetctl('render', 'accept', '--all')).stdout).toBe(
-    'no file is held because of its source\n',
+    'no file is blocked because of its source\n',
   );
   await daemon.stop();
 

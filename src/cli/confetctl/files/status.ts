@@ -1,4 +1,3 @@
-import { resolve } from 'node:path';
 import { codeOf, messageOf } from '../../../lib/index.js';
 import { type GoJsonObject, oneLine } from '../../../lib/text/index.js';
 import type { CommandStatus, RenderStatusResponse, ResourceStatus } from '../../../proto/generated/render.js';
@@ -10,18 +9,17 @@ import { chooseIndicators, type Indicators } from '../../output/layout.js';
 import { listTable } from '../../output/table.js';
 import { goQuote } from '../../output/text.js';
 import { formatAge, formatTimestamp } from '../../output/time.js';
-import { abbreviateList } from '../../progress.js';
 import { command, type Invocation } from '../command.js';
 import { commandJson, serviceJson, timeJson } from './json.js';
-import { shortenPath } from './paths.js';
 import { callRenderer, NO_RENDERER } from './renderer.js';
+import { FILE_HELP, requireFiles } from './selection.js';
 import { sourceLine, statusText, unlistedFilesNote } from './status-text.js';
 
 export const renderStatus = command({
-  synopsis: '[DEST…]',
+  synopsis: '[FILE…]',
   description:
-    'Shows whether each file, or each DEST, is in sync with the keys, and if not, why, on every host in --endpoints. DEST\n' +
-    'is the path of a file, or the name of its resource. -w table shows more columns.',
+    'Shows whether each file, or each FILE, is up to date, and if not, why, on every host in --endpoints.\n' +
+    `-w table shows more columns.\n${FILE_HELP}`,
   async run(invocation) {
     const { clock } = invocation.deps;
     const indicators = chooseIndicators(invocation.deps);
@@ -43,15 +41,7 @@ export const renderStatus = command({
 /** Keeps only the files that the arguments name; without arguments, keeps all. */
 function selectFiles({ args }: Invocation, response: RenderStatusResponse): RenderStatusResponse {
   if (args.length === 0) return response;
-  const named = args.map((name) => {
-    const matches = response.resources.filter(
-      (resource) => resource.dest === resolve(name) || resource.name === name,
-    );
-    if (matches.length > 0) return matches;
-    const available = abbreviateList(response.resources.map(({ dest }) => shortenPath(dest)));
-    const hint = available === '' ? ': conf.d declares none' : `; there are: ${available}`;
-    throw failure(`no resource has dest ${name}${hint}`);
-  });
+  const named = args.map((argument) => requireFiles(response.resources, argument));
   return { ...response, resources: [...new Set(named.flat())] };
 }
 

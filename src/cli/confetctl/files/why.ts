@@ -18,9 +18,9 @@ import { commandJson, serviceJson, timeJson } from './json.js';
 import { callRenderer } from './renderer.js';
 
 export const renderWhy = command({
-  synopsis: '[flags] DEST',
+  synopsis: '[flags] FILE',
   description:
-    'DEST is the path of a file, or the name of its resource. Shows the keys, globs and directories that its template\n' +
+    'FILE is the path of a file, or the name of its resource. Shows the keys, globs and directories that its template\n' +
     'read in its last render, and what else it read; the changes that caused that render; and what the last passes did.',
   flags: {
     limit: flag.integer('maximum number of entries in each list', { default: 20, min: 0, max: 10_000 }),

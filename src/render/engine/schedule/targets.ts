@@ -1,5 +1,5 @@
 import { ConfetdError } from '../../../lib/index.js';
-import { truncatedList } from '../../../lib/text/index.js';
+import { filesNamed, truncatedList } from '../../../lib/text/index.js';
 import type { Resource, Wait } from '../../confdir/index.js';
 import type { KeysChanged } from '../keys/changes.js';
 import type { RenderPorts } from '../ports/ports.js';
@@ -107,9 +107,8 @@ export class Targets {
     const atDest = this.#byDest.get(dest);
     if (atDest !== undefined) return atDest;
     const all = [...this];
-    const exactly = all.filter(({ resource }) => resource.name === name);
-    // Files of a for_each can also be found by the name of their resource.
-    const named = exactly.length > 0 ? exactly : all.filter(({ resource }) => resource.item?.of === name);
+    const resources = all.map(({ resource }) => resource);
+    const named = filesNamed(resources, name, dest).flatMap((file) => this.#byDest.get(file.dest) ?? []);
     if (named.length > 1)
       throw new ConfetdError(
         'invalid_argument',

@@ -16,7 +16,7 @@ const nested = resource('sub/app', {
 });
 const all = [resource('x'), item, second, nested];
 const selected = (...selectors: string[]): string[] =>
-  all.filter(selectResources(selectors, all, { confdir: '/c', cwd: '/out' })).map(({ dest }) => dest);
+  all.filter(selectResources(selectors, all, '/out')).map(({ dest }) => dest);
 
 describe('selectResources', () => {
   it('selects everything without selectors', () => {
@@ -38,6 +38,6 @@ describe('selectResources', () => {
     expect(() => selected('x', 'nope')).toThrow(
       /^nope is neither a destination nor a file of conf\.d: expected one of \/out\/x \(x\.toml\), \/out\/a \(sites\.toml\)/,
     );
-    expect(() => selectResources(['x'], [], { confdir: '/c', cwd: '/' })).toThrow('there are no resources');
+    expect(() => selectResources(['x'], [], '/')).toThrow('there are no resources');
   });
 });

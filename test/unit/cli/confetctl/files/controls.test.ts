@@ -1,0 +1,56 @@
+import { status as grpcStatus, type sendUnaryData } from '@grpc/grpc-js';
+import { expect, test } from 'vitest';
+import { RenderService, RenderStatusResponse } from '../../../../../src/proto/generated/render.js';
+import { confetctl } from '../../../../support/confetctl.js';
+import { serve } from '../../../client/servers.js';
+
+const LOCAL = `${process.cwd()}/out/lb.cfg`;
+const RESOURCES = [
+  { dest: LOCAL, name: 'haproxy' },
+  { dest: '/etc/a', name: 'sites[/sites/a]' },
+  { dest: '/etc/b', name: 'sites[/sites/b]' },
+];
+
+/** Runs `confetctl render`, and returns the files that the daemon was asked to act on. It knows no pause of `notPaused`. */
+async function render(args: readonly string[], { hidden = 0, notPaused = '' } = {}) {
+  const dests: string[] = [];
+  const act = ({ request }: { request: { dest: string } }, done: sendUnaryData<unknown>): void => {
+    if (request.dest === notPaused) done({ code: grpcStatus.NOT_FOUND, details: 'not paused' });
+    else {
+      dests.push(request.dest);
+      done(null, { dests: [request.dest] });
+    }
+  };
+  const status = (_call: unknown, done: sendUnaryData<RenderStatusResponse>): void =>
+    done(null, RenderStatusResponse.fromPartial({ resources: RESOURCES, hidden }));
+  const server = await serve([[RenderService, { status, accept: act, retry: act, pause: act, resume: act }]]);
+  try {
+    return { ...(await confetctl(['render', ...args, '--endpoints', server.endpoint])), dests };
+  } finally {
+    server.stop();
+  }
+}
+
+test.each(['accept', 'retry', 'pause', 'resume'])(
+  'render %s takes a path, a relative path or the name of a resource',
+  async (verb) => {
+    for (const name of [LOCAL, 'out/lb.cfg', 'haproxy'])
+      expect(await render([verb, name])).toMatchObject({ exitCode: 0, dests: [LOCAL] });
+    expect(await render([verb, 'sites'])).toMatchObject({ exitCode: 0, dests: ['/etc/a', '/etc/b'] });
+    expect(await render([verb, 'nginx'])).toMatchObject({
+      exitCode: 1,
+      stderr: 'Error: no resource has dest nginx; there are: out/lb.cfg, /etc/a, /etc/b\n',
+      dests: [],
+    });
+  },
+);
+
+test('a path that the status may hide from this user is left to the daemon', async () => {
+  expect(await render(['retry', '/etc/db'], { hidden: 1 })).toMatchObject({ dests: ['/etc/db'] });
+});
+
+test('render resume fails only if none of the named files was paused', async () => {
+  const notPaused = '/etc/a';
+  expect(await render(['resume', 'sites'], { notPaused })).toMatchObject({ exitCode: 0, dests: ['/etc/b'] });
+  expect(await render(['resume', '/etc/a'], { notPaused })).toMatchObject({ exitCode: 1 });
+});
