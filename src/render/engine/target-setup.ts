@@ -2,6 +2,7 @@ import { mapConcurrently, messageOf } from '../../lib/index.js';
 import type { Resource } from '../confdir/index.js';
 import { type ConfigError, ConfigErrorList } from './config/config-errors.js';
 import type { Templates, Usable } from './config/templates.js';
+import { StaleFiles } from './disk/stale-files.js';
 import type { PassContext } from './pass/context.js';
 import { scopeOf } from './pass/hold.js';
 import { repairGroup } from './pass/replace/restore.js';
@@ -19,11 +20,13 @@ export class TargetSetup {
   readonly #context: PassContext;
   readonly #targets: Targets;
   readonly #templates: Templates;
+  #stale: StaleFiles;
 
   constructor(context: PassContext, targets: Targets, templates: Templates) {
     this.#context = context;
     this.#targets = targets;
     this.#templates = templates;
+    this.#stale = new StaleFiles(context.ports.files);
   }
 
   /**
@@ -35,6 +38,7 @@ export class TargetSetup {
     resources: readonly Resource[],
     parents: readonly Resource[] = [],
   ): Promise<{ readonly changed: readonly Target[]; readonly errors: readonly ConfigError[] }> {
+    this.#stale = new StaleFiles(this.#context.ports.files);
     const wanted = new Set(resources.map(({ dest }) => dest));
     const gone = [...this.#targets].filter(({ resource }) => !wanted.has(resource.dest));
     await Promise.all(gone.map((target) => this.#remove(target)));
@@ -71,7 +75,7 @@ export class TargetSetup {
   async #add(resource: Resource, compiled: Usable, errors: ConfigErrorList): Promise<Target> {
     const target = await createTarget(resource, compiled, this.#context.states);
     if (target.stateError !== undefined) errors.add(target.stateError, resource);
-    await removeStale(resource, this.#context);
+    await removeStale(resource, this.#stale, this.#context);
     const { scope } = target.state;
     const hasOtherScope = scope !== '' && scope !== scopeOf(resource);
     target.isRenewed = hasOtherScope || this.#templates.isRenewed(resource.srcPath);

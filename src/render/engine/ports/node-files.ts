@@ -21,6 +21,7 @@ import {
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
+import pLimit from 'p-limit';
 import { ConfetdError, messageOf, systemCode, systemError } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
 import { BlockingWritePolicy } from '../../../lib/io/index.js';
@@ -38,6 +39,8 @@ import { type Attributes, type CheckCopy, type FileNow, MAX_FILE_BYTES, type Ren
 
 /** Maximum process ID on 64-bit Linux. */
 const MAX_PID = 2 ** 22;
+/** Maximum number of files and directories that are kept open while they are synced. */
+export const MAX_OPEN_FILES = 64;
 
 /**
  * Accesses the real file system from a thread that may block: everything is synchronous except syncs of several files,
@@ -55,6 +58,9 @@ export class NodeRenderFiles implements RenderFiles {
   readonly #direct = new BlockingWritePolicy();
   /** Number of files whose content is being made durable. */
   #syncing = 0;
+  readonly #limit = pLimit(MAX_OPEN_FILES);
+  /** Syncs that haven't begun, by directory. Later callers can share them. */
+  readonly #queuedSyncs = new Map<string, Promise<void>>();
 
   constructor(clock: Clock, log: Log) {
     this.#clock = clock;
@@ -79,10 +85,12 @@ export class NodeRenderFiles implements RenderFiles {
   }
 
   create(path: string, attributes: Attributes, content: Buffer, like?: string): Promise<void> {
-    return this.#create(path, attributes, like, (file) => {
-      writeFileSync(file, content);
-      return this.#syncData(file, content.length);
-    });
+    return this.#limit(() =>
+      this.#create(path, attributes, like, (file) => {
+        writeFileSync(file, content);
+        return this.#syncData(file, content.length);
+      }),
+    );
   }
 
   async createCheckCopy(
@@ -98,10 +106,12 @@ export class NodeRenderFiles implements RenderFiles {
     const remove = async (): Promise<void> =>
       temporary === undefined ? this.remove(path) : rmSync(temporary, { recursive: true, force: true });
     try {
-      await this.#create(path, { mode, uid: undefined, gid: attributes.gid }, like, async (file) => {
-        allowReading(file, uids, gids);
-        writeFileSync(file, content);
-      });
+      await this.#limit(() =>
+        this.#create(path, { mode, uid: undefined, gid: attributes.gid }, like, async (file) => {
+          allowReading(file, uids, gids);
+          writeFileSync(file, content);
+        }),
+      );
     } catch (error) {
       if (temporary !== undefined) await remove();
       throw error;
@@ -153,7 +163,11 @@ export class NodeRenderFiles implements RenderFiles {
     }
   }
 
-  async overwrite(path: string, attributes: Attributes, content: Buffer): Promise<void> {
+  overwrite(path: string, attributes: Attributes, content: Buffer): Promise<void> {
+    return this.#limit(() => this.#overwrite(path, attributes, content));
+  }
+
+  async #overwrite(path: string, attributes: Attributes, content: Buffer): Promise<void> {
     const { file, stats, isExposed } = openFile(path, constants.O_RDWR);
     try {
       if (isExposed && !isTrusted(stats.uid) && (attributes.uid ?? stats.uid) !== stats.uid)
@@ -218,7 +232,14 @@ export class NodeRenderFiles implements RenderFiles {
     );
   }
 
-  async syncDirectory(directory: string): Promise<void> {
+  syncDirectory(directory: string): Promise<void> {
+    const sync = this.#queuedSyncs.get(directory) ?? this.#limit(() => this.#syncDirectory(directory));
+    this.#queuedSyncs.set(directory, sync);
+    return sync;
+  }
+
+  async #syncDirectory(directory: string): Promise<void> {
+    this.#queuedSyncs.delete(directory);
     const file = inDirectory(directory, ({ handle }) => openSync(handle, 'r'));
     try {
       await promisify(fsync)(file);

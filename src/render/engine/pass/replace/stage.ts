@@ -2,6 +2,7 @@ import { hash } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
 import { ConfetdError, messageOf, systemCode } from '../../../../lib/index.js';
 import type { Resource } from '../../../confdir/index.js';
+import type { StagingPlace, StaleFiles } from '../../disk/stale-files.js';
 import { type Attributes, withoutSetId } from '../../ports/files.js';
 import type { PassOutcome } from '../../target/history.js';
 import type { Target } from '../../target/target.js';
@@ -161,7 +162,7 @@ async function prepare(
 }
 
 /** Next to the destination, so that relative includes work and the swap is a rename, unless the resource says otherwise. */
-function placeOf({ stageDir }: Resource, path: string): { directory: string; beginning: string } {
+function placeOf({ stageDir }: Resource, path: string): StagingPlace {
   const name = basename(path);
   if (stageDir === undefined) return { directory: dirname(path), beginning: `.${name}.` };
   // Destinations with the same file name may share the directory.
@@ -191,23 +192,16 @@ async function checkStageDir(
   throw wrong(`is on another file system or mount than ${dest}: choose a directory on the same one`);
 }
 
-/**
- * Removes staged files that were left by interrupted passes. Another process may be working on the destination right
- * now, such as a one-shot run next to a daemon, so the staged files of running processes stay.
- */
-export async function removeStale(resource: Resource, { ports: { files, log } }: PassContext): Promise<void> {
+/** Removes the staged files of a destination that were left by interrupted passes. */
+export async function removeStale(
+  resource: Resource,
+  stale: StaleFiles,
+  { ports: { files, log } }: PassContext,
+): Promise<void> {
   const { dest } = resource;
   try {
-    const path = await files.resolve(dest);
-    const { directory, beginning } = placeOf(resource, path);
-    for (const name of await files.list(directory)) {
-      const [, stager] = /^([0-9a-f]{8})[0-9a-f]{8}$/.exec(name.slice(beginning.length)) ?? [];
-      if (!name.startsWith(beginning) || stager === undefined) continue;
-      const process = Number.parseInt(stager, 16);
-      if (process !== files.process && files.isRunning(process)) continue;
-      await files.remove(join(directory, name));
-      log.info({ dest, path: join(directory, name) }, 'removed a stale staged file');
-    }
+    for (const path of await stale.remove(placeOf(resource, await files.resolve(dest))))
+      log.info({ dest, path }, 'removed a stale staged file');
   } catch {
     // The pass reports a missing or inaccessible directory.
   }

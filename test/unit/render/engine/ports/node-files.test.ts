@@ -1,4 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
 import {
   chmod,
   lstat,
@@ -17,7 +18,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { silentLog } from '../../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
-import { NodeRenderFiles } from '../../../../../src/render/engine/ports/node-files.js';
+import { MAX_OPEN_FILES, NodeRenderFiles } from '../../../../../src/render/engine/ports/node-files.js';
 
 const clock = new NodeClock();
 const files = new NodeRenderFiles(clock, silentLog);
@@ -31,6 +32,25 @@ beforeEach(async () => {
 afterEach(() => rm(directory, { recursive: true, force: true }));
 
 describe('NodeRenderFiles', () => {
+  it('keeps a bounded number of files open, however many are written at once', async () => {
+    const openFiles = (): number => readdirSync('/proc/self/fd').length;
+    const paths = Array.from({ length: 4 * MAX_OPEN_FILES }, (_, at) => join(directory, String(at)));
+    const attributes = { mode: 0o644, ...nobody };
+    const operations = [
+      (path: string) => files.makeDirectory(path, 0o755),
+      (path: string) => files.create(join(path, 'x'), attributes, Buffer.from('old')),
+      (path: string) => files.overwrite(join(path, 'x'), attributes, Buffer.from('new')),
+      (path: string) => files.syncDirectory(path),
+    ];
+    const before = openFiles();
+    let most = 0;
+    for (const operation of operations)
+      await Promise.all(
+        paths.map((path) => operation(path).then(() => (most = Math.max(most, openFiles())))),
+      );
+    expect(most - before).toBeLessThan(2 * MAX_OPEN_FILES);
+  });
+
   it('makes a file with exactly the mode asked for, whatever the umask, and refuses a name that is taken', async () => {
     const path = join(directory, 'x');
     await files.create(path, { mode: 0o666, ...nobody }, Buffer.from('text'));
