@@ -18,7 +18,7 @@ export { type Disk, type DiskFile, readFile, writeFile } from './disk.js';
 export type { Dns, SrvTarget } from './dns.js';
 export type { HttpRequest, HttpResponse, SendHttp } from './http.js';
 export { KeepAlive, type KeepAliveLimits } from './keep-alive.js';
-export { type Log, type LogLevel, logTo, silentLog } from './log.js';
+export { isLogged, type Log, type LogLevel, logTo, silentLog } from './log.js';
 export type { Memory } from './memory.js';
 export type { Random } from './random.js';
 export { rateLimitedLog } from './rate-limited-log.js';

@@ -8,8 +8,15 @@ export interface Log {
   error(fields: object, message: string): void;
 }
 
+function discard(): void {}
+
 /** For tests, and for modules that run without a log. */
-export const silentLog: Log = { debug() {}, info() {}, warn() {}, error() {} };
+export const silentLog: Log = { debug: discard, info: discard, warn: discard, error: discard };
+
+/** Whether entries of a level may be written. If not, a message that is expensive to make can be skipped. */
+export function isLogged(log: Log, level: keyof Log): boolean {
+  return log[level] !== discard;
+}
 
 /** The lowest level that is logged. */
 export type LogLevel = keyof Log | 'silent';
@@ -24,6 +31,6 @@ export function logTo(
   const at = (level: keyof Log) =>
     SEVERITY[level] >= SEVERITY[minLevel]
       ? (fields: object, message: string): void => write(level, fields, message)
-      : (): void => undefined;
+      : discard;
   return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };
 }

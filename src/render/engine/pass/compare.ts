@@ -123,12 +123,15 @@ export function askedAttributes({ mode, uid, gid, owner, group }: Resource): str
   return [mode?.toString(8), owner ?? uid, group ?? gid].join(':');
 }
 
-/** How the file differs from what is wanted, in confd's words; empty if it is in sync. */
+/**
+ * How the file differs from what is wanted, in confd's words; empty if it is in sync. `withChecksums` must be false for
+ * a sensitive file, since a short secret can be found from a checksum by trying.
+ */
 export function differences(
   dest: string,
   { now, wanted }: Look,
   { content }: Draft,
-  isSensitive: boolean,
+  withChecksums: boolean,
 ): readonly string[] {
   if (content === undefined) return now === undefined ? [] : [`${dest} is to be removed with its key`];
   if (now === undefined) return [`${dest} doesn't exist`];
@@ -140,8 +143,7 @@ export function differences(
   if (wanted.mode !== now.mode)
     found.push(`${dest} has mode ${octal(now.mode)} should be ${octal(wanted.mode)}`);
   if (now.content.equals(content)) return found;
-  // A short secret can be found from a checksum by trying.
-  if (isSensitive) found.push(`${dest} has other content than it should`);
+  if (!withChecksums) found.push(`${dest} has other content than it should`);
   else found.push(`${dest} has md5sum ${hash('md5', now.content)} should be ${hash('md5', content)}`);
   return found;
 }

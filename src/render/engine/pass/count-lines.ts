@@ -1,3 +1,5 @@
+import { commonEnds } from '../core/common-ends.js';
+
 /** Larger files would take too long. */
 const MAX_BYTES = 1024 * 1024;
 const LINE_BREAK = 10;
@@ -13,10 +15,11 @@ export function countLines(
   const [left, right] = [before, after].map((text) => text ?? Buffer.alloc(0)) as [Buffer, Buffer];
   if (left.length + right.length > 2 * MAX_BYTES) return undefined;
   if (left.length === 0) return { added: numberOfLines(right), removed: 0 };
+  const [was, is] = withoutCommonLines(left, right);
   const surplus = new Map<string, number>();
-  for (const line of linesOf(left)) surplus.set(line, (surplus.get(line) ?? 0) + 1);
+  for (const line of linesOf(was)) surplus.set(line, (surplus.get(line) ?? 0) + 1);
   let added = 0;
-  for (const line of linesOf(right)) {
+  for (const line of linesOf(is)) {
     const count = surplus.get(line) ?? 0;
     if (count === 0) added++;
     else surplus.set(line, count - 1);
@@ -24,6 +27,15 @@ export function countLines(
   let removed = 0;
   for (const count of surplus.values()) removed += count;
   return { added, removed };
+}
+
+/** Cuts off the lines at the start and at the end that both texts have. */
+function withoutCommonLines(a: Buffer, b: Buffer): readonly [Buffer, Buffer] {
+  const { head, tail } = commonEnds(a, b);
+  const start = a.subarray(0, head).lastIndexOf(LINE_BREAK) + 1;
+  const lineEnd = a.indexOf(LINE_BREAK, a.length - tail);
+  const rest = lineEnd < 0 ? 0 : a.length - lineEnd - 1;
+  return [a.subarray(start, a.length - rest), b.subarray(start, b.length - rest)];
 }
 
 /** A last line without a line break counts. */

@@ -1,4 +1,5 @@
 import { messageOf } from '../../../lib/index.js';
+import { isLogged } from '../../../lib/io/index.js';
 import { reloaderOf } from '../schedule/owed-reload.js';
 import type { Due } from '../target/due.js';
 import { excerptOf } from '../target/excerpt.js';
@@ -88,7 +89,9 @@ export async function propose(
       log.warn({ dest, resource: resource.name }, `${dest} is no longer wanted, but stays: ${stays}`);
       return resultOf(target, due, 'in sync', { revision });
     }
-    const differing = differences(dest, found, draft, isSensitive);
+    const level = context.pass.logsDifferences ? 'info' : 'debug';
+    const mayBeShown = isLogged(log, level) || resource.onDrift === 'report';
+    const differing = differences(dest, found, draft, mayBeShown && !isSensitive);
     if (differing.length === 0) {
       log.debug({ dest }, `Target config ${dest} in sync`);
       forgetOtherWriter(target, context);
@@ -110,7 +113,6 @@ export async function propose(
         `edited by hand, and left unchanged (on_drift = "report"): ${differing.join(', ')}; confetctl render accept ${dest} puts the file back`,
       );
     }
-    const level = context.pass.logsDifferences ? 'info' : 'debug';
     for (const difference of differing) log[level]({ dest }, difference);
     const counts = countLines(found.now?.content, draft.content);
     target.lines = counts && { ...counts, revision };

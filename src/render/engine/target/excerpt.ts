@@ -1,3 +1,5 @@
+import { commonEnds } from '../core/common-ends.js';
+
 /** The lines of a file that a change concerns, with some around them. */
 export interface Excerpt {
   /** Number of lines before them. */
@@ -25,17 +27,13 @@ export function excerptOf(
 ): Excerpt | undefined {
   const [was, is] = [before ?? NOTHING, after ?? NOTHING];
   if (Math.max(was.length, is.length) > MAX_FILE_BYTES) return undefined;
-  const shorter = Math.min(was.length, is.length);
-  let first = 0;
-  while (first < shorter && was[first] === is[first]) first++;
-  let same = 0;
-  while (same < shorter - first && was[was.length - 1 - same] === is[is.length - 1 - same]) same++;
+  const { head, tail } = commonEnds(was, is);
 
   // The start of the first line that differs, and then of those before it.
-  let start = first + 1;
+  let start = head + 1;
   for (let line = 0; line <= CONTEXT && start > 0; line++)
     start = start === 1 ? 0 : was.lastIndexOf(NEWLINE, start - 2) + 1;
-  let rest = same;
+  let rest = tail;
   for (let line = 0; line <= CONTEXT && rest > 0; line++) {
     const at = was.indexOf(NEWLINE, was.length - rest);
     rest = at === -1 ? 0 : was.length - at - 1;
