@@ -4,6 +4,7 @@
  */
 
 export { commandEnvironment, fitsEnvironmentVariable, searchPath } from './environment.js';
+export { describeExit, type Exit } from './exit.js';
 export { killProcessGroup } from './process-group.js';
 export { commandRunner } from './run.js';
 export {

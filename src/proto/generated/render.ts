@@ -14,6 +14,138 @@ export const protobufFileName = "render.proto";
 
 /** Our own service beside etcd's: what the daemon's renderer has done and still wants to do. */
 
+/** The status of a file or a hook. */
+export interface Status {
+  state: Status_State;
+  /** Absent if it is up to date. */
+  reason: Reason | undefined;
+  warnings: Reason[];
+  /** The newest revision that the file is known to match, or that the hook has received. */
+  appliedRevision: number;
+  /** The next attempt, in Unix milliseconds; 0: none is scheduled. */
+  retryAt: number;
+}
+
+export enum Status_State {
+  UNSPECIFIED = 0,
+  /** UP_TO_DATE - It matches the keys. Its service has loaded it, unless a warning says otherwise. */
+  UP_TO_DATE = 1,
+  /** PENDING - It is being applied, or will be without help. */
+  PENDING = 2,
+  /** BLOCKED - A safety check keeps the old file. */
+  BLOCKED = 3,
+  /** PAUSED - An operator has stopped updates. */
+  PAUSED = 4,
+  /** FAILED - It was tried, and didn't work. */
+  FAILED = 5,
+}
+
+/**
+ * Why a file or a hook isn't up to date, or a warning. Programs decide by `code` and the typed fields, and show `message`
+ * for a code that they don't know. A caller who may not see the details gets only `code` and a `message` that says so.
+ */
+export interface Reason {
+  code: Reason_Code;
+  /** For people: what has happened, and what to do about it. The wording may change in any release. */
+  message: string;
+  /** How a command ended, and the end of what it or a service has written; redacted if it may quote a sensitive file. */
+  exit: Exit | undefined;
+  output: string;
+  /** The new file was in place, and the previous one was restored. */
+  rolledBack: boolean;
+  /** The name of the service. */
+  service: string;
+  /**
+   * GROUP_BLOCKED and GROUP_ROLLED_BACK: the other file, and its reason. SERVICE_REJECTED has a `cause` if the service
+   * has also rejected the previous file.
+   */
+  by: string;
+  cause:
+    | Reason
+    | undefined;
+  /** The name of the rollout, and the host at which it was halted. */
+  rollout: string;
+  host: string;
+  /** PAUSED: its end in Unix milliseconds, 0 if it has none; and whether all files are paused. */
+  until: number;
+  all: boolean;
+  /** The keys or directories of keys that it is about. */
+  keys: string[];
+  /** TOO_FEW_KEYS: how many there are, and min_entries. */
+  count: number;
+  minimum: number;
+  /** WRITE_FAILED: the system's code, such as ENOSPC. */
+  errno: string;
+}
+
+export enum Reason_Code {
+  UNSPECIFIED = 0,
+  /** APPLYING - Pending. */
+  APPLYING = 1,
+  DEBOUNCING = 2,
+  RATE_LIMITED = 3,
+  RELOAD_LOOP = 4,
+  ROLLOUT_WAIT = 5,
+  /** PAUSED - Paused. */
+  PAUSED = 20,
+  ROLLOUT_PAUSED = 21,
+  /** TOO_FEW_KEYS - Blocked. */
+  TOO_FEW_KEYS = 30,
+  EMPTY_OUTPUT = 31,
+  MODIFIED = 32,
+  SOURCE_BEHIND = 33,
+  SOURCE_CHANGED = 34,
+  KEYS_MISSING = 35,
+  GROUP_BLOCKED = 36,
+  ROLLOUT_HALTED = 37,
+  /** CONFIG_INVALID - Failed. */
+  CONFIG_INVALID = 50,
+  TEMPLATE_FAILED = 51,
+  WRITE_FAILED = 52,
+  STATE_FAILED = 53,
+  CHECK_FAILED = 54,
+  VERIFY_FAILED = 55,
+  RELOAD_FAILED = 56,
+  RELOAD_INTERRUPTED = 57,
+  SERVICE_CONFLICT = 58,
+  SERVICE_UNREACHABLE = 59,
+  SERVICE_REJECTED = 60,
+  SERVICE_FAILED = 61,
+  GROUP_ROLLED_BACK = 62,
+  HOOK_FAILED = 63,
+  /** UNVERIFIED - Warnings. RELOAD_LOOP is also one. */
+  UNVERIFIED = 100,
+  NOT_RUNNING = 101,
+  CHECK_SKIPPED = 102,
+  CONFIG_IGNORED = 103,
+  KEYS_SKIPPED = 104,
+  NONDETERMINISTIC = 105,
+}
+
+/** How a command ended, or why it didn't start. */
+export interface Exit {
+  type: Exit_Type;
+  /** For people, such as "exit 1" or "timed out after 10s". */
+  message: string;
+  /** Of EXITED, KILLED and TIMED_OUT. */
+  code: number;
+  signal: string;
+  timeoutMs: number;
+  /** The program that didn't start. */
+  program: string;
+}
+
+export enum Exit_Type {
+  UNSPECIFIED = 0,
+  EXITED = 1,
+  KILLED = 2,
+  TIMED_OUT = 3,
+  CANCELLED = 4,
+  NOT_FOUND = 5,
+  NOT_EXECUTABLE = 6,
+  NOT_STARTED = 7,
+}
+
 export interface RenderPreviewRequest {
   keys: ProposedKey[];
   /**
@@ -55,6 +187,18 @@ export interface PreviewedFile {
   diffIsPrivate: boolean;
   /** The file is sensitive, so the diff is left out. */
   sensitive: boolean;
+  effect: PreviewedFile_Effect;
+  /** Why it would be blocked, or would fail. */
+  problem: Reason | undefined;
+}
+
+export enum PreviewedFile_Effect {
+  UNSPECIFIED = 0,
+  CHANGED = 1,
+  NEW = 2,
+  REMOVED = 3,
+  BLOCKED = 4,
+  FAILED = 5,
 }
 
 export interface RenderWhyRequest {
@@ -188,6 +332,20 @@ export interface ChangedKey {
   author: string;
   /** When it was changed, in Unix milliseconds; 0: the source doesn't say. */
   changedAt: number;
+  /** Absent: the source doesn't say. */
+  changedBy: Author | undefined;
+}
+
+/** Who made a change. */
+export interface Author {
+  /** Empty if authentication was off. */
+  user: string;
+  /** The common name in the client's certificate; empty if it had none. */
+  certificate: string;
+  /** The name of the member that proposed the change, or its ID. */
+  member: string;
+  /** The member made the change without a request. It deletes keys that way only when their lease expires. */
+  isInternal: boolean;
 }
 
 export interface RenderPass {
@@ -205,6 +363,33 @@ export interface RenderPass {
   times: number;
   /** The newest of the changes that caused it; absent: none did. */
   cause: ChangedKey | undefined;
+  startedBy: RenderPass_Trigger;
+  /** The state in which it left the file, and why; PENDING if confetd stopped meanwhile. */
+  state: Status_State;
+  problem:
+    | Reason
+    | undefined;
+  /** It has replaced or removed the file. */
+  written: boolean;
+}
+
+export enum RenderPass_Trigger {
+  UNSPECIFIED = 0,
+  /** CHANGE - Keys that the file depends on have changed. */
+  CHANGE = 1,
+  START = 2,
+  /** KEYS - All keys were loaded again. */
+  KEYS = 3,
+  /** CONFIGURATION - The resource or its template has changed. */
+  CONFIGURATION = 4,
+  RETRY = 5,
+  /** RESYNC - The periodic comparison of all files with their keys. */
+  RESYNC = 6,
+  PAUSE = 7,
+  RESUME = 8,
+  ACCEPT = 9,
+  /** GROUP - Another file of its group was due. */
+  GROUP = 10,
 }
 
 export interface RenderPauseRequest {
@@ -345,6 +530,31 @@ export interface ResourceStatus {
   waiting: string;
   /** Its content, its values and the output of its commands are redacted. */
   sensitive: boolean;
+  status:
+    | Status
+    | undefined;
+  /** The command that is running for the file; absent: none is. */
+  running:
+    | RunningCommand
+    | undefined;
+  /** The file in place has yet to be reloaded. */
+  reloadDue: boolean;
+}
+
+export interface RunningCommand {
+  kind: RunningCommand_Kind;
+  /** For how long it has been running. */
+  durationMs: number;
+}
+
+export enum RunningCommand_Kind {
+  UNSPECIFIED = 0,
+  CHECK = 1,
+  VERIFY = 2,
+  /** RELOAD - reload_cmd. */
+  RELOAD = 3,
+  /** SERVICE - The reload of a service, and the proof that it has loaded the file. */
+  SERVICE = 4,
 }
 
 export interface ServiceStatus {
@@ -362,6 +572,17 @@ export interface ServiceStatus {
     | undefined;
   /** The revision that the file was made from; 0: unknown. */
   revision: number;
+  result: ServiceStatus_Result;
+}
+
+export enum ServiceStatus_Result {
+  UNSPECIFIED = 0,
+  /** ACTIVE - It has loaded the file. No other result says so. */
+  ACTIVE = 1,
+  REJECTED = 2,
+  /** NOT_RUNNING - It was stopped on purpose, and reads the file when it starts. */
+  NOT_RUNNING = 3,
+  UNVERIFIED = 4,
 }
 
 export interface ServiceStep {
@@ -370,6 +591,18 @@ export interface ServiceStep {
   ok: boolean;
   text: string;
   durationMs: number;
+  kind: ServiceStep_Kind;
+}
+
+export enum ServiceStep_Kind {
+  UNSPECIFIED = 0,
+  /** UPDATE - The running process was changed through its own interface, without a reload. */
+  UPDATE = 1,
+  RELOAD = 2,
+  START = 3,
+  PROOF = 4,
+  PROBE = 5,
+  HEALTH = 6,
 }
 
 export interface LineCounts {
@@ -388,6 +621,12 @@ export interface CommandStatus {
   command: string;
   /** The newest revision in the files that it was run for; 0: unknown. */
   revision: number;
+  /** Absent for the reload of a service, which `ServiceStatus` describes. */
+  exit:
+    | Exit
+    | undefined;
+  /** Its failure was ignored, because the samples of `confetd demo` must work without their services. */
+  skipped: boolean;
 }
 
 export interface RenderWaitRequest {
@@ -412,6 +651,23 @@ export interface RenderWaitResponse {
   errors: string[];
   /** Other files that failed or are held, and other errors of the configuration; each in one line. */
   warnings: string[];
+  /**
+   * Files that the revision concerns and that have failed or are blocked or paused, and errors of conf.d and templates
+   * that may read the key.
+   */
+  problems: RenderProblem[];
+  /** The same for other files and other errors of the configuration, and the warnings of the files that were written. */
+  notices: RenderProblem[];
+  /** Further notices, which were left out because there are too many. */
+  moreNotices: number;
+}
+
+export interface RenderProblem {
+  /** Empty for conf.d and templates. */
+  dest: string;
+  /** UNSPECIFIED if the reason is a warning. */
+  state: Status_State;
+  reason: Reason | undefined;
 }
 
 export interface RenderedFile {
@@ -420,6 +676,420 @@ export interface RenderedFile {
   /** From the revision's commit to the file's swap. */
   latencyMs: number;
 }
+
+function createBaseStatus(): Status {
+  return { state: 0, reason: undefined, warnings: [], appliedRevision: 0, retryAt: 0 };
+}
+
+export const Status: MessageFns<Status> = {
+  encode(message: Status, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.state !== 0) {
+      writer.uint32(8).int32(message.state);
+    }
+    if (message.reason !== undefined) {
+      Reason.encode(message.reason, writer.uint32(18).fork()).join();
+    }
+    for (const v of message.warnings) {
+      Reason.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.appliedRevision !== 0) {
+      writer.uint32(32).int64(message.appliedRevision);
+    }
+    if (message.retryAt !== 0) {
+      writer.uint32(40).int64(message.retryAt);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Status {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = reader.depth;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    reader.depth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStatus();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) throw wrongWireType(tag);
+
+            message.state = reader.int32() as any;
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) throw wrongWireType(tag);
+
+            message.reason = Reason.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) throw wrongWireType(tag);
+
+            message.warnings.push(Reason.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) throw wrongWireType(tag);
+
+            message.appliedRevision = reader.int64Number();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) throw wrongWireType(tag);
+
+            message.retryAt = reader.int64Number();
+            continue;
+          }
+        }
+        reader.skip(tag);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      reader.depth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Status>, I>>(base?: I): Status {
+    return Status.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Status>, I>>(object: I): Status {
+    const message = createBaseStatus();
+    message.state = object.state ?? 0;
+    message.reason = (object.reason !== undefined && object.reason !== null)
+      ? Reason.fromPartial(object.reason)
+      : undefined;
+    message.warnings = object.warnings?.map((e) => Reason.fromPartial(e)) || [];
+    message.appliedRevision = object.appliedRevision ?? 0;
+    message.retryAt = object.retryAt ?? 0;
+    return message;
+  },
+};
+
+function createBaseReason(): Reason {
+  return {
+    code: 0,
+    message: "",
+    exit: undefined,
+    output: "",
+    rolledBack: false,
+    service: "",
+    by: "",
+    cause: undefined,
+    rollout: "",
+    host: "",
+    until: 0,
+    all: false,
+    keys: [],
+    count: 0,
+    minimum: 0,
+    errno: "",
+  };
+}
+
+export const Reason: MessageFns<Reason> = {
+  encode(message: Reason, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.code !== 0) {
+      writer.uint32(8).int32(message.code);
+    }
+    if (message.message !== "") {
+      writer.uint32(18).string(message.message);
+    }
+    if (message.exit !== undefined) {
+      Exit.encode(message.exit, writer.uint32(26).fork()).join();
+    }
+    if (message.output !== "") {
+      writer.uint32(34).string(message.output);
+    }
+    if (message.rolledBack !== false) {
+      writer.uint32(40).bool(message.rolledBack);
+    }
+    if (message.service !== "") {
+      writer.uint32(50).string(message.service);
+    }
+    if (message.by !== "") {
+      writer.uint32(58).string(message.by);
+    }
+    if (message.cause !== undefined) {
+      Reason.encode(message.cause, writer.uint32(66).fork()).join();
+    }
+    if (message.rollout !== "") {
+      writer.uint32(74).string(message.rollout);
+    }
+    if (message.host !== "") {
+      writer.uint32(82).string(message.host);
+    }
+    if (message.until !== 0) {
+      writer.uint32(88).int64(message.until);
+    }
+    if (message.all !== false) {
+      writer.uint32(96).bool(message.all);
+    }
+    for (const v of message.keys) {
+      writer.uint32(106).string(v!);
+    }
+    if (message.count !== 0) {
+      writer.uint32(112).int64(message.count);
+    }
+    if (message.minimum !== 0) {
+      writer.uint32(120).int64(message.minimum);
+    }
+    if (message.errno !== "") {
+      writer.uint32(130).string(message.errno);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Reason {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = reader.depth;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    reader.depth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReason();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) throw wrongWireType(tag);
+
+            message.code = reader.int32() as any;
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) throw wrongWireType(tag);
+
+            message.message = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) throw wrongWireType(tag);
+
+            message.exit = Exit.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) throw wrongWireType(tag);
+
+            message.output = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) throw wrongWireType(tag);
+
+            message.rolledBack = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) throw wrongWireType(tag);
+
+            message.service = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) throw wrongWireType(tag);
+
+            message.by = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) throw wrongWireType(tag);
+
+            message.cause = Reason.decode(reader, reader.uint32());
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) throw wrongWireType(tag);
+
+            message.rollout = reader.string();
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) throw wrongWireType(tag);
+
+            message.host = reader.string();
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) throw wrongWireType(tag);
+
+            message.until = reader.int64Number();
+            continue;
+          }
+          case 12: {
+            if (tag !== 96) throw wrongWireType(tag);
+
+            message.all = reader.bool();
+            continue;
+          }
+          case 13: {
+            if (tag !== 106) throw wrongWireType(tag);
+
+            message.keys.push(reader.string());
+            continue;
+          }
+          case 14: {
+            if (tag !== 112) throw wrongWireType(tag);
+
+            message.count = reader.int64Number();
+            continue;
+          }
+          case 15: {
+            if (tag !== 120) throw wrongWireType(tag);
+
+            message.minimum = reader.int64Number();
+            continue;
+          }
+          case 16: {
+            if (tag !== 130) throw wrongWireType(tag);
+
+            message.errno = reader.string();
+            continue;
+          }
+        }
+        reader.skip(tag);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      reader.depth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Reason>, I>>(base?: I): Reason {
+    return Reason.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Reason>, I>>(object: I): Reason {
+    const message = createBaseReason();
+    message.code = object.code ?? 0;
+    message.message = object.message ?? "";
+    message.exit = (object.exit !== undefined && object.exit !== null) ? Exit.fromPartial(object.exit) : undefined;
+    message.output = object.output ?? "";
+    message.rolledBack = object.rolledBack ?? false;
+    message.service = object.service ?? "";
+    message.by = object.by ?? "";
+    message.cause = (object.cause !== undefined && object.cause !== null)
+      ? Reason.fromPartial(object.cause)
+      : undefined;
+    message.rollout = object.rollout ?? "";
+    message.host = object.host ?? "";
+    message.until = object.until ?? 0;
+    message.all = object.all ?? false;
+    message.keys = object.keys?.map((e) => e) || [];
+    message.count = object.count ?? 0;
+    message.minimum = object.minimum ?? 0;
+    message.errno = object.errno ?? "";
+    return message;
+  },
+};
+
+function createBaseExit(): Exit {
+  return { type: 0, message: "", code: 0, signal: "", timeoutMs: 0, program: "" };
+}
+
+export const Exit: MessageFns<Exit> = {
+  encode(message: Exit, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.type !== 0) {
+      writer.uint32(8).int32(message.type);
+    }
+    if (message.message !== "") {
+      writer.uint32(18).string(message.message);
+    }
+    if (message.code !== 0) {
+      writer.uint32(24).int32(message.code);
+    }
+    if (message.signal !== "") {
+      writer.uint32(34).string(message.signal);
+    }
+    if (message.timeoutMs !== 0) {
+      writer.uint32(41).double(message.timeoutMs);
+    }
+    if (message.program !== "") {
+      writer.uint32(50).string(message.program);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Exit {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = reader.depth;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    reader.depth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseExit();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) throw wrongWireType(tag);
+
+            message.type = reader.int32() as any;
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) throw wrongWireType(tag);
+
+            message.message = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) throw wrongWireType(tag);
+
+            message.code = reader.int32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) throw wrongWireType(tag);
+
+            message.signal = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 41) throw wrongWireType(tag);
+
+            message.timeoutMs = reader.double();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) throw wrongWireType(tag);
+
+            message.program = reader.string();
+            continue;
+          }
+        }
+        reader.skip(tag);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      reader.depth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Exit>, I>>(base?: I): Exit {
+    return Exit.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Exit>, I>>(object: I): Exit {
+    const message = createBaseExit();
+    message.type = object.type ?? 0;
+    message.message = object.message ?? "";
+    message.code = object.code ?? 0;
+    message.signal = object.signal ?? "";
+    message.timeoutMs = object.timeoutMs ?? 0;
+    message.program = object.program ?? "";
+    return message;
+  },
+};
 
 function createBaseRenderPreviewRequest(): RenderPreviewRequest {
   return { keys: [], revision: 0 };
@@ -625,7 +1295,17 @@ export const RenderPreviewResponse: MessageFns<RenderPreviewResponse> = {
 };
 
 function createBasePreviewedFile(): PreviewedFile {
-  return { dest: "", status: "", reason: "", diff: undefined, subtrees: [], diffIsPrivate: false, sensitive: false };
+  return {
+    dest: "",
+    status: "",
+    reason: "",
+    diff: undefined,
+    subtrees: [],
+    diffIsPrivate: false,
+    sensitive: false,
+    effect: 0,
+    problem: undefined,
+  };
 }
 
 export const PreviewedFile: MessageFns<PreviewedFile> = {
@@ -650,6 +1330,12 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
     }
     if (message.sensitive !== false) {
       writer.uint32(56).bool(message.sensitive);
+    }
+    if (message.effect !== 0) {
+      writer.uint32(64).int32(message.effect);
+    }
+    if (message.problem !== undefined) {
+      Reason.encode(message.problem, writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -709,6 +1395,18 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
             message.sensitive = reader.bool();
             continue;
           }
+          case 8: {
+            if (tag !== 64) throw wrongWireType(tag);
+
+            message.effect = reader.int32() as any;
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) throw wrongWireType(tag);
+
+            message.problem = Reason.decode(reader, reader.uint32());
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -731,6 +1429,10 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
     message.subtrees = object.subtrees?.map((e) => e) || [];
     message.diffIsPrivate = object.diffIsPrivate ?? false;
     message.sensitive = object.sensitive ?? false;
+    message.effect = object.effect ?? 0;
+    message.problem = (object.problem !== undefined && object.problem !== null)
+      ? Reason.fromPartial(object.problem)
+      : undefined;
     return message;
   },
 };
@@ -1696,7 +2398,7 @@ export const RenderCause: MessageFns<RenderCause> = {
 };
 
 function createBaseChangedKey(): ChangedKey {
-  return { key: "", revision: 0, deleted: false, author: "", changedAt: 0 };
+  return { key: "", revision: 0, deleted: false, author: "", changedAt: 0, changedBy: undefined };
 }
 
 export const ChangedKey: MessageFns<ChangedKey> = {
@@ -1715,6 +2417,9 @@ export const ChangedKey: MessageFns<ChangedKey> = {
     }
     if (message.changedAt !== 0) {
       writer.uint32(40).int64(message.changedAt);
+    }
+    if (message.changedBy !== undefined) {
+      Author.encode(message.changedBy, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -1762,6 +2467,12 @@ export const ChangedKey: MessageFns<ChangedKey> = {
             message.changedAt = reader.int64Number();
             continue;
           }
+          case 6: {
+            if (tag !== 50) throw wrongWireType(tag);
+
+            message.changedBy = Author.decode(reader, reader.uint32());
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -1782,12 +2493,109 @@ export const ChangedKey: MessageFns<ChangedKey> = {
     message.deleted = object.deleted ?? false;
     message.author = object.author ?? "";
     message.changedAt = object.changedAt ?? 0;
+    message.changedBy = (object.changedBy !== undefined && object.changedBy !== null)
+      ? Author.fromPartial(object.changedBy)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseAuthor(): Author {
+  return { user: "", certificate: "", member: "", isInternal: false };
+}
+
+export const Author: MessageFns<Author> = {
+  encode(message: Author, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.user !== "") {
+      writer.uint32(10).string(message.user);
+    }
+    if (message.certificate !== "") {
+      writer.uint32(18).string(message.certificate);
+    }
+    if (message.member !== "") {
+      writer.uint32(26).string(message.member);
+    }
+    if (message.isInternal !== false) {
+      writer.uint32(32).bool(message.isInternal);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Author {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = reader.depth;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    reader.depth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAuthor();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) throw wrongWireType(tag);
+
+            message.user = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) throw wrongWireType(tag);
+
+            message.certificate = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) throw wrongWireType(tag);
+
+            message.member = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) throw wrongWireType(tag);
+
+            message.isInternal = reader.bool();
+            continue;
+          }
+        }
+        reader.skip(tag);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      reader.depth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Author>, I>>(base?: I): Author {
+    return Author.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Author>, I>>(object: I): Author {
+    const message = createBaseAuthor();
+    message.user = object.user ?? "";
+    message.certificate = object.certificate ?? "";
+    message.member = object.member ?? "";
+    message.isInternal = object.isInternal ?? false;
     return message;
   },
 };
 
 function createBaseRenderPass(): RenderPass {
-  return { at: 0, durationMs: 0, trigger: "", revision: 0, outcome: "", reason: "", times: 0, cause: undefined };
+  return {
+    at: 0,
+    durationMs: 0,
+    trigger: "",
+    revision: 0,
+    outcome: "",
+    reason: "",
+    times: 0,
+    cause: undefined,
+    startedBy: 0,
+    state: 0,
+    problem: undefined,
+    written: false,
+  };
 }
 
 export const RenderPass: MessageFns<RenderPass> = {
@@ -1815,6 +2623,18 @@ export const RenderPass: MessageFns<RenderPass> = {
     }
     if (message.cause !== undefined) {
       ChangedKey.encode(message.cause, writer.uint32(66).fork()).join();
+    }
+    if (message.startedBy !== 0) {
+      writer.uint32(72).int32(message.startedBy);
+    }
+    if (message.state !== 0) {
+      writer.uint32(80).int32(message.state);
+    }
+    if (message.problem !== undefined) {
+      Reason.encode(message.problem, writer.uint32(90).fork()).join();
+    }
+    if (message.written !== false) {
+      writer.uint32(96).bool(message.written);
     }
     return writer;
   },
@@ -1880,6 +2700,30 @@ export const RenderPass: MessageFns<RenderPass> = {
             message.cause = ChangedKey.decode(reader, reader.uint32());
             continue;
           }
+          case 9: {
+            if (tag !== 72) throw wrongWireType(tag);
+
+            message.startedBy = reader.int32() as any;
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) throw wrongWireType(tag);
+
+            message.state = reader.int32() as any;
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) throw wrongWireType(tag);
+
+            message.problem = Reason.decode(reader, reader.uint32());
+            continue;
+          }
+          case 12: {
+            if (tag !== 96) throw wrongWireType(tag);
+
+            message.written = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -1905,6 +2749,12 @@ export const RenderPass: MessageFns<RenderPass> = {
     message.cause = (object.cause !== undefined && object.cause !== null)
       ? ChangedKey.fromPartial(object.cause)
       : undefined;
+    message.startedBy = object.startedBy ?? 0;
+    message.state = object.state ?? 0;
+    message.problem = (object.problem !== undefined && object.problem !== null)
+      ? Reason.fromPartial(object.problem)
+      : undefined;
+    message.written = object.written ?? false;
     return message;
   },
 };
@@ -2775,6 +3625,9 @@ function createBaseResourceStatus(): ResourceStatus {
     cause: undefined,
     waiting: "",
     sensitive: false,
+    status: undefined,
+    running: undefined,
+    reloadDue: false,
   };
 }
 
@@ -2860,6 +3713,15 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
     }
     if (message.sensitive !== false) {
       writer.uint32(216).bool(message.sensitive);
+    }
+    if (message.status !== undefined) {
+      Status.encode(message.status, writer.uint32(226).fork()).join();
+    }
+    if (message.running !== undefined) {
+      RunningCommand.encode(message.running, writer.uint32(234).fork()).join();
+    }
+    if (message.reloadDue !== false) {
+      writer.uint32(240).bool(message.reloadDue);
     }
     return writer;
   },
@@ -3039,6 +3901,24 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
             message.sensitive = reader.bool();
             continue;
           }
+          case 28: {
+            if (tag !== 226) throw wrongWireType(tag);
+
+            message.status = Status.decode(reader, reader.uint32());
+            continue;
+          }
+          case 29: {
+            if (tag !== 234) throw wrongWireType(tag);
+
+            message.running = RunningCommand.decode(reader, reader.uint32());
+            continue;
+          }
+          case 30: {
+            if (tag !== 240) throw wrongWireType(tag);
+
+            message.reloadDue = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -3091,12 +3971,90 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
       : undefined;
     message.waiting = object.waiting ?? "";
     message.sensitive = object.sensitive ?? false;
+    message.status = (object.status !== undefined && object.status !== null)
+      ? Status.fromPartial(object.status)
+      : undefined;
+    message.running = (object.running !== undefined && object.running !== null)
+      ? RunningCommand.fromPartial(object.running)
+      : undefined;
+    message.reloadDue = object.reloadDue ?? false;
+    return message;
+  },
+};
+
+function createBaseRunningCommand(): RunningCommand {
+  return { kind: 0, durationMs: 0 };
+}
+
+export const RunningCommand: MessageFns<RunningCommand> = {
+  encode(message: RunningCommand, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kind !== 0) {
+      writer.uint32(8).int32(message.kind);
+    }
+    if (message.durationMs !== 0) {
+      writer.uint32(17).double(message.durationMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RunningCommand {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = reader.depth;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    reader.depth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRunningCommand();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) throw wrongWireType(tag);
+
+            message.kind = reader.int32() as any;
+            continue;
+          }
+          case 2: {
+            if (tag !== 17) throw wrongWireType(tag);
+
+            message.durationMs = reader.double();
+            continue;
+          }
+        }
+        reader.skip(tag);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      reader.depth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RunningCommand>, I>>(base?: I): RunningCommand {
+    return RunningCommand.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RunningCommand>, I>>(object: I): RunningCommand {
+    const message = createBaseRunningCommand();
+    message.kind = object.kind ?? 0;
+    message.durationMs = object.durationMs ?? 0;
     return message;
   },
 };
 
 function createBaseServiceStatus(): ServiceStatus {
-  return { name: "", at: 0, status: "", reason: "", output: "", steps: [], restored: undefined, revision: 0 };
+  return {
+    name: "",
+    at: 0,
+    status: "",
+    reason: "",
+    output: "",
+    steps: [],
+    restored: undefined,
+    revision: 0,
+    result: 0,
+  };
 }
 
 export const ServiceStatus: MessageFns<ServiceStatus> = {
@@ -3124,6 +4082,9 @@ export const ServiceStatus: MessageFns<ServiceStatus> = {
     }
     if (message.revision !== 0) {
       writer.uint32(64).int64(message.revision);
+    }
+    if (message.result !== 0) {
+      writer.uint32(72).int32(message.result);
     }
     return writer;
   },
@@ -3189,6 +4150,12 @@ export const ServiceStatus: MessageFns<ServiceStatus> = {
             message.revision = reader.int64Number();
             continue;
           }
+          case 9: {
+            if (tag !== 72) throw wrongWireType(tag);
+
+            message.result = reader.int32() as any;
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -3214,12 +4181,13 @@ export const ServiceStatus: MessageFns<ServiceStatus> = {
       ? ServiceStatus.fromPartial(object.restored)
       : undefined;
     message.revision = object.revision ?? 0;
+    message.result = object.result ?? 0;
     return message;
   },
 };
 
 function createBaseServiceStep(): ServiceStep {
-  return { type: "", ok: false, text: "", durationMs: 0 };
+  return { type: "", ok: false, text: "", durationMs: 0, kind: 0 };
 }
 
 export const ServiceStep: MessageFns<ServiceStep> = {
@@ -3235,6 +4203,9 @@ export const ServiceStep: MessageFns<ServiceStep> = {
     }
     if (message.durationMs !== 0) {
       writer.uint32(33).double(message.durationMs);
+    }
+    if (message.kind !== 0) {
+      writer.uint32(40).int32(message.kind);
     }
     return writer;
   },
@@ -3276,6 +4247,12 @@ export const ServiceStep: MessageFns<ServiceStep> = {
             message.durationMs = reader.double();
             continue;
           }
+          case 5: {
+            if (tag !== 40) throw wrongWireType(tag);
+
+            message.kind = reader.int32() as any;
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -3295,6 +4272,7 @@ export const ServiceStep: MessageFns<ServiceStep> = {
     message.ok = object.ok ?? false;
     message.text = object.text ?? "";
     message.durationMs = object.durationMs ?? 0;
+    message.kind = object.kind ?? 0;
     return message;
   },
 };
@@ -3371,7 +4349,7 @@ export const LineCounts: MessageFns<LineCounts> = {
 };
 
 function createBaseCommandStatus(): CommandStatus {
-  return { at: 0, ok: false, outcome: "", durationMs: 0, command: "", revision: 0 };
+  return { at: 0, ok: false, outcome: "", durationMs: 0, command: "", revision: 0, exit: undefined, skipped: false };
 }
 
 export const CommandStatus: MessageFns<CommandStatus> = {
@@ -3393,6 +4371,12 @@ export const CommandStatus: MessageFns<CommandStatus> = {
     }
     if (message.revision !== 0) {
       writer.uint32(48).int64(message.revision);
+    }
+    if (message.exit !== undefined) {
+      Exit.encode(message.exit, writer.uint32(58).fork()).join();
+    }
+    if (message.skipped !== false) {
+      writer.uint32(64).bool(message.skipped);
     }
     return writer;
   },
@@ -3446,6 +4430,18 @@ export const CommandStatus: MessageFns<CommandStatus> = {
             message.revision = reader.int64Number();
             continue;
           }
+          case 7: {
+            if (tag !== 58) throw wrongWireType(tag);
+
+            message.exit = Exit.decode(reader, reader.uint32());
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) throw wrongWireType(tag);
+
+            message.skipped = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -3467,6 +4463,8 @@ export const CommandStatus: MessageFns<CommandStatus> = {
     message.durationMs = object.durationMs ?? 0;
     message.command = object.command ?? "";
     message.revision = object.revision ?? 0;
+    message.exit = (object.exit !== undefined && object.exit !== null) ? Exit.fromPartial(object.exit) : undefined;
+    message.skipped = object.skipped ?? false;
     return message;
   },
 };
@@ -3553,7 +4551,16 @@ export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
 };
 
 function createBaseRenderWaitResponse(): RenderWaitResponse {
-  return { files: [], latencyMs: 0, timedOut: false, errors: [], warnings: [] };
+  return {
+    files: [],
+    latencyMs: 0,
+    timedOut: false,
+    errors: [],
+    warnings: [],
+    problems: [],
+    notices: [],
+    moreNotices: 0,
+  };
 }
 
 export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
@@ -3572,6 +4579,15 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
     }
     for (const v of message.warnings) {
       writer.uint32(42).string(v!);
+    }
+    for (const v of message.problems) {
+      RenderProblem.encode(v!, writer.uint32(50).fork()).join();
+    }
+    for (const v of message.notices) {
+      RenderProblem.encode(v!, writer.uint32(58).fork()).join();
+    }
+    if (message.moreNotices !== 0) {
+      writer.uint32(64).int64(message.moreNotices);
     }
     return writer;
   },
@@ -3619,6 +4635,24 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
             message.warnings.push(reader.string());
             continue;
           }
+          case 6: {
+            if (tag !== 50) throw wrongWireType(tag);
+
+            message.problems.push(RenderProblem.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) throw wrongWireType(tag);
+
+            message.notices.push(RenderProblem.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) throw wrongWireType(tag);
+
+            message.moreNotices = reader.int64Number();
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -3639,6 +4673,82 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
     message.timedOut = object.timedOut ?? false;
     message.errors = object.errors?.map((e) => e) || [];
     message.warnings = object.warnings?.map((e) => e) || [];
+    message.problems = object.problems?.map((e) => RenderProblem.fromPartial(e)) || [];
+    message.notices = object.notices?.map((e) => RenderProblem.fromPartial(e)) || [];
+    message.moreNotices = object.moreNotices ?? 0;
+    return message;
+  },
+};
+
+function createBaseRenderProblem(): RenderProblem {
+  return { dest: "", state: 0, reason: undefined };
+}
+
+export const RenderProblem: MessageFns<RenderProblem> = {
+  encode(message: RenderProblem, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.dest !== "") {
+      writer.uint32(10).string(message.dest);
+    }
+    if (message.state !== 0) {
+      writer.uint32(16).int32(message.state);
+    }
+    if (message.reason !== undefined) {
+      Reason.encode(message.reason, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RenderProblem {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = reader.depth;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    reader.depth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRenderProblem();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) throw wrongWireType(tag);
+
+            message.dest = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) throw wrongWireType(tag);
+
+            message.state = reader.int32() as any;
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) throw wrongWireType(tag);
+
+            message.reason = Reason.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        reader.skip(tag);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      reader.depth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RenderProblem>, I>>(base?: I): RenderProblem {
+    return RenderProblem.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RenderProblem>, I>>(object: I): RenderProblem {
+    const message = createBaseRenderProblem();
+    message.dest = object.dest ?? "";
+    message.state = object.state ?? 0;
+    message.reason = (object.reason !== undefined && object.reason !== null)
+      ? Reason.fromPartial(object.reason)
+      : undefined;
     return message;
   },
 };

@@ -1,4 +1,5 @@
 import type { Backoff } from '../../lib/index.js';
+import type { NamedAuthor } from '../../lib/text/index.js';
 
 /**
  * A key and its value as text, for templates and hooks. lib/text/byte-text.ts describes how bytes that aren't UTF-8 are
@@ -31,8 +32,8 @@ export type Change =
 
 /** Who created a revision, and when. */
 export interface ChangeOrigin {
-  /** For display, such as `alice through m1`; empty if unknown. */
-  readonly author: string;
+  /** Undefined if unknown. */
+  readonly changedBy: NamedAuthor | undefined;
   /** Unix milliseconds; 0 if unknown. */
   readonly changedAt: number;
 }

@@ -13,6 +13,8 @@
 
 export { type Expanded, Expansion } from './config/expansion.js';
 export { Templates } from './config/templates.js';
+export type { Reason, Warning } from './core/reasons.js';
+export { type State, type Status, stateOf } from './core/status.js';
 export { type OnceFile, type OnceOptions, type OnceResult, renderOnce } from './onetime.js';
 export { check } from './pass/check.js';
 export { type Look, octal, reasonToKeep } from './pass/compare.js';
@@ -32,6 +34,8 @@ export type { RenderEvent } from './report/events.js';
 export { Reporter } from './report/reporter.js';
 export { terminal } from './report/terminal.js';
 export { isWorldReadable } from './sensitive/world-readable.js';
+export { encodeExit, encodeReason, encodeStatus } from './status/encode.js';
+export { describeReason } from './status/messages.js';
 export { newState } from './target/record.js';
 export { Target } from './target/target.js';
 export { createTarget } from './target-setup.js';

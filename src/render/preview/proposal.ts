@@ -71,7 +71,7 @@ function compareFiles(
   const subtrees = [...file.resource.subtrees];
   const diffIsPrivate = before?.isPrivate === true || after?.isPrivate === true;
   const sensitive = file.isSensitive;
-  const common = { dest, subtrees, diffIsPrivate, sensitive };
+  const common = { dest, subtrees, diffIsPrivate, sensitive, effect: 0, problem: undefined };
   const { error = '', blockedReason = '', content } = after ?? {};
   if (error !== '') return { ...common, status: 'failed', reason: error, diff: '' };
   // A file that can't be rendered at present has nothing to compare with.

@@ -55,6 +55,7 @@ export function toChangedKey({
     revision: toNumber(revision),
     deleted: deleted === true,
     author: author ?? '',
+    changedBy: undefined,
     changedAt: toNumber(changed_at),
   };
 }

@@ -33,7 +33,17 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
           reportedAs: '',
         }),
       why: () => Promise.reject(new Error('not used')),
-      wait: () => Promise.resolve({ files: [], latencyMs: 1, timedOut: false, errors: [], warnings: [] }),
+      wait: () =>
+        Promise.resolve({
+          files: [],
+          latencyMs: 1,
+          timedOut: false,
+          errors: [],
+          warnings: [],
+          problems: [],
+          notices: [],
+          moreNotices: 0,
+        }),
       pause: async (dest, forMs) => void commands.push(`pause ${dest} ${forMs}`),
       resume: async (dest) => void commands.push(`resume ${dest}`),
       accept: async (dest) => {

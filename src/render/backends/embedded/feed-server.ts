@@ -7,7 +7,7 @@ import {
   utf8ToByteString,
 } from '../../../lib/index.js';
 import type { Clock, Timer } from '../../../lib/io/index.js';
-import { authorText, byteText } from '../../../lib/text/index.js';
+import { byteText } from '../../../lib/text/index.js';
 import type { Change, ChangeOrigin, Pair } from '../source.js';
 import { inKeyRanges, keyRanges } from '../subtree.js';
 import type {
@@ -197,12 +197,11 @@ class Subscription implements FeedSink {
     }
     const origin = events[0]?.origin;
     if (origin !== undefined && pending.changes.length > before) {
-      const author = authorText({ ...origin, member: this.#feed.nameOf(origin.member) });
-      // A member deletes keys only when their lease expires.
-      const isLeaseExpiry = origin.isInternal && events[0]?.type === 'delete';
+      const { user, certificate, isInternal, timeMs } = origin;
+      const member = this.#feed.nameOf(origin.member);
       pending.origins.set(revision, {
-        author: isLeaseExpiry ? `${author} (lease ended)` : author,
-        changedAt: origin.timeMs,
+        changedBy: { user, certificate, isInternal, member },
+        changedAt: timeMs,
       });
     }
     this.#flushSoon();

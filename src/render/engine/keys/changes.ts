@@ -1,5 +1,6 @@
+import { authorText } from '../../../lib/text/index.js';
 import type { ChangedKey } from '../../../proto/generated/render.js';
-import type { ChangeBatch, ChangeOrigin, Mirror } from '../../backends/index.js';
+import type { ChangeBatch, Mirror } from '../../backends/index.js';
 import { cleanKey } from '../../backends/index.js';
 
 /** A range of revisions, both ends inclusive. */
@@ -8,7 +9,7 @@ export interface Range {
   readonly to: number;
 }
 
-export const UNKNOWN_ORIGIN: ChangeOrigin = { author: '', changedAt: 0 };
+export const UNKNOWN_ORIGIN = { author: '', changedBy: undefined, changedAt: 0 } as const;
 
 /** The keys in the mirror have changed. */
 export interface KeysChanged {
@@ -37,6 +38,12 @@ export function changedKey(name: string, batch: ChangeBatch, mirror: Pick<Mirror
   return changedAt(batch, { key: name, revision, deleted: true });
 }
 
-function changedAt({ origins }: ChangeBatch, change: Omit<ChangedKey, keyof ChangeOrigin>): ChangedKey {
-  return { ...change, ...(origins?.get(change.revision) ?? UNKNOWN_ORIGIN) };
+function changedAt(
+  { origins }: ChangeBatch,
+  change: Pick<ChangedKey, 'key' | 'revision' | 'deleted'>,
+): ChangedKey {
+  const origin = origins?.get(change.revision);
+  if (origin?.changedBy === undefined) return { ...change, ...UNKNOWN_ORIGIN };
+  const suffix = origin.changedBy.isInternal && change.deleted ? ' (lease ended)' : '';
+  return { ...change, ...origin, author: `${authorText(origin.changedBy)}${suffix}` };
 }

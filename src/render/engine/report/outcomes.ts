@@ -21,7 +21,7 @@ export interface Outcome {
 }
 
 /** The part of a response that concerns the revision itself. */
-export type RevisionOutcome = Omit<RenderWaitResponse, 'warnings'>;
+export type RevisionOutcome = Pick<RenderWaitResponse, 'files' | 'latencyMs' | 'timedOut' | 'errors'>;
 
 /** Maximum number of remembered outcomes of each kind and of commits, and of waiting callers. */
 const MAX_REMEMBERED = 1024;

@@ -274,6 +274,9 @@ export class Report {
     return {
       ...response,
       errors,
+      problems: [],
+      notices: [],
+      moreNotices: 0,
       warnings: [...warnings, ...troubles, ...this.#skippedKeys(key), ...this.#unconfirmed(response)],
     };
   }

@@ -1,5 +1,5 @@
 import type { Clock } from '../../../lib/io/index.js';
-import type { CommandStatus, ResourceStatus, ServiceStatus } from '../../../proto/generated/render.js';
+import { type CommandStatus, type ResourceStatus, ServiceStatus } from '../../../proto/generated/render.js';
 import { type ConfigError, concerns } from '../config/config-errors.js';
 import { withOutput } from '../pass/command.js';
 import type { Agenda } from '../schedule/agenda.js';
@@ -60,6 +60,9 @@ export function statusOf(target: Target, around: Around): ResourceStatus {
     subtrees: [...resource.subtrees],
     service: serviceStatus(state.service),
     sensitive: around.sensitive,
+    status: undefined,
+    running: undefined,
+    reloadDue: state.reload === 'pending',
     lines: target.lines,
     cause: current === 'failed' || current === 'held' ? target.history.blamed : undefined,
   };
@@ -69,7 +72,7 @@ function serviceStatus(record: SrvRecord | undefined): ServiceStatus | undefined
   if (record === undefined) return undefined;
   const { restored, ...outcome } = record;
   const before = restored && { ...outcome, ...restored, steps: [...restored.steps], restored: undefined };
-  return { ...outcome, steps: [...outcome.steps], restored: before };
+  return ServiceStatus.fromPartial({ ...outcome, steps: [...outcome.steps], restored: before });
 }
 
 function stateOf({ phase }: Target, pending: string): string {
@@ -145,5 +148,5 @@ function reloadError(target: Target): string {
 export function commandStatus(record: CommandRecord | undefined): CommandStatus | undefined {
   if (record === undefined) return undefined;
   const { at, ok, outcome, durationMs, command, revision } = record;
-  return { at, ok, outcome, durationMs, command, revision };
+  return { at, ok, outcome, durationMs, command, revision, exit: undefined, skipped: false };
 }

@@ -7,6 +7,7 @@ import type {
   RenderWhyResponse,
   ResourceStatus,
 } from '../../../proto/generated/render.js';
+import { RenderPass } from '../../../proto/generated/render.js';
 import type { Dependencies, Lookup, RenderContext } from '../../template/index.js';
 import { MirrorView } from '../keys/view.js';
 import type { PassContext } from '../pass/context.js';
@@ -48,8 +49,8 @@ export async function why(
     ...looked,
     others: othersOf(target, budget, context.ports.env),
     cause: history.cause,
-    caused,
-    passes: [...passes],
+    caused: caused && RenderPass.fromPartial(caused),
+    passes: passes.map((pass) => RenderPass.fromPartial(pass)),
     verify: commandStatus(state.verify),
     diff: lastDiff(target),
     diffIsPrivate: target.isPrivate,

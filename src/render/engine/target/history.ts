@@ -15,7 +15,7 @@ export type PassOutcome =
   | 'stopped';
 
 /** One pass and its outcome for one target. */
-export interface Pass extends Readonly<RenderPass> {
+export interface Pass extends Readonly<Omit<RenderPass, 'startedBy' | 'state' | 'problem' | 'written'>> {
   readonly trigger: Trigger;
   readonly outcome: PassOutcome;
 }

@@ -164,8 +164,8 @@ test('changes come with their authors, by the names of their members', async () 
   by('', 0xbn, '/k/a');
   await follower.at(5);
   expect(follower.origins).toEqual([
-    [3, { author: 'alice through m', changedAt: 2_000 }],
-    [5, { author: 'anonymous through b', changedAt: 4_000 }],
+    [3, { changedBy: { user: 'alice', certificate: '', isInternal: false, member: 'm' }, changedAt: 2_000 }],
+    [5, { changedBy: { user: '', certificate: '', isInternal: false, member: 'b' }, changedAt: 4_000 }],
   ]);
   await follower.close();
 });

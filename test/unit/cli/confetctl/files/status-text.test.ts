@@ -82,7 +82,14 @@ test('describes a failed reload, a held file and pending files', () => {
 
 test('shows the error and the cause of a change that a service has rejected', () => {
   const lastError = 'nginx refused the new file: no new workers\n[emerg] bind() failed\nIt is tried again';
-  const key = { key: '/web/a', revision: 4, deleted: false, author: 'alice through m1', changedAt: 1 };
+  const key = {
+    key: '/web/a',
+    revision: 4,
+    deleted: false,
+    author: 'alice through m1',
+    changedBy: undefined,
+    changedAt: 1,
+  };
   const cause = { revision: 4, at: 988_000, count: 5, keys: [key, { ...key, key: '/b', deleted: true }] };
   const lines = { added: 2, removed: 1, revision: 0 };
   expect(text([{ ...failed, pending: '', lastError, cause, lines }])).toBe(

@@ -109,9 +109,17 @@ describe('render why', () => {
       lines: { added: 2, removed: 0, revision: 7 },
     });
     const pass = { at: NOW, durationMs: 1, trigger: 'change', outcome: 'failed', reason: '', times: 1 };
-    const caused = { ...pass, revision: 7, cause: undefined };
+    const caused = {
+      ...pass,
+      revision: 7,
+      cause: undefined,
+      startedBy: 0,
+      state: 0,
+      problem: undefined,
+      written: false,
+    };
     const cause = { revision: 7, at: NOW, count: 0, keys: [] };
-    const verify = { ...run, command: 'test -f a', revision: 5 };
+    const verify = { ...run, command: 'test -f a', revision: 5, exit: undefined, skipped: false };
     const { stdout } = await why({ status, verify, cause, caused }, 'web');
     expect(stdout).toMatch(
       new RegExp(
@@ -141,6 +149,7 @@ describe('render why', () => {
               revision: 7,
               deleted: false,
               author: 'alice through m1',
+              changedBy: undefined,
               changedAt: 1_798_000_327_000,
             },
           ],

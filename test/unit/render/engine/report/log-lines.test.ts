@@ -16,7 +16,10 @@ test('a change is one line for each file, with the revision, the keys, and who c
       message: 'Target config /out/x has been updated',
     },
   ]);
-  rig.source.author = { author: 'alice through m1', changedAt };
+  rig.source.author = {
+    changedBy: { user: 'alice', certificate: '', isInternal: false, member: 'm1' },
+    changedAt,
+  };
   await rig.put({ '/s/a': null, '/s/c': '3' });
   expect(rig.lines.splice(0)).toEqual([
     expect.objectContaining({

@@ -1,0 +1,126 @@
+import type { Exit } from '../../../lib/subprocess/index.js';
+
+/**
+ * Why a file or a hook isn't up to date. Code decides by the `code` and the fields; `status/messages.ts` turns them into
+ * sentences. Two fields have the same meaning everywhere, and are for people only:
+ *
+ * - `detail` is the message of another layer, such as a template engine, a service or the operating system.
+ * - `output` is the end of what a command or a service has written.
+ *
+ * Both are redacted before they get here (see `Sensitivity`), so a reason may be logged, saved and sent as it is.
+ */
+export type Reason = PendingReason | GuardReason | GroupReason | FailureReason;
+
+/** The change will be applied without help. */
+export type PendingReason =
+  | { readonly code: 'Applying' }
+  /** `wait`: its keys are still changing. */
+  | { readonly code: 'Debouncing' }
+  /** `min_reload_interval` */
+  | { readonly code: 'RateLimited' }
+  | ReloadLoop
+  | { readonly code: 'RolloutWait'; readonly rollout: string; readonly detail: string };
+
+/** Each reload changes `keys`, which causes the next one. Without a `service`, it is `reload_cmd` that does. */
+export interface ReloadLoop {
+  readonly code: 'ReloadLoop';
+  readonly service?: string | undefined;
+  readonly keys: readonly string[];
+}
+
+/** A guard keeps the old file. */
+export type GuardReason =
+  /** `until` is in Unix milliseconds. `all`: the pause is that of all files. */
+  | { readonly code: 'Paused'; readonly until?: number | undefined; readonly all: boolean }
+  /** `min_entries` */
+  | {
+      readonly code: 'TooFewKeys';
+      readonly count: number;
+      readonly minimum: number;
+      readonly keys: readonly string[];
+    }
+  /** `refuse_empty` */
+  | { readonly code: 'EmptyOutput' }
+  /** The file was edited by hand, and `on_drift` is `report`. */
+  | { readonly code: 'Modified'; readonly detail: string }
+  /** The keys are older than the file. This ends when the source catches up. */
+  | { readonly code: 'SourceBehind'; readonly detail: string }
+  /** The keys belong to another history than the file. This lasts until an operator accepts them. */
+  | { readonly code: 'SourceChanged'; readonly detail: string }
+  | { readonly code: 'KeysMissing'; readonly detail: string };
+
+/** Nothing is wrong with the file itself, but it changes together with other files, or with other hosts. */
+export type GroupReason =
+  /** `by` is the file of its `[[group]]` that can't be changed, and `cause` is that file's reason. */
+  | { readonly code: 'GroupBlocked' | 'GroupRolledBack'; readonly by: string; readonly cause: Reason }
+  | { readonly code: 'RolloutPaused'; readonly rollout: string }
+  /** `host` is where the change failed; '' if something else halted the rollout, which `detail` then says. */
+  | {
+      readonly code: 'RolloutHalted';
+      readonly rollout: string;
+      readonly host: string;
+      readonly detail: string;
+    };
+
+/** The change was tried, and didn't work. */
+export type FailureReason =
+  /** conf.d has an error, or asks for something that this host can't do. */
+  | { readonly code: 'ConfigInvalid'; readonly detail: string }
+  /** The template can't be loaded or rendered, or its text isn't valid in its `output_format`. */
+  | { readonly code: 'TemplateFailed'; readonly detail: string }
+  /** The destination can't be read or replaced. `errno` is a code such as ENOSPC, if the system has given one. */
+  | { readonly code: 'WriteFailed'; readonly errno?: string | undefined; readonly detail: string }
+  /** The file's record in the state directory can't be read or saved. */
+  | { readonly code: 'StateFailed'; readonly detail: string }
+  /** If `output` names lines of the file, it is reduced to those, and `isLocated` is set. */
+  | (CommandFailure<'CheckFailed'> & { readonly isLocated: boolean; readonly hint?: string | undefined })
+  | (CommandFailure<'VerifyFailed'> & { readonly rolledBack: boolean })
+  | (CommandFailure<'ReloadFailed'> & { readonly rolledBack: boolean })
+  | CommandFailure<'HookFailed'>
+  /** confetd stopped during the reload. If that happened repeatedly, the reload waits for the next change. */
+  | { readonly code: 'ReloadInterrupted'; readonly isRepeated: boolean }
+  /** The file would harm the service in a way that its check doesn't detect, such as with a port that is in use. */
+  | { readonly code: 'ServiceConflict'; readonly service: string; readonly detail: string }
+  /** The service couldn't be notified, so nothing is known about the new file. */
+  | (ServiceFailure<'ServiceUnreachable'> & { readonly rolledBack: boolean })
+  /** The service has rejected the new file. `cause` is set if it has also rejected the previous one. */
+  | (ServiceFailure<'ServiceRejected'> & {
+      readonly rolledBack: boolean;
+      readonly cause?: ServiceFailure<'ServiceFailed'> | undefined;
+    })
+  /** The service doesn't load the files that are in place, and there are no others to roll back to. */
+  | ServiceFailure<'ServiceFailed'>;
+
+interface CommandFailure<Code> {
+  readonly code: Code;
+  readonly exit: Exit;
+  readonly output: string;
+}
+
+interface ServiceFailure<Code> {
+  readonly code: Code;
+  readonly service: string;
+  readonly detail: string;
+  readonly output: string;
+}
+
+/** Something that an operator should know, whatever the state is. */
+export type Warning =
+  /** The file is in place, but there is no proof that the service has loaded it and is healthy. */
+  | { readonly code: 'Unverified'; readonly service: string; readonly detail: string }
+  /** The service was stopped on purpose, and reads the file when it starts. */
+  | { readonly code: 'NotRunning'; readonly service: string; readonly detail: string }
+  /** The file was written unchecked, because `program` isn't installed, or else because of `--sync-only`. */
+  | { readonly code: 'CheckSkipped'; readonly program?: string | undefined }
+  /** conf.d asks for something that is ignored, such as an owner that this host doesn't have. */
+  | { readonly code: 'ConfigIgnored'; readonly detail: string }
+  /** The template has left out keys that it can't use. */
+  | { readonly code: 'KeysSkipped'; readonly detail: string }
+  /** The same keys give different texts, because the template calls `clock`, or because `lookups` keep changing. */
+  | {
+      readonly code: 'Nondeterministic';
+      readonly src: string;
+      readonly clock?: string | undefined;
+      readonly lookups?: readonly string[] | undefined;
+    }
+  | ReloadLoop;
