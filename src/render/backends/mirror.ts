@@ -93,6 +93,11 @@ export class Mirror {
     return this.#seek(prefix)?.key.startsWith(prefix) === true;
   }
 
+  /** Whether there is a key with this name, or one below it. */
+  hasSubtree(name: string): boolean {
+    return this.#pairs.has(name) || this.hasPrefix(`${name}/`);
+  }
+
   /** Visits the pairs whose names begin with `prefix`, in order, until `visit` returns false. */
   scan(prefix: string, visit: (pair: Pair) => boolean | undefined): void {
     for (

@@ -67,7 +67,7 @@ export class Renderer {
   readonly #templates: Templates;
   readonly #saved: SavedConfiguration;
   readonly #redactions: Redactions;
-  #declared: Pick<Generation, 'resources' | 'hooks'> = NO_DEFINITIONS;
+  #generation: Generation | undefined;
   /** Resolves when all requested adoptions have ended. They run one after another. */
   #adopting: Promise<void> = Promise.resolve();
 
@@ -128,16 +128,18 @@ export class Renderer {
    * its state. Resolves once all targets are updated; their passes may still be running.
    */
   setGeneration(generation: Generation): Promise<void> {
-    return this.#adopt(async () => {
-      if (this.#stopping.signal.aborted) return;
-      this.#declared = generation;
-      this.#enqueue(await this.#adoption.adopt(generation), 'configuration');
-      // A service may run with files that it has never taken, because confetd was killed. Proving that needs no keys.
-      for (const group of this.#targets.groups) if (group.isUnproven) this.#reload(group);
-      this.#keys.follow(generation.resources.flatMap(({ subtrees }) => subtrees));
-      this.#report.progress();
-      await this.#adoption.save(generation);
-    });
+    return this.#adopt(() => this.#load(generation));
+  }
+
+  async #load(generation: Generation): Promise<void> {
+    if (this.#stopping.signal.aborted) return;
+    this.#generation = generation;
+    this.#enqueue(await this.#adoption.adopt(generation), 'configuration');
+    // A service may run with files that it has never taken, because confetd was killed. Proving that needs no keys.
+    for (const group of this.#targets.groups) if (group.isUnproven) this.#reload(group);
+    this.#keys.follow(generation.resources.flatMap(({ subtrees }) => subtrees));
+    this.#report.progress();
+    await this.#adoption.save(generation);
   }
 
   #adopt(task: () => Promise<void>): Promise<void> {
@@ -221,6 +223,7 @@ export class Renderer {
     // Everything that becomes due in the same turn joins the pass.
     await Promise.resolve();
     while (group.hasWork(signal.aborted)) {
+      await this.#updateInputs(group);
       // A file may change groups until they are locked, so what is due is taken afterwards.
       const release = await group.lock();
       try {
@@ -237,6 +240,28 @@ export class Renderer {
     }
     // In the same turn as the last check for work, so nothing can become due in between.
     group.running = undefined;
+  }
+
+  /**
+   * Brings the templates and items of a group's due files up to date, so that no file is rendered from an old template,
+   * or for an item that is gone. Must be called without the group's lock, which both updates need.
+   */
+  async #updateInputs(group: ReloadGroup): Promise<void> {
+    const { mirror, ports } = this.#context;
+    // File system events miss some changes, such as a link on the way to a template that is switched.
+    const paths = new Set(group.due.map(({ resource }) => resource.srcPath));
+    if (await this.#templates.haveChanged(paths)) {
+      await this.#adopt(async () => {
+        // Another group may have noticed the same change.
+        if (this.#generation !== undefined && (await this.#templates.haveChanged(paths)))
+          await this.#load(this.#generation);
+      }).catch((error: unknown) => {
+        ports.log.error({ error: messageOf(error) }, 'a changed template could not be loaded');
+      });
+    }
+    const hasLostItem = ({ resource: { absent, prefix, item } }: Target): boolean =>
+      !absent && item !== undefined && !mirror.hasSubtree(prefix + item.key);
+    while (this.#adoption.unsettledFrom !== undefined && group.due.some(hasLostItem)) await this.#adopting;
   }
 
   #awaitReconcile(): void {
@@ -283,7 +308,7 @@ export class Renderer {
   status(): RenderStatusResponse {
     return {
       ...this.#report.status(),
-      sensitiveSubtrees: this.#context.sensitivity.subtrees(this.#declared),
+      sensitiveSubtrees: this.#context.sensitivity.subtrees(this.#generation ?? NO_DEFINITIONS),
     };
   }
 

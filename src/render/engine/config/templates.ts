@@ -34,6 +34,8 @@ export class Templates {
   readonly #directory: string;
   readonly #ports: TemplatePorts;
   readonly #kept = new Map<string, Kept>();
+  /** The versions of each template's files when it was last compiled, whether or not that succeeded. */
+  readonly #attempted = new Map<string, ReadonlyMap<string, string>>();
   readonly #copies = new Map<string, Copy>();
   /** Templates that were changed while confetd was stopped. */
   readonly #renewed = new Set<string>();
@@ -58,13 +60,7 @@ export class Templates {
         );
       }
       // The versions are read before the files, so a file that changes meanwhile is compiled again the next time.
-      const before = new Map(
-        await Promise.all(
-          (kept?.template.files ?? [path]).map(
-            async (file) => [file, await this.#ports.files.version(file)] as const,
-          ),
-        ),
-      );
+      const before = await this.#versionsByFile(kept?.template.files ?? [path]);
       if (before.get(path) === 'missing') throw new ConfetdError('template', `Missing template: ${path}`);
       const template = await engine.compile(path, this.#directory);
       const content = (await this.#ports.files.read(path))?.content;
@@ -88,9 +84,23 @@ export class Templates {
 
   /** Like {@link compile}, but falls back to the last valid version of a template that has an error. */
   async usable(path: string): Promise<Usable> {
+    const before = await this.#versionsByFile(this.#kept.get(path)?.template.files ?? [path]);
     const { template, error } = await this.compile(path);
-    if (template !== undefined) return { template };
-    return { template: this.#kept.get(path)?.template ?? (await this.#fromCopy(path)), error };
+    const kept = this.#kept.get(path);
+    if (template !== undefined && kept !== undefined) {
+      this.#attempted.set(path, new Map(template.files.map((file, at) => [file, kept.versions[at] ?? ''])));
+      return { template };
+    }
+    this.#attempted.set(path, before);
+    return { template: kept?.template ?? (await this.#fromCopy(path)), error };
+  }
+
+  /** Whether a file of one of the templates has changed since {@link usable} was last called for it. */
+  async haveChanged(paths: Iterable<string>): Promise<boolean> {
+    for (const path of paths)
+      for (const [file, version] of this.#attempted.get(path) ?? [])
+        if ((await this.#ports.files.version(file)) !== version) return true;
+    return false;
   }
 
   /** Whether the template was changed while confetd was stopped. */
@@ -121,7 +131,7 @@ export class Templates {
 
   /** Forgets the templates that no resource uses. */
   keepOnly(paths: ReadonlySet<string>): void {
-    for (const known of [this.#kept, this.#copies])
+    for (const known of [this.#kept, this.#attempted, this.#copies])
       for (const path of known.keys()) if (!paths.has(path)) known.delete(path);
   }
 
@@ -151,6 +161,11 @@ export class Templates {
   #hadText(path: string): boolean {
     const kept = this.#kept.get(path);
     return kept === undefined ? Boolean(this.#copies.get(path)?.texts.get(path)) : !kept.isEmpty;
+  }
+
+  async #versionsByFile(files: readonly string[]): Promise<ReadonlyMap<string, string>> {
+    const versions = await this.#versions(files);
+    return new Map(files.map((file, at) => [file, versions[at] ?? '']));
   }
 
   #versions(files: readonly string[]): Promise<readonly string[]> {

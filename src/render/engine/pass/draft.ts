@@ -36,6 +36,8 @@ export async function renderDraft(target: Target, touched: boolean, context: Pas
   }
   refuseBackwards(target, context);
   refuseTooFew(target, context);
+  // A render blocks the thread, so each repetition would delay all other files by the whole timeout.
+  if (target.inputs.timeout !== undefined) throw target.inputs.timeout.error;
   if (touched) target.answers.clear();
   if (!touched && target.stamp !== undefined) {
     const draft = await renderAt(target, template, target.stamp, context);
@@ -121,11 +123,27 @@ async function renderAt(
   const view = new MirrorView(mirror, target.resource, at.revision);
   // Set before rendering, so that a failed render is retried when something that it looked up changes.
   target.dependencies = view.dependencies;
+  let hasTimedOut = false;
+  const timed: Template = {
+    files: template.files,
+    render(run) {
+      try {
+        return template.render(run);
+      } finally {
+        hasTimedOut = run.monotonicMs() > run.deadlineMs;
+      }
+    },
+  };
+  const failureOf = (thrown: unknown): unknown => {
+    const error = sensitivity.redactError(target.resource, thrown);
+    if (hasTimedOut) inputs.timeout = { error };
+    return error;
+  };
   let result: RenderResult;
   try {
-    result = template.render(contextOf(view));
+    result = timed.render(contextOf(view));
   } catch (error) {
-    if (!(error instanceof MissingLookups)) throw sensitivity.redactError(target.resource, error);
+    if (!(error instanceof MissingLookups)) throw failureOf(error);
     // From here on this is asynchronous, so the render gets a copy of the keys that doesn't change.
     const still = new MirrorView(mirror.clone(), target.resource, at.revision);
     target.rendering = true;
@@ -133,9 +151,9 @@ async function renderAt(
       const { clock } = ports;
       const limits = { timeoutMs: pass.lookupTimeoutMs, clock, lookupCache: target.answers };
       const signal = context.stopping;
-      result = await renderWithLookups(template, contextOf(still), ports.resolver, { ...limits, signal });
+      result = await renderWithLookups(timed, contextOf(still), ports.resolver, { ...limits, signal });
     } catch (failure) {
-      throw sensitivity.redactError(target.resource, failure);
+      throw failureOf(failure);
     } finally {
       target.rendering = false;
       target.dependencies = still.dependencies;

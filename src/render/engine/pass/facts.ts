@@ -23,6 +23,8 @@ export type Notice =
       readonly command: string;
       readonly outcome: string;
     }
+  /** An existing file is about to be replaced for the first time, and was copied to `path`. */
+  | { readonly type: 'original kept'; readonly dest: string; readonly path: string }
   /** A command was skipped, see {@link PassOptions.skipsUnavailable}. */
   | {
       readonly type: 'skipped';

@@ -89,7 +89,7 @@ function settleFile(result: Result, isOwed: boolean, agenda: Agenda, context: Pa
   if (status === 'failed') {
     target.phase = 'failed';
     target.failures++;
-    retryInMs = agenda.retry(target, target.failures, again);
+    if (target.inputs.timeout === undefined) retryInMs = agenda.retry(target, target.failures, again);
   } else if (status === 'refused') {
     target.phase = 'failed';
     target.failures = 0;

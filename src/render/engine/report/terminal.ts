@@ -82,6 +82,9 @@ export function terminal({ write, color, cwd }: TerminalOptions): (event: Render
       case 'skipped':
         line(shorts(event.dests), c.yellow(`${event.kind} skipped`), event.reason);
         return;
+      case 'original kept':
+        line(short(event.dest), c.dim(`the original is kept as ${short(event.path)}`));
+        return;
       case 'pruned':
         line(short(event.dest), c.yellow('removed'), `rev ${event.revision}`);
         return;

@@ -46,6 +46,11 @@ export class ReloadGroup {
     return this.#grouped.size > 0;
   }
 
+  /** The files that the next pass renders. */
+  get due(): readonly Target[] {
+    return this.#due.size === 0 ? [] : [...new Set([...this.#due, ...this.#blocked])];
+  }
+
   /** Whether its service hasn't taken all files in place yet. */
   get isUnproven(): boolean {
     return [...this.members].some(
@@ -97,7 +102,7 @@ export class ReloadGroup {
 
   /** Returns everything that is due, for the next pass. */
   take(isStopping: boolean): Work {
-    const due = isStopping || this.#due.size === 0 ? [] : [...new Set([...this.#due, ...this.#blocked])];
+    const due = isStopping ? [] : this.due;
     this.#due.clear();
     this.#reloadIsDue = false;
     return { due, members: [...this.members], atomic: this.atomic, pacing: this.pacing };

@@ -9,6 +9,8 @@ const OF_ITEM: ReadonlySet<string> = new Set(['CONFETD_ITEM', 'CONFETD_NAME']);
 export class Inputs {
   /** The function with which it read the time; '' if it didn't. */
   time = '';
+  /** The error of a render that ran into its timeout. With the same inputs, it would only do so again. */
+  timeout: { readonly error: unknown } | undefined;
   // Most templates use neither.
   #variables: Set<string> | undefined;
   #lookups: Map<string, Lookup> | undefined;

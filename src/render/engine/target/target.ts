@@ -148,6 +148,7 @@ export class Target {
     if (due.cause !== undefined) due.trigger = 'change';
     else if (!this.tried) due.trigger = 'start';
     else due.trigger ??= due.range === undefined ? 'group' : 'keys';
+    if (this.#mayHaveNewInputs(due.trigger)) this.inputs.timeout = undefined;
     this.#inPass = due;
     this.#due = new Due();
     return due;
@@ -215,6 +216,12 @@ export class Target {
     });
     await before;
     return release;
+  }
+
+  #mayHaveNewInputs(trigger: Trigger): boolean {
+    // Nothing reports that the result of a lookup has changed.
+    if (trigger === 'reconcile') return this.inputs.lookups.length > 0;
+    return trigger !== 'group' && trigger !== 'pause' && trigger !== 'resume';
   }
 
   #touchedBy(name: string): boolean {

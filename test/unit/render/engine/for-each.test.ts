@@ -54,6 +54,20 @@ describe('for_each', () => {
     expect(files(rig)).toEqual(['a.conf', 'c.conf']);
   });
 
+  it.each([
+    ['a reload command', {}, true],
+    ['no reload command', { reloadCmd: undefined }, true],
+    ['a group', { groupName: 'web' }, true],
+    ['prune = false', {}, false],
+  ])('does not render an item that was deleted, with %s', async (_with, more, prune) => {
+    const rig = new Rig({ source: sourceOf({ '/sites/a/host': 'a', '/sites/b/host': 'b' }) });
+    await rig.template('web', '~host').start(sites(more, { prune }));
+    const revision = await rig.put({ '/sites/a/host': null });
+    expect(await rig.renderer.wait(revision, 1)).toMatchObject({ errors: [], timedOut: false });
+    expect(rig.lines).not.toContainEqual(expect.objectContaining({ level: 'error' }));
+    expect(files(rig)).toEqual(prune ? ['b.conf'] : ['a.conf', 'b.conf']);
+  });
+
   it('reloads for files that another host has made or removed, but not for those that a first start finds', async () => {
     const rig = new Rig({ source: sourceOf({ '/sites/a': '1', '/port': '80' }) });
     rig.template('web', '#ITEM $/port').files.put('/out/a.conf', '/sites/a 80');

@@ -244,6 +244,7 @@ export class Rig {
     this.files.wallMs = () => this.clock.wallMs();
     this.source = options.source ?? new ManualSource();
     this.engine = new WordEngine(this.files);
+    this.engine.spend = (ms) => this.clock.advance(ms);
     this.service = (options.service ?? new SimulatedService()).on(this.files);
     const prng = new Prng(7);
     const resolver = { resolve: (lookup: Lookup) => this.resolve(lookup) } as Resolver;

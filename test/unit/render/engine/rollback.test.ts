@@ -109,7 +109,7 @@ describe('backup', () => {
     expect(kept(rig)).toEqual(['2', '1', undefined]);
     // A service that reads the whole directory finds nothing but the file.
     expect(rig.files.paths('/out')).toEqual(['/out/x']);
-    expect(rig.files.paths('/state/backup/out')).toEqual(paths.slice(0, 2));
+    expect(rig.files.paths('/state/backup/out')).toEqual([...paths.slice(0, 2), '/state/backup/out/x.orig']);
   });
 
   it('is not worn out by swaps that verify takes back again and again', async () => {
@@ -127,7 +127,7 @@ describe('backup', () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.files.put('/out/x', 'original');
     rig.files.fail = (step, path) =>
-      step === 'rename' && path.includes('/backup/') ? systemError('ENOSPC', path) : undefined;
+      step === 'rename' && path.includes('/backup/out/x.1') ? systemError('ENOSPC', path) : undefined;
     await rig.start(resource('x', { backup: 1 }));
     expect(rig.out('x')).toBe('original');
     expect(rig.files.paths('/out')).toEqual(['/out/x']);

@@ -4,12 +4,15 @@ import type { MemoryFiles } from './memory-files.js';
 
 /**
  * A toy language: each word `$KEY` is the key's value (an error if there is none), `*GLOB` the values of a glob, `@rev`
- * the revision, `@now` the time, `!HOST` the addresses of a host, `#NAME` a variable `CONFETD_NAME`.
+ * the revision, `@now` the time, `!HOST` the addresses of a host, `#NAME` a variable `CONFETD_NAME`. `~NAME` is
+ * the value of `NAME` under the item of a `for_each`, and `@endless` runs into the timeout.
  */
 export class WordEngine implements TemplateEngine {
   readonly extension = '.hbs';
   readonly #files: MemoryFiles;
   compiled = 0;
+  /** Lets time pass during a render. */
+  spend: (ms: number) => void = () => {};
 
   constructor(files: MemoryFiles) {
     this.#files = files;
@@ -25,11 +28,16 @@ export class WordEngine implements TemplateEngine {
       render: (context: RenderContext) => ({
         text: source
           .split(' ')
-          .map((word) => wordOf(word, context, path))
+          .map((word) => (word === '@endless' ? this.#timeOut(context, path) : wordOf(word, context, path)))
           .join(' '),
         warnings: [],
       }),
     });
+  }
+
+  #timeOut({ deadlineMs, monotonicMs }: RenderContext, path: string): never {
+    this.spend(deadlineMs + 1 - monotonicMs());
+    throw new Error(`${path}:1:1: the render exceeded its deadline`);
   }
 }
 
@@ -57,8 +65,8 @@ function wordOf(
     if (answer === undefined) throw new MissingLookups([lookup]);
     return 'value' in answer ? JSON.stringify(answer.value) : answer.failure;
   }
-  if (!word.startsWith('$')) return word;
-  const pair = keys.get(rest);
+  if (!word.startsWith('$') && !word.startsWith('~')) return word;
+  const pair = keys.get(word.startsWith('~') ? `${env.CONFETD_ITEM}/${rest}` : rest);
   if (pair === undefined) throw new Error(`${path}:1:1: key does not exist: ${rest}`);
   return pair.value;
 }

@@ -28,10 +28,38 @@ export async function keepBackup(
     await files.rename(staged, nth(1));
     await files.syncDirectory(dirname(staged));
   } catch (error) {
-    throw new ConfetdError('disk', `can't back up ${dest} to ${nth(1)}: ${messageOf(error)}`, {
-      cause: error,
-    });
+    throw backupError(dest, nth(1), error);
   }
+}
+
+/**
+ * Saves an existing file before confetd replaces it for the first time, whatever `backup` says. The copy is never
+ * replaced: if the record of the file is lost, confetd's own version would pass for the original.
+ */
+export async function keepOriginal(
+  { resource, state }: Target,
+  { now }: Pick<Look, 'now'>,
+  context: PassContext,
+): Promise<void> {
+  const { directory } = context.states;
+  const isOwn = state.applied !== undefined || state.swap?.former === 'none';
+  if (isOwn || now === undefined || directory === undefined) return;
+  const { name, dest } = resource;
+  const { files, log } = context.ports;
+  const path = backupPath(directory, dest, 'orig');
+  try {
+    if ((await files.read(path)) !== undefined) return;
+    await files.rename(await write(`${path}.tmp`, now, context), path);
+    await files.syncDirectory(dirname(path));
+  } catch (error) {
+    throw backupError(dest, path, error);
+  }
+  log.info({ dest, resource: name, path }, `confetd takes over ${dest}: the original is kept as ${path}`);
+  context.report({ type: 'original kept', dest, path });
+}
+
+function backupError(dest: string, path: string, cause: unknown): ConfetdError {
+  return new ConfetdError('disk', `can't back up ${dest} to ${path}: ${messageOf(cause)}`, { cause });
 }
 
 /** Saves a file that somebody has edited since it was swapped in, even if the resource wants no backups. */
@@ -64,8 +92,8 @@ export function checkBackups(target: Target, context: PassContext): void {
  * Path of a backup in the state directory, which contains the path of the destination. Backups aren't kept next to
  * the destination, because services that read a whole directory, such as logrotate, would read them too.
  */
-function backupPath(stateDirectory: string, dest: string, number: number): string {
-  return join(stateDirectory, 'backup', `${dest}.${number}`);
+function backupPath(stateDirectory: string, dest: string, suffix: number | 'orig'): string {
+  return join(stateDirectory, 'backup', `${dest}.${suffix}`);
 }
 
 async function write(

@@ -5,7 +5,7 @@ import type { Target } from '../../target/target.js';
 import type { PassContext } from '../context.js';
 import type { Swapped } from '../facts.js';
 import { type Result, resultOf } from '../result.js';
-import { keepBackup } from './backup.js';
+import { keepBackup, keepOriginal } from './backup.js';
 import type { Staged } from './stage.js';
 
 /** Replaces a destination with its staged file, after a backup. Never rejects. */
@@ -17,6 +17,7 @@ export async function swap(staged: Staged, context: PassContext): Promise<Result
   const { files, clock, log } = context.ports;
   let isReplaced = false;
   try {
+    await keepOriginal(target, look, context);
     await keepBackup(resource, look, context);
     if (content === undefined || staged.path === undefined) await files.remove(look.path);
     else await swapFile(target, staged.path, { path: look.path, attributes: look.wanted, content }, context);
