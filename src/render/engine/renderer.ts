@@ -36,6 +36,8 @@ export interface RendererOptions {
   readonly reserved?: readonly ReservedDirectory[];
   /** Milliseconds between two reconciles; 0 disables them. */
   readonly intervalMs: number;
+  /** If false, a changed template is loaded only with the next generation, not before it is rendered. */
+  readonly watchFiles?: boolean;
   readonly pass?: Partial<PassOptions>;
   /** Called for each event. Must not throw. */
   readonly onEvent?: (event: RenderEvent) => void;
@@ -57,6 +59,7 @@ const AT_ONCE = 16;
 export class Renderer {
   readonly #context: PassContext;
   readonly #intervalMs: number;
+  readonly #watchFiles: boolean;
   readonly #stopping = new AbortController();
   readonly #ended = new AbortController();
   readonly #keys: KeyFeed;
@@ -77,6 +80,7 @@ export class Renderer {
     const mirror = new Mirror();
     const reporter = new Reporter(options);
     this.#intervalMs = options.intervalMs;
+    this.#watchFiles = options.watchFiles ?? true;
     this.#redactions = new Redactions(random);
     this.#context = createContext(ports, {
       pass: { postponesReloads: true, holdsWithoutKeys: true, logsDifferences: false, ...pass },
@@ -250,7 +254,7 @@ export class Renderer {
     const { mirror, ports } = this.#context;
     // File system events miss some changes, such as a link on the way to a template that is switched.
     const paths = new Set(group.due.map(({ resource }) => resource.srcPath));
-    if (await this.#templates.haveChanged(paths)) {
+    if (this.#watchFiles && (await this.#templates.haveChanged(paths))) {
       await this.#adopt(async () => {
         // Another group may have noticed the same change.
         if (this.#generation !== undefined && (await this.#templates.haveChanged(paths)))

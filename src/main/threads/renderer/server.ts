@@ -125,6 +125,7 @@ class RendererSession {
       reserved: reservedDirectories(settings.confdir, { dataDirectory: settings.dataDirectory }),
       stateDirectory: settings.stateDirectory,
       intervalMs: settings.intervalMs,
+      watchFiles: settings.watchFiles,
       pass: settings.pass,
       onEvent: (event) => main.notify('event', event),
     });
