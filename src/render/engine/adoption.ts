@@ -1,7 +1,7 @@
 import type { Generation, ReservedDirectory } from '../confdir/index.js';
 import { formatProblem } from '../confdir/index.js';
 import { type ConfigError, errorsOf } from './config/config-errors.js';
-import { Expansion } from './config/expansion.js';
+import { type Expanded, Expansion } from './config/expansion.js';
 import type { SavedConfiguration } from './config/saved-configuration.js';
 import type { Templates } from './config/templates.js';
 import type { KeysChanged, Range } from './keys/changes.js';
@@ -95,7 +95,8 @@ export class Adoption {
 
   /** Records changed keys. Returns whether `expand` has to be called for them. */
   take({ names, range }: KeysChanged): boolean {
-    if (names === undefined ? !this.#expansion.isNeeded : !this.#expansion.changedBy(names)) return false;
+    if (names === undefined) this.#expansion.invalidate();
+    if (names === undefined ? !this.#expansion.isNeeded : !this.#expansion.onChange(names)) return false;
     const isQueued = this.#queued !== undefined;
     this.#queued = { from: this.#queued?.from ?? range.from, to: range.to };
     return !isQueued;
@@ -109,9 +110,12 @@ export class Adoption {
     if (range === undefined || context.stopping.aborted) return [];
     this.#running = range;
     try {
-      const changed = await this.#apply([...this.errors, ...this.#warnings]);
+      const changed = await this.#update([...this.errors, ...this.#warnings]);
       for (const target of changed) target.settle({ from: range.from, to: context.mirror.revision });
       return changed;
+    } catch (error) {
+      this.#expansion.invalidate();
+      throw error;
     } finally {
       this.#running = undefined;
     }
@@ -126,23 +130,38 @@ export class Adoption {
     return [];
   }
 
-  /** Logs the errors and warnings, except for those in `known`. */
+  /** Sets up all targets. Logs the errors and warnings, except for those in `known`. */
   async #apply(known: readonly ConfigError[]): Promise<readonly Target[]> {
-    const { keys, context } = this.#parts;
-    const expanded = await this.#expansion.expand((subtrees) => keys.covers(subtrees));
+    const expanded = await this.#expansion.expand((subtrees) => this.#parts.keys.covers(subtrees));
     const { changed, errors } = await this.#setup.apply(expanded.resources, this.#expansion.parents);
     this.#templateErrors = errors;
-    this.#itemErrors = expanded.errors;
-    const told = new Set(known.map(({ message }) => message));
-    for (const { message } of [...errors, ...expanded.errors])
-      if (!told.has(message)) context.ports.log.error({}, message);
-    this.#warnings = expanded.warnings;
-    for (const { resource, dest, message } of expanded.warnings) {
-      if (told.has(message)) continue;
+    this.#recordProblems(expanded, known);
+    return changed;
+  }
+
+  /** Like `#apply`, but if possible only for the items that have come or gone. */
+  async #update(known: readonly ConfigError[]): Promise<readonly Target[]> {
+    const update = await this.#expansion.update();
+    if (update === undefined) return this.#apply(known);
+    const { changed, errors } = await this.#setup.update(update.resources, update.removed);
+    const listed = new Set(this.#templateErrors.map(({ message }) => message));
+    const unlisted = errors.filter(({ message }) => !listed.has(message));
+    this.#recordProblems({ ...update, errors: [...unlisted, ...update.errors] }, known);
+    return changed;
+  }
+
+  #recordProblems({ errors, warnings }: Expanded, known: readonly ConfigError[]): void {
+    const { context } = this.#parts;
+    this.#itemErrors = errors;
+    this.#warnings = warnings;
+    const logged = new Set(known.map(({ message }) => message));
+    for (const { message } of [...this.#templateErrors, ...errors])
+      if (!logged.has(message)) context.ports.log.error({}, message);
+    for (const { resource, dest, message } of warnings) {
+      if (logged.has(message)) continue;
       context.ports.log.warn({ resource }, message);
       context.report({ type: 'warning', resource, dest, message });
     }
-    return changed;
   }
 
   #report(generation: Generation): void {

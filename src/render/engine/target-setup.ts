@@ -15,6 +15,12 @@ import { fingerprint, Target } from './target/target.js';
 /** Number of templates compiled, and of states read, at the same time. */
 const AT_ONCE = 16;
 
+/** The targets that need a pass, and the errors in templates and states. */
+export interface SetupResult {
+  readonly changed: readonly Target[];
+  readonly errors: readonly ConfigError[];
+}
+
 /** Creates targets from resources, with their templates and the recorded state of their files. */
 export class TargetSetup {
   readonly #context: PassContext;
@@ -30,17 +36,25 @@ export class TargetSetup {
   }
 
   /**
-   * Updates the targets to match the resources. Returns those that need a pass, and the errors in templates and
-   * states. `parents` are the resources with a `for_each`: errors in their templates are reported even if there are
-   * no items.
+   * Updates the targets to match the resources. `parents` are the resources with a `for_each`: errors in their
+   * templates are reported even if there are no items.
    */
-  async apply(
-    resources: readonly Resource[],
-    parents: readonly Resource[] = [],
-  ): Promise<{ readonly changed: readonly Target[]; readonly errors: readonly ConfigError[] }> {
+  apply(resources: readonly Resource[], parents: readonly Resource[] = []): Promise<SetupResult> {
     this.#stale = new StaleFiles(this.#context.ports.files);
     const wanted = new Set(resources.map(({ dest }) => dest));
-    const gone = [...this.#targets].filter(({ resource }) => !wanted.has(resource.dest));
+    const removed = [...this.#targets]
+      .map(({ resource }) => resource.dest)
+      .filter((dest) => !wanted.has(dest));
+    return this.update(resources, removed, parents);
+  }
+
+  /** Like {@link apply}, but leaves all targets alone that are neither among the resources nor removed. */
+  async update(
+    resources: readonly Resource[],
+    removed: readonly string[],
+    parents: readonly Resource[] = [],
+  ): Promise<SetupResult> {
+    const gone = removed.flatMap((dest) => this.#targets.at(dest) ?? []);
     await Promise.all(gone.map((target) => this.#remove(target)));
 
     const changed: Target[] = [];

@@ -1,12 +1,18 @@
 import { dirname, join } from 'node:path';
-import { isWithin, messageOf } from '../../../lib/index.js';
+import { messageOf } from '../../../lib/index.js';
 import type { Mirror, Subtree } from '../../backends/index.js';
 import type { Item, ReservedDirectory, Resource } from '../../confdir/index.js';
 import { instantiate } from '../../confdir/index.js';
 import type { RenderFiles } from '../ports/files.js';
 import type { StateDirectory } from '../target/state-directory.js';
+import { Claims } from './claims.js';
 import type { ConfigError } from './config-errors.js';
-import { changesItems, itemsOf, type SkipWarning, skipWarnings } from './items.js';
+import { ItemSet, type SkipWarning } from './items.js';
+
+/** Maximum number of items of one `for_each`. More are probably a mistake in its glob, so no new one gets a file. */
+export const MAX_ITEMS = 10_000;
+/** Up to this many items over the limit are an error only for callers that wait for their keys. */
+const MAX_BLAMED = 100;
 
 /** The parts of a pass context that determine the items. */
 export interface ExpansionContext {
@@ -21,13 +27,41 @@ export interface Expanded {
   readonly warnings: readonly SkipWarning[];
 }
 
-/** Determines the files of all resources: one each, or one per item for those with a `for_each`. */
+/** What has changed since the last expansion or update. The errors and warnings are all current ones. */
+export interface ExpansionUpdate extends Expanded {
+  /** Destinations that are no longer managed. */
+  readonly removed: readonly string[];
+}
+
+/** A resource with a `for_each`. */
+interface Parent {
+  readonly resource: Resource;
+  /** Undefined while the mirror lacks its keys. */
+  readonly matches: ItemSet | undefined;
+  /** Items that get no file, because there are too many. */
+  readonly overLimit: Set<string>;
+  /** Files that are to be pruned, by destination. */
+  readonly orphans: Map<string, Resource>;
+}
+
+/**
+ * Determines the files of all resources: one each, or one per item for those with a `for_each`. `expand` computes all
+ * of them. After that, `update` does work only for the items that `onChange` has seen come or go. Calls of `expand` and
+ * `update` must not overlap.
+ */
 export class Expansion {
   readonly #context: ExpansionContext;
   readonly #reserved: readonly ReservedDirectory[];
   #declared: readonly Resource[] = [];
-  /** Current items and skipped keys, by the name of the resource. */
-  readonly #items = new Map<string, ReadonlySet<string>>();
+  /** Whether the result of the last `expand` can be updated. */
+  #isValid = false;
+  #parents = new Map<string, Parent>();
+  /** The last known items, by the name of the resource. */
+  readonly #lastItems = new Map<string, ReadonlySet<string>>();
+  #claims = new Claims([]);
+  /** The current result, by destination. */
+  readonly #files = new Map<string, Resource>();
+  readonly #conflicts = new Map<string, readonly ConfigError[]>();
   /** Files made for items, by destination. After `#recall`, this includes those of earlier processes. */
   readonly #made = new Map<string, Item>();
   #recalled = false;
@@ -40,8 +74,9 @@ export class Expansion {
 
   declare(resources: readonly Resource[]): void {
     this.#declared = resources;
+    this.invalidate();
     const names = new Set(resources.map(({ name }) => name));
-    for (const name of this.#items.keys()) if (!names.has(name)) this.#items.delete(name);
+    for (const name of this.#lastItems.keys()) if (!names.has(name)) this.#lastItems.delete(name);
   }
 
   /** The resources with a `for_each`. */
@@ -53,14 +88,16 @@ export class Expansion {
     return this.#declared.some(({ forEach }) => forEach !== undefined);
   }
 
-  /** Whether changed keys add or remove items. */
-  changedBy(names: ReadonlySet<string>): boolean {
-    return this.#declared.some((resource) => {
-      if (resource.forEach === undefined) return false;
-      const known = this.#items.get(resource.name) ?? new Set<string>();
-      for (const name of names) if (changesItems(resource, name, this.#context.mirror, known)) return true;
-      return false;
-    });
+  /** Follows keys that have just changed in the mirror. Returns whether they add or remove items. */
+  onChange(names: ReadonlySet<string>): boolean {
+    let isChanged = false;
+    for (const { matches } of this.#parents.values()) if (matches?.onChange(names) === true) isChanged = true;
+    return isChanged;
+  }
+
+  /** Must be called when the mirror is loaded again, or a result could not be applied. */
+  invalidate(): void {
+    this.#isValid = false;
   }
 
   /**
@@ -68,45 +105,64 @@ export class Expansion {
    * doesn't, the items are unknown, so none are added and none removed.
    */
   async expand(covers: (subtrees: readonly Subtree[]) => boolean): Promise<Expanded> {
+    this.#parents = new Map();
+    this.#files.clear();
+    this.#conflicts.clear();
     if (!this.isNeeded) return { resources: this.#declared, errors: [], warnings: [] };
     await this.#recall();
+    const reserved = this.#reserved.map(async (one) => ({
+      ...one,
+      directory: await this.#real(one.directory),
+    }));
+    this.#claims = new Claims(await Promise.all(reserved));
+
+    this.#isValid = true;
     const single = this.#declared.filter(({ forEach }) => forEach === undefined);
     // A plain resource has taken the file over, so it no longer belongs to an item, even if that resource is removed.
     for (const { dest } of single) this.#made.delete(dest);
-    const errors: ConfigError[] = [];
-    const warnings: SkipWarning[] = [];
-    const wanted: Resource[] = [];
-    const orphaned: Resource[] = [];
-    for (const parent of this.#declared) {
-      if (parent.forEach === undefined) continue;
-      if (!covers([parent.forEach.root])) {
-        wanted.push(...this.#lastOf(parent));
-        continue;
-      }
-      const complain = (what: string): void => {
-        errors.push(errorAt(parent, what));
-      };
-      const matches = itemsOf(parent, this.#context.mirror);
-      if ('wrong' in matches) {
-        complain(`${matches.wrong}: its files stay as they are`);
-        continue;
-      }
-      const { items, skipped } = matches;
-      this.#items.set(parent.name, new Set([...items, ...skipped]));
-      wanted.push(...items.flatMap((key) => instantiate(parent, key) ?? []));
-      warnings.push(...skipWarnings(parent, skipped));
-      orphaned.push(...this.#orphansOf(parent, items.length, complain));
-    }
-    const { granted, refusals } = await this.#settle(single, wanted);
-    for (const { item, dest } of granted) if (item !== undefined) this.#made.set(dest, item);
-    const taken = new Set([...single, ...wanted].map(({ dest }) => dest));
-    const removable = orphaned.filter(({ dest }) => !taken.has(dest));
-    return { resources: [...single, ...granted, ...removable], errors: [...errors, ...refusals], warnings };
+    const items = this.parents.flatMap((resource) => {
+      const isCovered = covers([resource.forEach?.root ?? '']);
+      const matches = isCovered ? new ItemSet(resource, this.#context.mirror) : undefined;
+      const parent: Parent = { resource, matches, overLimit: new Set(), orphans: new Map() };
+      this.#parents.set(resource.name, parent);
+      if (matches?.error !== undefined) return [];
+      if (matches !== undefined) this.#lastItems.set(resource.name, matches.items);
+      return this.#admit(parent, [...(this.#lastItems.get(resource.name) ?? [])]);
+    });
+    const claimed = await this.#claim([...single, ...items]);
+    const { resources } = this.#decide([...claimed, ...this.#made.keys()]);
+    return { resources, ...this.#problems() };
   }
 
-  /** Called when a file was removed or is no longer managed. */
+  /** Applies the items that have come and gone. Returns undefined if `expand` has to be called instead. */
+  async update(): Promise<ExpansionUpdate | undefined> {
+    const parents = [...this.#parents.values()];
+    const isBackWithinLimit = (parent: Parent): boolean => parent.overLimit.size > 0 && !this.#isFull(parent);
+    if (!this.#isValid || parents.some(isBackWithinLimit)) return undefined;
+    const released: string[] = [];
+    const items = parents.flatMap((parent) => {
+      const { resource, matches, overLimit } = parent;
+      if (matches === undefined) return [];
+      const changed = matches.takeChanged();
+      for (const key of changed) {
+        overLimit.delete(key);
+        const item = instantiate(resource, key);
+        if (item !== undefined) released.push(item.dest, ...this.#claims.delete(item));
+      }
+      const present = changed.filter((key) => matches.items.has(key));
+      return this.#admit(parent, present);
+    });
+    const claimed = await this.#claim(items);
+    return { ...this.#decide([...claimed, ...released]), ...this.#problems() };
+  }
+
+  /** Called when the file of a former item was removed. */
   forget(dest: string): void {
+    // The item may have come back meanwhile.
+    if (this.#claims.decide(dest) !== undefined) return;
+    this.#parentOf(dest)?.orphans.delete(dest);
     this.#made.delete(dest);
+    this.#files.delete(dest);
   }
 
   async #recall(): Promise<void> {
@@ -116,61 +172,92 @@ export class Expansion {
       if (item !== undefined && !this.#made.has(dest)) this.#made.set(dest, item);
   }
 
-  /** The files of the last known items. */
-  #lastOf(parent: Resource): readonly Resource[] {
-    return [...(this.#items.get(parent.name) ?? [])].flatMap((key) => instantiate(parent, key) ?? []);
+  /** Returns the resources of those items that may have a file. Over the limit, these are the ones that have it. */
+  #admit(parent: Parent, keys: readonly string[]): readonly Resource[] {
+    const isFull = this.#isFull(parent);
+    return keys.flatMap((key) => {
+      const item = instantiate(parent.resource, key);
+      if (item === undefined) return [];
+      const made = this.#made.get(item.dest);
+      if (!isFull || (made?.of === parent.resource.name && made.key === key)) return [item];
+      parent.overLimit.add(key);
+      return [];
+    });
   }
 
-  /** The files of a resource's former items. */
-  #orphansOf(parent: Resource, count: number, complain: (what: string) => void): readonly Resource[] {
-    const items = this.#items.get(parent.name);
+  #isFull({ resource }: Parent): boolean {
+    return (this.#lastItems.get(resource.name)?.size ?? 0) > MAX_ITEMS;
+  }
+
+  /** Returns the destinations that have to be decided again. */
+  async #claim(resources: readonly Resource[]): Promise<readonly string[]> {
+    const real = await Promise.all(resources.map(async (one) => [one, await this.#real(one.dest)] as const));
+    return real.flatMap(([resource, path]) => this.#claims.add(resource, path));
+  }
+
+  /** Decides what these destinations, and those of former items, are made from. Returns what has changed. */
+  #decide(dests: readonly string[]): Pick<ExpansionUpdate, 'resources' | 'removed'> {
+    const decided = new Map([...new Set(dests)].map((dest) => [dest, this.#assign(dest)]));
+    for (const parent of this.#parents.values())
+      for (const [dest, orphan] of parent.orphans) decided.set(dest, hasTooFew(parent) ? undefined : orphan);
+
+    const resources: Resource[] = [];
+    const removed: string[] = [];
+    for (const [dest, resource] of decided) {
+      if (resource === this.#files.get(dest)) continue;
+      if (resource === undefined) {
+        this.#files.delete(dest);
+        removed.push(dest);
+      } else {
+        this.#files.set(dest, resource);
+        resources.push(resource);
+      }
+    }
+    return { resources, removed };
+  }
+
+  /** Returns the owner of a destination, and records whether it is contested or orphaned. */
+  #assign(dest: string): Resource | undefined {
+    const { owner, rejected } = this.#claims.decide(dest) ?? { owner: undefined, rejected: [] };
+    const errors = rejected.map(({ resource, reason }) =>
+      errorAt(resource, `dest ${dest} ${reason}: it is left out`),
+    );
+    if (errors.length > 0) this.#conflicts.set(dest, errors);
+    else this.#conflicts.delete(dest);
+
+    const parent = this.#parentOf(dest);
+    const isClaimed = owner !== undefined || rejected.length > 0;
+    const orphan = parent === undefined || isClaimed ? undefined : this.#orphanAt(parent, dest);
+    if (orphan === undefined) parent?.orphans.delete(dest);
+    else parent?.orphans.set(dest, orphan);
+    if (owner?.item !== undefined) this.#made.set(dest, owner.item);
+    return owner;
+  }
+
+  /** The resource for whose item a file was made. */
+  #parentOf(dest: string): Parent | undefined {
+    const item = this.#made.get(dest);
+    return item && this.#parents.get(item.of);
+  }
+
+  /** The resource that removes a file which no item claims; undefined if the file stays. */
+  #orphanAt({ resource, matches, overLimit }: Parent, dest: string): Resource | undefined {
+    const key = this.#made.get(dest)?.key;
+    const areItemsKnown = matches !== undefined && matches.error === undefined;
+    if (key === undefined || !areItemsKnown || overLimit.has(key) || !resource.forEach?.prune)
+      return undefined;
+    // A key that is skipped keeps the file that it may have got under other settings.
+    const item = instantiate(resource, key);
     // Whether a file is removed depends on the other items: see refuseAfterLoss.
-    const subtrees = [parent.forEach?.root ?? ''];
-    const found: Resource[] = [];
-    for (const [dest, item] of this.#made) {
-      if (item.of !== parent.name) continue;
-      const one = instantiate(parent, item.key);
-      // A key that is skipped keeps the file that it may have got under other settings.
-      if (one === undefined) continue;
-      // The item still exists and has this file.
-      if (items?.has(item.key) === true && one.dest === dest) continue;
-      found.push({ ...one, dest, subtrees, absent: true });
-    }
-    if (found.length === 0 || parent.forEach?.prune !== true) return [];
-    if (count >= parent.minEntries) return found;
-    complain(
-      `${count} of at least ${parent.minEntries} items (min_entries): ${found.length} files without an item are kept (min_entries = 0 removes the last one too)`,
-    );
-    return [];
+    return item && { ...item, dest, subtrees: [resource.forEach.root], absent: true };
   }
 
-  /** If two items claim the same file, neither gets it. No item gets a file in a reserved directory. */
-  async #settle(
-    single: readonly Resource[],
-    wanted: readonly Resource[],
-  ): Promise<{ granted: readonly Resource[]; refusals: readonly ConfigError[] }> {
-    const reserved = await Promise.all(
-      this.#reserved.map(async ({ directory, name }) => ({
-        directory: await this.#real(directory),
-        name,
-      })),
-    );
-    const claims = new Map<string, Resource[]>();
-    const real = await Promise.all(
-      [...single, ...wanted].map(async (one) => [one, await this.#real(one.dest)] as const),
-    );
-    for (const [one, path] of real) claims.set(path, [...(claims.get(path) ?? []), one]);
-    const granted: Resource[] = [];
-    const refusals: ConfigError[] = [];
-    for (const [one, path] of real.slice(single.length)) {
-      const rivals = (claims.get(path) ?? []).filter((other) => other !== one);
-      const inside = reserved.find(({ directory }) => isWithin(directory, path));
-      const refuse = (why: string) => refusals.push(errorAt(one, `dest ${one.dest} ${why}: it is left out`));
-      if (inside !== undefined) refuse(`lies inside ${inside.name} ${inside.directory}`);
-      else if (rivals.length > 0) refuse(`is claimed by ${rivals.map(({ name }) => name).join(', ')} too`);
-      else granted.push(one);
-    }
-    return { granted, refusals };
+  #problems(): Pick<Expanded, 'errors' | 'warnings'> {
+    const parents = [...this.#parents.values()];
+    return {
+      errors: [...parents.flatMap(errorsOf), ...[...this.#conflicts.values()].flat()],
+      warnings: parents.flatMap(({ matches }) => matches?.warnings ?? []),
+    };
   }
 
   async #real(dest: string): Promise<string> {
@@ -182,6 +269,31 @@ export class Expansion {
       }
     }
   }
+}
+
+function hasTooFew({ resource, matches }: Parent): boolean {
+  return (matches?.items.size ?? 0) < resource.minEntries;
+}
+
+function errorsOf(parent: Parent): readonly ConfigError[] {
+  const { resource, matches, overLimit, orphans } = parent;
+  if (matches === undefined) return [];
+  if (matches.error !== undefined) return [errorAt(resource, `${matches.error}: its files stay as they are`)];
+  const errors: ConfigError[] = [];
+  if (overLimit.size > 0) {
+    // The message has no count, so it is logged once however many more items arrive.
+    const error = errorAt(
+      resource,
+      `for_each = ${JSON.stringify(resource.forEach?.glob)} matches more than ${MAX_ITEMS} items, so new items get no file: delete some, or split them among several resources`,
+    );
+    const isFew = overLimit.size <= MAX_BLAMED;
+    errors.push(isFew ? { ...error, subtrees: [...overLimit].map((key) => resource.prefix + key) } : error);
+  }
+  if (orphans.size > 0 && hasTooFew(parent)) {
+    const what = `${matches.items.size} of at least ${resource.minEntries} items (min_entries): ${orphans.size} files without an item are kept (min_entries = 0 removes the last one too)`;
+    errors.push(errorAt(resource, what));
+  }
+  return errors;
 }
 
 /** An error of a single item; the resource's other files aren't affected. */

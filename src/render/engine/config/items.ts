@@ -5,44 +5,101 @@ import type { Resource } from '../../confdir/index.js';
 import { itemNameError } from '../../confdir/index.js';
 import type { ConfigError } from './config-errors.js';
 
-/** Maximum number of files of one `for_each`; more are a mistake in its glob. */
-const MAX_ITEMS = 10_000;
 /** Maximum number of skipped keys of one `for_each` that get a warning of their own. */
 const MAX_NAMED = 10;
 const MAX_SHOWN_CHARACTERS = 120;
 
-/** The keys and directories that match a `for_each`, sorted, as its template sees them. */
-export interface Matches {
-  readonly items: readonly string[];
-  /** Those whose names aren't allowed. They don't count against any limit, so they can't hold back the items. */
-  readonly skipped: readonly string[];
+/**
+ * The keys and directories that match a `for_each`, as its template sees them. It is read from the mirror once, and
+ * then follows the changed keys.
+ */
+export class ItemSet {
+  /** What is wrong with the glob. If it is set, there are no items. */
+  readonly error: string | undefined;
+  readonly #parent: Resource;
+  readonly #mirror: Mirror;
+  readonly #items = new Set<string>();
+  /** Matches whose names aren't allowed. They don't count against any limit, so they can't hold back the items. */
+  readonly #skipped = new Set<string>();
+  readonly #changed = new Set<string>();
+  #warnings: readonly SkipWarning[] | undefined;
+
+  constructor(parent: Resource, mirror: Mirror) {
+    this.#parent = parent;
+    this.#mirror = mirror;
+    try {
+      for (const key of sortAsBytes(matchesOf(parent, mirror))) this.#setOf(key).add(key);
+    } catch (error) {
+      this.error = `for_each = ${JSON.stringify(parent.forEach?.glob)}: ${messageOf(error)}`;
+    }
+  }
+
+  get items(): ReadonlySet<string> {
+    return this.#items;
+  }
+
+  get warnings(): readonly SkipWarning[] {
+    this.#warnings ??= skipWarnings(this.#parent, sortAsBytes([...this.#skipped]));
+    return this.#warnings;
+  }
+
+  /** Follows keys that have just changed in the mirror. Returns whether they add or remove a match. */
+  onChange(names: Iterable<string>): boolean {
+    if (this.error !== undefined) return false;
+    let isChanged = false;
+    for (const name of names) {
+      const key = matchAbove(this.#parent, name);
+      if (key === undefined) continue;
+      const path = this.#parent.prefix + key;
+      const exists = this.#mirror.get(path) !== undefined || this.#mirror.hasPrefix(`${path}/`);
+      if (exists === (this.#items.has(key) || this.#skipped.has(key))) continue;
+      isChanged = true;
+      const set = this.#setOf(key);
+      if (exists) set.add(key);
+      else set.delete(key);
+      if (set === this.#items) this.#changed.add(key);
+      else this.#warnings = undefined;
+    }
+    return isChanged;
+  }
+
+  /** Returns the items that were added or removed since the last call, sorted. */
+  takeChanged(): readonly string[] {
+    const keys = sortAsBytes([...this.#changed]);
+    this.#changed.clear();
+    return keys;
+  }
+
+  #setOf(key: string): Set<string> {
+    return itemNameError(this.#parent, key) === undefined ? this.#items : this.#skipped;
+  }
 }
 
-/** Returns what matches a `for_each`, or what is wrong with it. */
-export function itemsOf(resource: Resource, mirror: Mirror): Matches | { readonly wrong: string } {
-  const { prefix, forEach } = resource;
-  if (forEach === undefined) return { items: [], skipped: [] };
+/** Fails if the glob is malformed. */
+function matchesOf({ prefix, forEach }: Resource, mirror: Mirror): string[] {
+  if (forEach === undefined) return [];
   // `*` never matches a slash, so this descends level by level, and the keys below an item cost nothing.
   let matches = [''];
-  try {
-    for (const level of forEach.glob.slice(1).split('/')) {
-      const glob = compileGlob(level);
-      matches = matches.flatMap((directory) => {
-        const { leaves, directories } = mirror.children(prefix + directory);
-        const names = [...new Set([...leaves, ...directories])].filter((name) => glob.matches(name));
-        return names.map((name) => `${directory}/${name}`);
-      });
-    }
-  } catch (error) {
-    return { wrong: `for_each = ${JSON.stringify(forEach.glob)}: ${messageOf(error)}` };
+  for (const level of forEach.glob.slice(1).split('/')) {
+    const glob = compileGlob(level);
+    matches = matches.flatMap((directory) => {
+      const { leaves, directories } = mirror.children(prefix + directory);
+      const names = [...new Set([...leaves, ...directories])].filter((name) => glob.matches(name));
+      return names.map((name) => `${directory}/${name}`);
+    });
   }
-  const items: string[] = [];
-  const skipped: string[] = [];
-  for (const key of sortAsBytes(matches))
-    (itemNameError(resource, key) === undefined ? items : skipped).push(key);
-  if (items.length > MAX_ITEMS)
-    return { wrong: `for_each = ${JSON.stringify(forEach.glob)} matches more than ${MAX_ITEMS} items` };
-  return { items, skipped };
+  return matches;
+}
+
+/** The match that a name of the mirror is, or lies below; undefined if there is none. */
+function matchAbove({ prefix, forEach }: Resource, name: string): string | undefined {
+  if (forEach === undefined || name === '/' || !name.startsWith(`${forEach.root}/`)) return undefined;
+  const levels = forEach.glob.slice(1).split('/');
+  const parts = name.slice(prefix.length + 1).split('/', levels.length);
+  const matches =
+    parts.length === levels.length &&
+    levels.every((level, at) => compileGlob(level).matches(parts[at] ?? ''));
+  return matches ? `/${parts.join('/')}` : undefined;
 }
 
 /** A warning about keys that get no file. `dest` still has its placeholder. */
@@ -52,7 +109,7 @@ export interface SkipWarning extends ConfigError {
 }
 
 /** Returns a warning for each of the first few skipped keys, and one that counts the others. */
-export function skipWarnings(resource: Resource, skipped: readonly string[]): readonly SkipWarning[] {
+function skipWarnings(resource: Resource, skipped: readonly string[]): readonly SkipWarning[] {
   const { name, dest, position, prefix, forEach } = resource;
   const warning = (what: string, subtree: string): SkipWarning => ({
     resource: name,
@@ -70,25 +127,4 @@ export function skipWarnings(resource: Resource, skipped: readonly string[]): re
     ...named,
     warning(`${more} more keys whose names aren't allowed: rename or delete them`, forEach?.root ?? ''),
   ];
-}
-
-/** Whether a changed key adds or removes one of the {@link Matches}. */
-export function changesItems(
-  { prefix, forEach }: Pick<Resource, 'prefix' | 'forEach'>,
-  name: string,
-  mirror: Mirror,
-  known: ReadonlySet<string>,
-): boolean {
-  if (forEach === undefined || !name.startsWith(`${forEach.root}/`)) return false;
-  const depth = forEach.glob.split('/').length;
-  const item = name.slice(prefix.length).split('/').slice(0, depth);
-  if (item.length < depth) return false;
-  const key = item.join('/');
-  try {
-    if (!compileGlob(forEach.glob).matches(key)) return false;
-  } catch {
-    return false;
-  }
-  const isThere = mirror.get(prefix + key) !== undefined || mirror.hasPrefix(`${prefix}${key}/`);
-  return known.has(key) !== isThere;
 }
