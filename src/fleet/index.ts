@@ -3,12 +3,14 @@
  *
  * - Reports (`reporter.ts`, `report.ts`, `hosts.ts`): each host publishes the state of its files, at most once a second.
  * - Rollouts (`rollout/`): a host needs a slot before it changes a service, and the first failure halts the others.
+ * - Hooks (`hooks/`): one host at a time runs a hook with `once = "cluster"`, from a position that all hosts share.
  * - Registration (`registration/`): a key that exists as long as a service passes its health check.
  *
  * Hosts never call each other, and whatever another host has written is validated before use. `keys.ts` and
- * `rollout/record.ts` define the keys; start there. `daemon/` connects the three parts to the daemon's store.
+ * `rollout/record.ts` define the keys; start there. `daemon/` connects these parts to the daemon's store.
  */
 
+export { FleetHooks } from './daemon/hooks.js';
 export { Registrations } from './daemon/registrations.js';
 export { FleetReports } from './daemon/reports.js';
 export { FleetSlots, fleetHostName } from './daemon/rollout-slots.js';

@@ -1,4 +1,11 @@
-import { FleetReports, FleetSlots, FleetStore, fleetHostName, Registrations } from '../../fleet/index.js';
+import {
+  FleetHooks,
+  FleetReports,
+  FleetSlots,
+  FleetStore,
+  fleetHostName,
+  Registrations,
+} from '../../fleet/index.js';
 import { messageOf } from '../../lib/index.js';
 import type { RenderEvent } from '../../render/index.js';
 import { terminal } from '../../render/index.js';
@@ -25,7 +32,7 @@ export function createRenderer(server: DaemonServer, context: DaemonContext): Re
   const { member } = server;
   const command =
     config.exec && lifecycle.add(new SupervisedCommand(config.exec, { clock, log, onExit: lifecycle.stop }));
-  const { registrations, slots, reports } = createFleetComponents(
+  const { registrations, slots, hooks, reports } = createFleetComponents(
     server,
     { status: () => renderer.status() },
     context,
@@ -49,6 +56,7 @@ export function createRenderer(server: DaemonServer, context: DaemonContext): Re
     registrations,
     reportedAs: () => reports?.reportedAs ?? '',
     slots,
+    hooks,
     onEvent: (event) => {
       show?.(event);
       warnIfOpen(event);
@@ -63,7 +71,7 @@ export function createRenderer(server: DaemonServer, context: DaemonContext): Re
   return lifecycle.add(renderer);
 }
 
-/** Creates the components that coordinate with other hosts: service registrations, rollout slots and status reports. */
+/** Creates the components that coordinate with other hosts: service registrations, rollouts, hooks and status reports. */
 function createFleetComponents(
   server: DaemonServer,
   render: Pick<RenderControl, 'status'>,
@@ -80,10 +88,13 @@ function createFleetComponents(
   const slots: FleetSlots = lifecycle.add(
     new FleetSlots({ name: () => reports?.name ?? name, store, clock, log }),
   );
+  const hooks: FleetHooks = lifecycle.add(
+    new FleetHooks({ name: () => reports?.name ?? name, store, clock }),
+  );
   const reports = flags.report
     ? lifecycle.add(new FleetReports({ name, store, member, render, log }))
     : undefined;
-  return { registrations, slots, reports };
+  return { registrations, slots, hooks, reports };
 }
 
 /** Tells systemd and the terminal that every file has been rendered, or has failed, once. */

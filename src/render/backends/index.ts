@@ -28,6 +28,8 @@ export type {
   Pair,
   Snapshot,
   Source,
+  SourceListener,
+  SourcePosition,
   SourceSubscription,
   SourceTiming,
   Subtree,

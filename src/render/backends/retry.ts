@@ -29,6 +29,7 @@ export function withRetries(source: Source, timing: SourceTiming, { clock, rando
   return {
     name: source.name,
     history: source.history,
+    canResume: source.canResume,
     load,
     subscribe: (subtrees, listener) => source.subscribe(subtrees, listener),
     close: () => source.close(),

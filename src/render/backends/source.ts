@@ -18,12 +18,18 @@ export interface Pair {
  */
 export type Subtree = string;
 
-/** All pairs of the subtrees at one revision. */
-export interface Snapshot {
+/** A point in the history of a store. */
+export interface SourcePosition {
   /** Identifies the store that the revisions belong to: a cluster ID in hex, `env`, `file:PATH` or `BACKEND:NODES`. */
   readonly origin: string;
   readonly revision: number;
+}
+
+/** All pairs of the subtrees at one revision. */
+export interface Snapshot extends SourcePosition {
   readonly pairs: readonly Pair[];
+  /** If the subscription was resumed at an earlier revision: the revision that it would otherwise have started at. */
+  readonly currentRevision?: number | undefined;
 }
 
 export type Change =
@@ -59,6 +65,11 @@ export interface ChangeBatch {
 export interface SourceListener {
   snapshot(snapshot: Snapshot): void;
   changes(batch: ChangeBatch): void;
+  /**
+   * The position to continue from. A source that {@link Source.canResume} delivers the snapshot of that position and
+   * every change since. If its history doesn't contain the position, it delivers the newest snapshot as usual.
+   */
+  resumeFrom?(): SourcePosition | undefined;
   /**
    * Reports that `revision` was the newest one in the store itself, not only in the replica that is read. Only sources
    * whose revisions outlive the process call this, once after each snapshot.
@@ -107,6 +118,8 @@ export interface Source {
   readonly name: string;
   /** Undefined if the source keeps no history. */
   readonly history?: History | undefined;
+  /** Whether revisions outlive this process, and {@link SourceListener.resumeFrom} is honored. */
+  readonly canResume?: boolean | undefined;
   /**
    * Loads one snapshot.
    * @throws `source`, with a message that says what was tried; at the latest when the signal aborts.

@@ -71,6 +71,7 @@ function readHook(fields: Fields, number: number, context: FileContext): Hook | 
   fields.require('command', 'command = "…" under [[hook]]');
   const timeoutMs = fields.duration('timeout') ?? DEFAULT_HOOK_TIMEOUT_MS;
   const sensitive = readSensitive(fields, context) ?? false;
+  const once = fields.choice('once', ['host', 'cluster']) ?? 'host';
   fields.rejectUnknown();
   if (command === undefined) return undefined;
   return {
@@ -81,6 +82,7 @@ function readHook(fields: Fields, number: number, context: FileContext): Hook | 
     command,
     timeoutMs,
     sensitive,
+    once,
   };
 }
 

@@ -197,6 +197,8 @@ export interface Hook {
   readonly timeoutMs: number;
   /** Whether its output is kept out of the log. */
   readonly sensitive: boolean;
+  /** Whether each host runs it for a change, or only one host of the cluster. */
+  readonly once: 'host' | 'cluster';
 }
 
 /** One `[[register]]` of conf.d: a key that this host publishes under a lease, for service discovery. */

@@ -37,5 +37,6 @@ export { isWorldReadable } from './sensitive/world-readable.js';
 export { encodeExit, encodeReason, encodeStatus } from './status/encode.js';
 export { describeReason } from './status/messages.js';
 export { newState } from './target/record.js';
+export { StateDirectory } from './target/state-directory.js';
 export { Target } from './target/target.js';
 export { createTarget } from './target-setup.js';

@@ -1,4 +1,4 @@
-import type { HookBatch, HookEvent, HookInput } from './input.js';
+import type { Gap, HookBatch, HookEvent, HookInput } from './input.js';
 
 export interface QueueLimits {
   /**
@@ -24,6 +24,7 @@ export class EventQueue {
   #count = 0;
   #dropped = 0;
   #revision = 0;
+  #gap: Gap | undefined;
   /**
    * Compaction costs time in proportion to the number of keys, so the next one waits until the number of events has
    * doubled.
@@ -38,7 +39,12 @@ export class EventQueue {
   }
 
   get isEmpty(): boolean {
-    return this.#count === 0;
+    return this.#count === 0 && this.#gap === undefined;
+  }
+
+  /** The number of changes that the events represent. */
+  get count(): number {
+    return this.#count;
   }
 
   /** Whether some events have been replaced by later ones of the same key. */
@@ -63,10 +69,12 @@ export class EventQueue {
     const input = {
       revision: this.#revision,
       events: this.#events,
+      gap: this.#gap,
       count: this.#count,
       dropped: this.#dropped,
     };
     this.#events = [];
+    this.#gap = undefined;
     this.#bytes = this.#count = this.#dropped = 0;
     this.#compactAt = this.#limits.maxEvents;
     this.#compactAtBytes = this.#limits.maxBytes;
@@ -81,7 +89,8 @@ export class EventQueue {
     }
     this.#count += input.count;
     this.#dropped += input.dropped;
-    this.#revision = Math.max(this.#revision, input.revision);
+    this.#gap = input.gap ?? this.#gap;
+    this.#revision = input.revision;
   }
 
   /** Keeps only the last event of each key, at its position. */

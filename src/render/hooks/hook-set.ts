@@ -1,167 +1,138 @@
-import { isDeepStrictEqual } from 'node:util';
+import { setMaxListeners } from 'node:events';
 import { Mutex } from '../../lib/index.js';
-import type { Clock, Log } from '../../lib/io/index.js';
-import type { RunCommand } from '../../lib/subprocess/index.js';
-import { wellFormed } from '../../lib/text/index.js';
-import type { Change, ChangeBatch, Pair, Snapshot, Source, SourceSubscription } from '../backends/index.js';
-import { combinedSubtrees, inSubtrees, keyOfChange } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
-import type { HookBatch } from './input.js';
-import { HookRunner } from './runner.js';
+import {
+  type Checkpoint,
+  CheckpointFile,
+  type HookRecord,
+  identityOf,
+  matchHooks,
+  type Notes,
+} from './checkpoints.js';
+import { isHookKey } from './feed.js';
+import type { HookReport } from './report.js';
+import { HookWorker, type HookWorkerDeps, sharedId } from './worker.js';
 
-interface HookSetDeps {
-  readonly source: Source;
-  readonly run: RunCommand;
-  readonly clock: Clock;
-  readonly log: Log;
+export interface HookSetDeps extends Omit<HookWorkerDeps, 'save'> {
+  readonly notes: Notes;
 }
 
-interface ActiveHook {
-  readonly hook: Hook;
-  readonly runner: HookRunner;
+/** No store has this origin, so a hook that starts here is told of a gap. */
+const LOST_CHECKPOINT: Checkpoint = { origin: '', revision: 0, subtrees: [] };
+
+/** What a caller that waits for a revision learns about a hook that it concerns. */
+export interface HookOutcome {
+  readonly outcome: 'delivered' | 'failed' | 'aborted';
+  readonly report: HookReport;
 }
 
-/**
- * Runs the `[[hook]]` tables of conf.d: commands that are triggered by key changes. They share one watch of the source.
- * Changes that happen while the source is disconnected, or while the hooks are replaced, are found by comparing the new
- * snapshot with the known versions. So no changed key is missed, but several changes to one key in such a gap are
- * reported as one.
- */
+/** Runs the `[[hook]]` tables of conf.d, each with a worker of its own, and keeps their checkpoints across restarts. */
 export class HookSet {
   readonly #deps: HookSetDeps;
-  #active = new Map<string, ActiveHook>();
-  #subtrees: readonly string[] = [];
-  #subscription: SourceSubscription | undefined;
-  /** The newest known version of each key. Undefined before the first snapshot, which triggers no hook. */
-  #known: Map<string, Version> | undefined;
-  /** The subtrees that `#known` covers. */
-  #knownSubtrees: readonly string[] = [];
-  #origin = '';
-  /** Whether the source is disconnected. */
-  #isSuspended = false;
+  readonly #file: CheckpointFile;
   readonly #mutex = new Mutex();
+  /** Undefined until the first configuration is set. */
+  #workers: readonly HookWorker[] | undefined;
 
   constructor(deps: HookSetDeps) {
     this.#deps = deps;
+    this.#file = new CheckpointFile(deps.notes, deps.log);
   }
 
-  /** Replaces the hooks. An unchanged hook keeps its pending changes. */
+  /** Replaces the hooks. One that was renamed or edited continues where it was; a new one starts at the present. */
   setHooks(hooks: readonly Hook[]): Promise<void> {
-    return this.#mutex.run(() => this.#replace(hooks));
+    return this.#mutex.run(async () => {
+      this.#workers = await (this.#workers === undefined
+        ? this.#restore(hooks)
+        : this.#replace(this.#workers, hooks));
+      await this.#save();
+    });
   }
 
-  /** Terminates running commands and starts no new ones. */
-  async close(): Promise<void> {
-    await this.setHooks([]);
+  reports(): readonly HookReport[] {
+    return (this.#workers ?? []).map((worker) => worker.report());
   }
 
-  async #replace(hooks: readonly Hook[]): Promise<void> {
-    const previous = this.#active;
-    this.#active = new Map();
-    for (const hook of hooks) {
-      const kept = previous.get(hook.name);
-      if (kept !== undefined && haveSameSettings(kept.hook, hook)) {
-        this.#active.set(hook.name, kept);
-        previous.delete(hook.name);
-      } else {
-        this.#active.set(hook.name, { hook, runner: this.#createRunner(hook) });
-      }
-    }
-    await Promise.all([...previous.values()].map(({ runner }) => runner.close()));
-    const subtrees = combinedSubtrees(hooks);
-    if (subtrees.join('\n') === this.#subtrees.join('\n')) return;
-    await this.#subscription?.close();
-    const known = this.#known;
-    this.#subtrees = subtrees;
-    this.#subscription =
-      hooks.length === 0
-        ? undefined
-        : this.#deps.source.subscribe(subtrees, {
-            snapshot: (snapshot) => this.#onSnapshot(snapshot),
-            changes: (batch) => this.#onChanges(batch),
-            connected: () => this.#onReconnect(),
-            disconnected: (reason) => this.#onDisconnect(reason),
-          });
-    this.#known = hooks.length === 0 ? undefined : known;
+  has(name: string): boolean {
+    return this.#find(name) !== undefined;
   }
 
-  #onDisconnect(reason: string): void {
-    if (this.#isSuspended) return;
-    this.#isSuspended = true;
-    this.#deps.log.warn({ source: this.#deps.source.name }, `hooks are suspended: ${reason}`);
+  /** Retries a failed hook now, or all of them for ''. Returns their names. */
+  retry(name: string): readonly string[] {
+    return (this.#workers ?? [])
+      .filter((worker) => (name === '' || worker.hook.name === name) && worker.retry())
+      .map(({ hook }) => hook.name);
   }
 
-  #onReconnect(): void {
-    if (!this.#isSuspended) return;
-    this.#isSuspended = false;
-    this.#deps.log.info({ source: this.#deps.source.name }, 'hooks resume');
+  /** See {@link HookWorker.skip}. */
+  async skip(name: string): Promise<boolean> {
+    return (await this.#find(name)?.skip()) ?? false;
   }
 
-  #createRunner(hook: Hook): HookRunner {
-    const { run, clock, log } = this.#deps;
-    const { name, command, timeoutMs, sensitive } = hook;
-    return new HookRunner({ name, command, timeoutMs, sensitive, run, clock, log, retry: 'again' });
+  /**
+   * Waits until the hooks that read `key` ('' for any) have processed the changes up to `revision`. Hooks that had
+   * nothing to do for it are left out of the result.
+   */
+  async wait(revision: number, key: string, signal: AbortSignal): Promise<readonly HookOutcome[]> {
+    // Each worker listens to the signal.
+    setMaxListeners(0, signal);
+    const workers = await this.#mutex.run(async () => this.#workers ?? []);
+    const concerned = workers.filter(({ hook }) => key === '' || isHookKey(hook.subtrees, key));
+    const outcomes = concerned.map(async (worker) => {
+      const outcome = await worker.wait(revision, signal);
+      if (outcome === 'delivered' && worker.newestEventRevision < revision) return [];
+      return [{ outcome, report: worker.report() }];
+    });
+    return (await Promise.all(outcomes)).flat();
   }
 
-  #onSnapshot(snapshot: Snapshot): void {
-    const versions = new Map(snapshot.pairs.map((pair) => [pair.key, versionOf(pair)]));
-    const known = this.#known;
-    // Keys that weren't watched before have no previous state to compare with.
-    const watchedBefore = this.#knownSubtrees;
-    this.#knownSubtrees = this.#subtrees;
-    const comparable = known !== undefined && this.#origin === snapshot.origin;
-    this.#known = versions;
-    this.#origin = snapshot.origin;
-    if (!comparable) return;
-    const changes: Change[] = [];
-    for (const pair of snapshot.pairs) {
-      const before = known.get(pair.key);
-      const changed = before === undefined ? inSubtrees(watchedBefore, pair.key) : before !== versionOf(pair);
-      if (changed) changes.push({ type: 'put', pair });
-    }
-    for (const key of known.keys()) {
-      if (!versions.has(key) && inSubtrees(this.#subtrees, key)) {
-        changes.push({ type: 'delete', key, modRevision: snapshot.revision });
-      }
-    }
-    this.#dispatch({ revision: snapshot.revision, changes, committedAtMs: undefined });
+  /** Terminates running commands and starts no new ones. Their events are delivered after the next start. */
+  close(): Promise<void> {
+    return this.#mutex.run(async () => {
+      await Promise.all((this.#workers ?? []).map((worker) => worker.close()));
+      await this.#save();
+    });
   }
 
-  #onChanges(batch: ChangeBatch): void {
-    for (const change of batch.changes) {
-      if (change.type === 'put') this.#known?.set(change.pair.key, versionOf(change.pair));
-      else this.#known?.delete(change.key);
-    }
-    this.#dispatch(batch);
+  #find(name: string): HookWorker | undefined {
+    return this.#workers?.find(({ hook }) => hook.name === name);
   }
 
-  #dispatch(batch: ChangeBatch): void {
-    if (batch.changes.length === 0) return;
-    for (const { hook, runner } of this.#active.values()) runner.push(toHookBatch(batch, hook.subtrees));
+  async #restore(hooks: readonly Hook[]): Promise<readonly HookWorker[]> {
+    const records = await this.#file.load();
+    if (records === 'damaged') return hooks.map((hook) => this.#start(hook, LOST_CHECKPOINT));
+    const matched = matchHooks(hooks, records);
+    return hooks.map((hook) => this.#start(hook, matched.get(hook)?.checkpoint));
   }
-}
 
-/** Identifies a state of a key: its revision, or its value if the source has no revisions. */
-type Version = number | string;
+  async #replace(workers: readonly HookWorker[], hooks: readonly Hook[]): Promise<readonly HookWorker[]> {
+    const matched = matchHooks(
+      hooks,
+      workers.map((worker) => ({ ...identityOf(worker.hook), worker })),
+    );
+    const kept = new Set<HookWorker>();
+    for (const [hook, { keys, worker }] of matched)
+      if (keys === identityOf(hook).keys && sharedId(hook) === sharedId(worker.hook)) kept.add(worker);
+    await Promise.all(workers.filter((worker) => !kept.has(worker)).map((worker) => worker.close()));
+    return hooks.map((hook) => {
+      const worker = matched.get(hook)?.worker;
+      if (worker === undefined || !kept.has(worker)) return this.#start(hook, worker?.checkpoint);
+      worker.update(hook);
+      return worker;
+    });
+  }
 
-function versionOf({ modRevision, value }: Pair): Version {
-  return modRevision === 0 ? value : modRevision;
-}
+  #start(hook: Hook, checkpoint: Checkpoint | undefined): HookWorker {
+    return new HookWorker(hook, checkpoint, { ...this.#deps, save: () => this.#save() });
+  }
 
-function haveSameSettings(a: Hook, b: Hook): boolean {
-  return isDeepStrictEqual(
-    [a.command, a.subtrees, a.timeoutMs, a.sensitive],
-    [b.command, b.subtrees, b.timeoutMs, b.sensitive],
-  );
-}
-
-/** Converts a batch of the source for a hook: only the changes in the hook's subtrees. */
-export function toHookBatch(batch: ChangeBatch, subtrees: readonly string[]): HookBatch {
-  const relevant = batch.changes.filter((change) => inSubtrees(subtrees, keyOfChange(change)));
-  const events = relevant.map((change) => {
-    const { key, value, modRevision } = change.type === 'put' ? change.pair : { ...change, value: '' };
-    // The events are written to standard input as JSON, which must be valid UTF-8.
-    return { type: change.type, key: wellFormed(key), value: wellFormed(value), modRevision };
-  });
-  return { revision: batch.revision, events };
+  async #save(): Promise<void> {
+    // Before the first configuration, this would erase the checkpoints of the previous process.
+    if (this.#workers === undefined) return;
+    await this.#file.save(() =>
+      (this.#workers ?? []).flatMap(({ hook, checkpoint }): HookRecord[] =>
+        checkpoint === undefined ? [] : [{ ...identityOf(hook), checkpoint }],
+      ),
+    );
+  }
 }

@@ -1,13 +1,16 @@
 /**
  * Runs commands when keys change: the `[[hook]]` tables of conf.d, and the commands that confetctl runs for a watch.
  *
- * Each hook runs one command at a time, and receives its events in order, as JSON lines on standard input. A failed
- * run of a `[[hook]]` is retried with backoff, so its command must be idempotent. Memory is bounded: a hook that falls
- * far behind gets only the last event of each key, and is told if any had to be dropped. Events aren't persisted.
+ * Each hook runs one command at a time, and receives its events in order, as JSON lines on standard input. A `[[hook]]`
+ * gets each event at least once, so its command must be idempotent: a failed run is retried, and after a restart the hook
+ * resumes from its checkpoint in the store's history. If that is impossible, it is told of the gap. Memory is bounded: a
+ * hook that falls far behind gets only the last event of each key, and is told if any had to be dropped.
  *
- * Start with `runner.ts`. `hook-set.ts` feeds the runners from a source, and `input.ts` defines what a command gets.
+ * Start with `worker.ts`, which delivers the events of one hook. `feed.ts` gets them from a source, `hook-set.ts` keeps
+ * one worker for each hook, and `input.ts` defines what a command gets. `runner.ts` is the simpler loop of confetctl.
  */
 
+export { type HookCoordinator, type HookLock, NO_COORDINATOR } from './coordinator.js';
 export { HookSet } from './hook-set.js';
 export type { HookBatch, HookEvent } from './input.js';
 export { HookRunner } from './runner.js';

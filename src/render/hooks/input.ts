@@ -11,10 +11,21 @@ export interface HookEvent {
   readonly createRevision?: number;
 }
 
+/** Changes may be missing from the events, up to and including `revision`. */
+export interface Gap {
+  /**
+   * `compacted`: the store has discarded that part of its history. `no_history`: the backend keeps none. `replaced`: the
+   * store is another one, or was restored from a backup.
+   */
+  readonly cause: 'compacted' | 'no_history' | 'replaced';
+  readonly revision: number;
+}
+
 /** Complete revisions, up to and including `revision`. */
 export interface HookBatch {
   readonly revision: number;
   readonly events: readonly HookEvent[];
+  readonly gap?: Gap | undefined;
 }
 
 /** The input of one run of a hook. */
@@ -28,6 +39,25 @@ export interface HookInput extends HookBatch {
   readonly dropped: number;
 }
 
+/** Joins the inputs of two consecutive runs. */
+export function concatInputs(older: HookInput, newer: HookInput): HookInput {
+  return {
+    revision: newer.revision,
+    events: [...older.events, ...newer.events],
+    gap: newer.gap ?? older.gap,
+    count: older.count + newer.count,
+    dropped: older.dropped + newer.dropped,
+  };
+}
+
+/** Returns the part of an input that comes after a revision; undefined if there is none. */
+export function inputAfter(input: HookInput, revision: number): HookInput | undefined {
+  const events = input.events.filter(({ modRevision }) => modRevision > revision);
+  const gap = input.gap !== undefined && input.gap.revision > revision ? input.gap : undefined;
+  if (events.length === 0 && gap === undefined) return undefined;
+  return { ...input, events, gap, count: input.count - (input.events.length - events.length) };
+}
+
 /**
  * The environment of a run: the last event as raw text, under etcdctl's variable names and confetd's own. A key or
  * value that doesn't fit into a variable is omitted; standard input contains it.
@@ -39,6 +69,7 @@ export function hookEnvironment(input: HookInput): Record<string, string> {
     CONFETD_COUNT: String(input.count),
     CONFETD_DROPPED: String(input.dropped),
   };
+  if (input.gap !== undefined) env.CONFETD_GAP = input.gap.cause;
   if (last === undefined) return env;
   env.ETCD_WATCH_ACTION = v2Action(last);
   env.ETCD_WATCH_EVENT_TYPE = last.type === 'put' ? 'PUT' : 'DELETE';

@@ -308,6 +308,7 @@ describe('defaults', () => {
       ['group.name', 'unset'],
       ['root.hook', 'none'],
       ['hook.timeout', '`"60s"`'],
+      ['hook.once', '`"host"`'],
       ['root.register', 'none'],
       ['register.ttl', '`"10s"`'],
       ['register.probe_interval', '`"2s"`'],
@@ -322,7 +323,7 @@ describe('defaults', () => {
     });
     const { resources, hooks } = await load(directory, prefixed);
     expect(resources[0]).toMatchObject({ prefix: '/global', wait: { minMs: 2000, maxMs: 8000 } });
-    expect(hooks[0]).toMatchObject({ prefix: '/global', timeoutMs: 60_000 });
+    expect(hooks[0]).toMatchObject({ prefix: '/global', timeoutMs: 60_000, once: 'host' });
     const [hook] = (await loadToml(fileWith('hook'))).generation.hooks;
     expect(hook).toMatchObject({ prefix: '', subtrees: [''] });
     const each = await onlyResource(

@@ -41,9 +41,7 @@ export const execWatch = command({
       command: exec,
       timeoutMs: flags.timeout > 0 ? Math.min(flags.timeout, MAX_TIMER_MS) : MAX_TIMER_MS,
       run: commandRunner(clock),
-      clock,
       log: { ...silentLog, warn: (_fields, message) => void output.run(() => deps.stderr(`${message}\n`)) },
-      retry: 'never',
       onOutput: (chunk) => void output.run(() => deps.stdout(chunk)),
       onResult: ({ ok, outcome }, { revision }) => {
         if (!ok && !interrupted.aborted) {

@@ -3,6 +3,7 @@ import type { Clock, Log } from '../../../lib/io/index.js';
 import type { EmbeddedFeed } from '../../../render/backends/index.js';
 import { FeedServer } from '../../../render/backends/index.js';
 import type { RegistrationSpec } from '../../../render/confdir/index.js';
+import { type HookCoordinator, NO_COORDINATOR } from '../../../render/hooks/index.js';
 import type { RenderEvent, RolloutSlots } from '../../../render/index.js';
 import { Rpc, type RpcPort } from '../rpc.js';
 import type { MainThreadMethods, RendererMethods } from './protocol.js';
@@ -15,6 +16,8 @@ export interface RendererConnectionOptions {
   readonly onEvent: (event: RenderEvent) => void;
   /** Limits how many hosts apply a change at a time. If undefined, this host never waits. */
   readonly slots?: RolloutSlots | undefined;
+  /** Coordinates the hooks with `once = "cluster"`. If undefined, they don't run. */
+  readonly hooks?: HookCoordinator | undefined;
   /** Called with the `[[register]]` tables whenever conf.d has been loaded. */
   readonly onRegistrations?: (specs: readonly RegistrationSpec[]) => void;
   /** Called when a template that was quarantined for crashing the thread may be rendered again. */
@@ -28,12 +31,26 @@ export class RendererConnection {
   readonly call: Rpc<RendererMethods>['call'] = (method, ...args) => this.#rpc.call(method, ...args);
 
   constructor(port: RpcPort, options: RendererConnectionOptions) {
-    const { feed, clock, log, slots, onEvent, onRegistrations, onUnquarantined } = options;
+    const {
+      feed,
+      clock,
+      log,
+      slots,
+      hooks = NO_COORDINATOR,
+      onEvent,
+      onRegistrations,
+      onUnquarantined,
+    } = options;
     const methods: MainThreadMethods = {
       acquire: async (request) => (await slots?.acquire(request)) ?? { status: 'granted', revision: 0 },
       release: async (...args) => await slots?.release(...args),
       feed: (request) => this.#feedServer?.receive(request),
       event: onEvent,
+      hookPosition: (id) => hooks.position(id),
+      advanceHook: (id, position) => hooks.advance(id, position),
+      lockHook: (id, limitMs) => hooks.lock(id, limitMs),
+      hookLockEnded: (id) => hooks.lockEnded(id),
+      unlockHook: (id) => hooks.unlock(id),
       registrations: (specs) => onRegistrations?.(specs),
       unquarantined: (template) => onUnquarantined?.(template),
       log: (level, fields, message) => log[level](fields, message),

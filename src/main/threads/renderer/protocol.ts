@@ -1,6 +1,7 @@
 import type { Log, LogLevel } from '../../../lib/io/index.js';
 import type { FeedMessage, FeedRequest, SourceSpec } from '../../../render/backends/index.js';
 import type { LoadOptions, Problem, RegistrationSpec } from '../../../render/confdir/index.js';
+import type { HookCoordinator } from '../../../render/hooks/index.js';
 import type { PassOptions, RenderEvent, RolloutSlots } from '../../../render/index.js';
 import type { QuarantineData } from '../../../render/template/index.js';
 import type { RenderControl } from '../../../server/index.js';
@@ -39,6 +40,11 @@ export interface MainThreadMethods extends Pick<RolloutSlots, 'acquire' | 'relea
   /** Asks the member to read or watch keys. */
   feed(request: FeedRequest): void;
   event(event: RenderEvent): void;
+  hookPosition: HookCoordinator['position'];
+  advanceHook: HookCoordinator['advance'];
+  lockHook: HookCoordinator['lock'];
+  hookLockEnded: HookCoordinator['lockEnded'];
+  unlockHook: HookCoordinator['unlock'];
   /** conf.d has been loaded and has these `[[register]]` tables: keys that exist while a local service is healthy. */
   registrations(specs: readonly RegistrationSpec[]): void;
   /** A template that was quarantined for crashing the thread may be rendered again. */

@@ -18,7 +18,7 @@ import {
 } from '../../../render/confdir/index.js';
 import { HookSet } from '../../../render/hooks/index.js';
 import type { RenderPorts, RolloutSlots } from '../../../render/index.js';
-import { Renderer } from '../../../render/index.js';
+import { Renderer, StateDirectory } from '../../../render/index.js';
 import { CurrentTemplate, Quarantine } from '../../../render/template/index.js';
 import { Rpc, type RpcPort } from '../rpc.js';
 import type { MainThreadMethods, RendererMethods, RendererSettings } from './protocol.js';
@@ -129,7 +129,19 @@ class RendererSession {
       pass: settings.pass,
       onEvent: (event) => main.notify('event', event),
     });
-    this.#hooks = new HookSet({ ...deps, source });
+    this.#hooks = new HookSet({
+      ...deps,
+      source,
+      notes: new StateDirectory(deps.files, settings.stateDirectory, deps.log, deps.clock),
+      coordinator: {
+        position: (id) => main.call('hookPosition', id),
+        advance: (id, position) => main.call('advanceHook', id, position),
+        lock: (id, limitMs) => main.call('lockHook', id, limitMs),
+        lockEnded: (id) => main.call('hookLockEnded', id),
+        unlock: (id) => main.call('unlockHook', id),
+      },
+      onChange: () => {},
+    });
     this.#main = main;
   }
 

@@ -8,7 +8,7 @@ import {
 } from '../../../lib/index.js';
 import type { Clock, Timer } from '../../../lib/io/index.js';
 import { byteText } from '../../../lib/text/index.js';
-import type { Change, ChangeOrigin, Pair } from '../source.js';
+import type { Change, ChangeOrigin, Pair, SourcePosition } from '../source.js';
 import { inKeyRanges, keyRanges } from '../subtree.js';
 import type {
   EmbeddedFeed,
@@ -35,6 +35,8 @@ const PAGE_PAIRS = 1_000;
 const PAGE_BYTES = 1024 * 1024;
 /** Estimated overhead per pair in addition to its key and value. */
 const PAIR_OVERHEAD_BYTES = 64;
+/** Any read returns the applied revision. */
+const ANY_KEY = { key: '\0', end: '' };
 const PARTITIONED_REASON = 'cut off from the leader';
 const SNAPSHOT_BACKOFF: Backoff = { initialMs: 100, maxMs: 5_000 };
 const NEWEST_REVISION_RETRY_MS = 5_000;
@@ -108,6 +110,8 @@ class Subscription implements FeedSink {
   readonly #feed: EmbeddedFeed;
   readonly #leader: LeaderMonitor;
   readonly #options: FeedServerOptions;
+  /** Cleared when history turns out to be compacted, so that the next snapshot is the newest one. */
+  #resumeFrom: SourcePosition | undefined;
   #watcher: FeedWatcher | undefined;
   /** Sizes of the unacknowledged messages, oldest first. */
   readonly #inFlight: number[] = [];
@@ -127,13 +131,14 @@ class Subscription implements FeedSink {
   #closed = false;
 
   constructor(
-    { id, subtrees, revision }: Extract<FeedRequest, { type: 'subscribe' }>,
+    { id, subtrees, revision, resumeFrom }: Extract<FeedRequest, { type: 'subscribe' }>,
     feed: EmbeddedFeed,
     leader: LeaderMonitor,
     options: FeedServerOptions,
   ) {
     this.#id = id;
     this.#revision = revision;
+    this.#resumeFrom = resumeFrom;
     this.#subtrees = subtrees;
     this.#byteSubtrees = subtrees.map(utf8ToByteString);
     this.#feed = feed;
@@ -212,6 +217,7 @@ class Subscription implements FeedSink {
   compacted(): void {
     this.#watcher = undefined;
     this.#pending = undefined;
+    this.#resumeFrom = undefined;
     this.start();
   }
 
@@ -220,6 +226,11 @@ class Subscription implements FeedSink {
     const { clock, post } = this.#options;
     await this.#ready();
     let revision = this.#revision;
+    let currentRevision: number | undefined;
+    if (this.#resumeFrom?.origin === this.#feed.origin) {
+      currentRevision = (await this.#feed.page(ANY_KEY, 0, 1)).revision;
+      revision = Math.min(this.#resumeFrom.revision, currentRevision);
+    }
     let limit = PAGE_PAIRS;
     for (const range of keyRanges(this.#subtrees)) {
       for (let { key } = range; ; ) {
@@ -241,7 +252,7 @@ class Subscription implements FeedSink {
     }
     if (this.#closed) return;
     this.#failures = 0;
-    post({ type: 'snapshot', id: this.#id, origin: this.#feed.origin, revision });
+    post({ type: 'snapshot', id: this.#id, origin: this.#feed.origin, revision, currentRevision });
     if (this.#revision > 0) return;
     this.#loaded = true;
     this.#failure = '';
@@ -289,7 +300,8 @@ class Subscription implements FeedSink {
     }
     post({ type: 'restart', id: this.#id });
     // The newest revision may be compacted while it is being read, which isn't an error.
-    if (!compacted) this.#failure = messageOf(error);
+    if (compacted) this.#resumeFrom = undefined;
+    else this.#failure = messageOf(error);
     this.report();
     const delayMs = backoffMs(this.#failures++, SNAPSHOT_BACKOFF);
     this.#retry = clock.schedule(compacted ? 0 : delayMs, () => this.start());

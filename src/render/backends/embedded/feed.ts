@@ -1,6 +1,6 @@
 import type { ByteString, KeyRange } from '../../../lib/index.js';
 import type { NamedAuthor } from '../../../lib/text/index.js';
-import type { ChangeBatch, Pair } from '../source.js';
+import type { ChangeBatch, Pair, Snapshot, SourcePosition } from '../source.js';
 
 /**
  * A pair as the store has it. The types below repeat those of store/, which the renderer doesn't import; this one has
@@ -89,6 +89,8 @@ export type FeedRequest =
       readonly subtrees: readonly string[];
       /** Requests only a snapshot of this revision. 0 requests the newest snapshot and all later changes. */
       readonly revision: number;
+      /** With revision 0: starts at this position instead, if the member's history contains it. */
+      readonly resumeFrom?: SourcePosition | undefined;
     }
   /** One `pairs` or `changes` message has been processed. */
   | { readonly type: 'ack'; readonly id: number }
@@ -99,7 +101,7 @@ export type FeedMessage =
   /** Part of a snapshot. */
   | { readonly type: 'pairs'; readonly id: number; readonly pairs: readonly Pair[] }
   /** The snapshot is complete. */
-  | { readonly type: 'snapshot'; readonly id: number; readonly origin: string; readonly revision: number }
+  | ({ readonly type: 'snapshot'; readonly id: number } & Omit<Snapshot, 'pairs'>)
   /** The cluster's newest revision, once after each snapshot. */
   | { readonly type: 'newest'; readonly id: number; readonly revision: number }
   /** The requested revision can't be read. */

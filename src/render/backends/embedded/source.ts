@@ -21,6 +21,7 @@ export interface EmbeddedSourceOptions {
  */
 export class EmbeddedSource implements Source {
   readonly name = 'embedded';
+  readonly canResume = true;
   readonly #options: EmbeddedSourceOptions;
   readonly #subscribers = new Map<number, Subscriber>();
   #lastId = 0;
@@ -62,7 +63,7 @@ export class EmbeddedSource implements Source {
   ): SourceSubscription {
     const id = ++this.#lastId;
     this.#subscribers.set(id, { listener, onRejected, pairs: [] });
-    this.#options.post({ type: 'subscribe', id, subtrees, revision });
+    this.#options.post({ type: 'subscribe', id, subtrees, revision, resumeFrom: listener.resumeFrom?.() });
     return {
       close: () => {
         if (this.#subscribers.delete(id)) this.#options.post({ type: 'close', id });
@@ -88,7 +89,8 @@ export class EmbeddedSource implements Source {
       case 'snapshot': {
         const { pairs } = subscriber;
         subscriber.pairs = [];
-        subscriber.listener.snapshot({ origin: message.origin, revision: message.revision, pairs });
+        const { origin, revision, currentRevision } = message;
+        subscriber.listener.snapshot({ origin, revision, currentRevision, pairs });
         return;
       }
       case 'rejected':

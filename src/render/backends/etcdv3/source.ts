@@ -27,6 +27,7 @@ import {
   type Snapshot,
   type Source,
   type SourceListener,
+  type SourcePosition,
   type SourceSubscription,
   Subscriptions,
   type Subtree,
@@ -58,6 +59,7 @@ export interface EtcdV3Options extends ClientOptions {
 /** The keys of a cluster with etcd's v3 API, which is either etcd or a remote confetd. */
 export class EtcdV3Source implements Source {
   readonly name = 'etcdv3';
+  readonly canResume = true;
   readonly history: History;
   readonly #cluster: Cluster;
   readonly #subscriptions = new Subscriptions();
@@ -165,6 +167,25 @@ async function readNewest(
     } catch (error) {
       if (codeOf(error) !== 'out_of_range' || attempt >= MAX_READ_ATTEMPTS) throw error;
     }
+  }
+}
+
+/** Reads subtrees at a position, or at the newest revision if the cluster's history doesn't contain it. */
+async function readResumed(
+  cluster: Cluster,
+  subtrees: readonly Subtree[],
+  from: SourcePosition | undefined,
+  signal: AbortSignal,
+): Promise<ClusterSnapshot> {
+  const newest = await readNewest(cluster, subtrees, signal);
+  const { origin, revision: currentRevision } = newest.snapshot;
+  if (from?.origin !== origin || from.revision >= currentRevision) return newest;
+  try {
+    const earlier = await readAt(cluster, subtrees, from.revision, signal);
+    return { ...earlier, snapshot: { ...earlier.snapshot, currentRevision } };
+  } catch (error) {
+    if (codeOf(error) === 'out_of_range') return newest;
+    throw error;
   }
 }
 
@@ -278,11 +299,11 @@ async function listAndWatch(
 
   for (let attempt = 0; !signal.aborted; attempt++) {
     try {
-      const loaded = await readNewest(cluster, subtrees, signal);
+      const loaded = await readResumed(cluster, subtrees, listener.resumeFrom?.(), signal);
       if (signal.aborted) return;
       listener.snapshot(loaded.snapshot);
       // The read was linearizable, so this is the store's newest revision.
-      listener.newest?.(loaded.snapshot.revision);
+      listener.newest?.(loaded.snapshot.currentRevision ?? loaded.snapshot.revision);
       const startMs = clock.monotonicMs();
       const end = await watch(loaded);
       if (end === undefined) return;

@@ -1,128 +1,289 @@
-import { expect, test } from 'vitest';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import type { CommandResult, RunCommand } from '../../../../src/lib/subprocess/types.js';
-import type {
-  Change,
-  Pair,
-  Snapshot,
-  Source,
-  SourceListener,
-} from '../../../../src/render/backends/source.js';
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
 import type { Hook } from '../../../../src/render/confdir/types.js';
-import { HookSet, toHookBatch } from '../../../../src/render/hooks/hook-set.js';
-import { VirtualClock } from '../../../sim/clock.js';
+import { HistorySource, Host, hook } from './rig.js';
 
-/** A source driven by the test. */
-class ManualSource implements Source {
-  readonly name = 'manual';
-  listener: SourceListener | undefined;
-  subtrees: readonly string[] = [];
+const A = hook('a', ['/a']);
 
-  load(): Promise<Snapshot> {
-    return Promise.reject(new Error('not used'));
+async function setup(...hooks: readonly Hook[]) {
+  const source = new HistorySource();
+  await source.put('/a/old');
+  await source.put('/b/old');
+  const disk = new Map<string, string>();
+  return { source, clock: source.clock, disk, host: await new Host(source, disk).set(...hooks) };
+}
+
+const keysOf = (runs: readonly string[]): string[] => runs.flatMap((run) => run.split(' ').slice(1));
+
+describe('delivery', () => {
+  test('a hook runs for changes of its keys, but not for those that exist at its start', async () => {
+    const { source, clock, host } = await setup(A, hook('b', ['/b', '/a/x']));
+    await source.put('/a/x');
+    await source.put('/b', null);
+    await source.put('/b/2');
+    await clock.advance(1_000);
+    expect(host.attempts).toEqual(['a: /a/x', 'b: /a/x', 'b: -/b /b/2']);
+  });
+
+  test('a failed run is retried together with newer events, with exponential backoff', async () => {
+    const { source, clock, host } = await setup(A);
+    host.fails = () => host.attempts.length < 10 || host.attempts.length === 11;
+    await source.put('/a/1');
+    await clock.advance(500);
+    await source.put('/a/2');
+    await clock.advance(300_000);
+    expect(host.attempts.slice(0, 2)).toEqual(['a: /a/1', 'a: /a/1 /a/2']);
+    await source.put('/a/3');
+    await clock.advance(5_000);
+    const delays = host.runs.slice(1).map(({ at }, index) => at - (host.runs[index]?.at ?? 0) - 100);
+    expect(delays.slice(0, 9)).toEqual([1000, 2000, 4000, 8000, 16_000, 32_000, 60_000, 60_000, 60_000]);
+    expect(delays.at(-1)).toBe(1_000);
+  });
+
+  test.each([
+    ['a run', 50, 0],
+    ['a backoff', 500, 1],
+  ])(
+    'closing during %s starts nothing more, and the next process gets the events',
+    async (_, ms, attempts) => {
+      const { source, clock, host } = await setup(A);
+      host.fails = () => true;
+      await source.put('/a/1');
+      await clock.advance(ms);
+      await host.hooks.close();
+      await clock.advance(100_000);
+      expect([host.running, host.attempts.length]).toEqual([0, attempts]);
+      expect((await host.crash().set(A)).succeeded).toEqual(['a: /a/1']);
+    },
+  );
+
+  test('no event is lost, reordered or repeated after a success, in any order of changes, failures and crashes', async () => {
+    const step = fc.constantFrom('put', 'put', 'break', 'repair', 'wait', 'pause', 'crash', 'rename');
+    await fc.assert(
+      fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
+        const { source, clock, host: first } = await setup(A);
+        const hosts = [first];
+        const keys: string[] = [];
+        let [host, isBroken] = [first, false];
+        for (const [at, action] of steps.entries()) {
+          host.fails = () => isBroken;
+          if (action === 'put') await source.put(`/a/${keys.push(`/a/${keys.length + 1}`)}`);
+          else if (action === 'wait' || action === 'pause')
+            await clock.advance(action === 'wait' ? 60_000 : 50);
+          else if (action === 'rename') await host.set({ ...A, name: `n${at}` });
+          else if (action !== 'crash') isBroken = action === 'break';
+          else {
+            host = await host.crash().set(A);
+            hosts.push(host);
+          }
+        }
+        isBroken = false;
+        await clock.advance(61_000);
+        expect(keysOf(hosts.flatMap(({ succeeded }) => succeeded))).toEqual(keys);
+      }),
+      { numRuns: 50 },
+    );
+  });
+
+  test('the output of a sensitive hook is in no report', async () => {
+    const { source, clock, host } = await setup({ ...A, sensitive: true });
+    host.fails = () => true;
+    await source.put('/a/secret');
+    await clock.advance(500);
+    expect(host.state).toBe('Failed');
+    expect(JSON.stringify([host.hooks.reports(), host.runs])).not.toContain('secret');
+  });
+});
+
+describe('gaps', () => {
+  test('after a compaction, a hook is told, and gets the keys that have changed', async () => {
+    const { source, host } = await setup(A);
+    const next = host.crash();
+    for (const key of ['/a/2', '/a/1', '/a/2']) await source.put(key);
+    source.compact();
+    expect((await next.set(A)).succeeded).toEqual(['a: (compacted) /a/1 /a/2']);
+    expect((await next.crash().set(A)).attempts).toEqual([]);
+  });
+
+  test('the checkpoint of an idle hook keeps up with compaction', async () => {
+    const { source, clock, host } = await setup(A);
+    await source.put('/b/1');
+    source.compact();
+    await clock.advance(30_000);
+    expect((await host.crash().set(A)).attempts).toEqual([]);
+  });
+
+  test('a backend without history tells a hook after each restart, until it has succeeded', async () => {
+    const { source, clock, host } = await setup(A);
+    source.canResume = false;
+    const next = host.crash();
+    next.fails = () => next.attempts.length === 1;
+    await next.set(A);
+    await clock.advance(100_000);
+    expect(next.attempts).toEqual(['a: (no_history)', 'a: (no_history)']);
+  });
+
+  test('a damaged file of checkpoints is a gap', async () => {
+    const { disk, host } = await setup(A);
+    disk.set('hooks.json', '{"version":1,"hoo');
+    expect((await host.crash().set(A)).succeeded).toEqual(['a: (replaced)']);
+  });
+});
+
+describe.each(['while it runs', 'while it is stopped'])('conf.d is edited %s', (when) => {
+  /** Edits the hooks while `a` fails on /a/1 and after a change of /b/1. Returns the runs that succeed then. */
+  async function edited(...hooks: readonly Hook[]): Promise<readonly string[]> {
+    const { source, clock, host } = await setup(A);
+    host.fails = () => true;
+    await source.put('/a/1');
+    await source.put('/b/1');
+    await clock.advance(500);
+    host.fails = () => false;
+    const next = await (when === 'while it runs' ? host : host.crash()).set(...hooks);
+    await clock.advance(5_000);
+    await source.put('/b/2');
+    await clock.advance(500);
+    return next.succeeded;
   }
 
-  subscribe(subtrees: readonly string[], listener: SourceListener) {
-    this.subtrees = subtrees;
-    this.listener = listener;
-    return { close: () => Promise.resolve() };
+  test('a renamed hook, and one with another command, get what is pending and nothing older', async () => {
+    expect(await edited({ ...A, name: 'z' })).toEqual(['a: /a/1']);
+    expect(await edited({ ...A, command: 'fixed' })).toEqual(['fixed: /a/1']);
+  });
+
+  test('added keys count from now on', async () => {
+    expect(await edited({ ...A, subtrees: ['/a', '/b'] })).toEqual(['a: /a/1', 'a: /b/2']);
+  });
+
+  test('a new hook starts at the present, even if it takes the name of another one', async () => {
+    const inserted = hook('a', ['/a', '/b'], { command: 'new' });
+    expect(await edited(inserted, { ...A, name: 'a#2' })).toEqual(['a: /a/1', 'new: /b/2']);
+  });
+});
+
+describe('an operator', () => {
+  async function stuck() {
+    const rig = await setup(A);
+    rig.host.fails = (run) => run.includes('bad');
+    await rig.source.put('/a/bad');
+    await rig.clock.advance(200);
+    await rig.source.put('/a/good');
+    await rig.clock.advance(10_000);
+    return rig;
   }
 
-  close(): Promise<void> {
-    return Promise.resolve();
+  test('skips only the events of the first failed run, for good', async () => {
+    const { clock, host } = await stuck();
+    expect(await host.hooks.skip('a')).toBe(true);
+    await clock.advance(100);
+    expect([host.succeeded, host.state]).toEqual([['a: /a/good'], 'Idle']);
+    expect(await host.hooks.skip('a')).toBe(false);
+    expect((await host.crash().set(A)).attempts).toEqual([]);
+  });
+
+  test('skips during a retry, which is terminated', async () => {
+    const { clock, host } = await stuck();
+    expect(host.hooks.retry('')).toEqual(['a']);
+    await clock.advance(50);
+    expect([host.running, host.state]).toEqual([1, 'Failed']);
+    await host.hooks.skip('a');
+    await clock.advance(100);
+    expect([host.succeeded, host.state]).toEqual([['a: /a/good'], 'Idle']);
+  });
+
+  test('waits for the hooks of a key, without waiting for their backoff', async () => {
+    const { source, clock, host } = await stuck();
+    const wait = async (key: string) => {
+      const waited = host.hooks.wait(await source.put(key), key, new AbortController().signal);
+      await clock.advance(100);
+      return (await waited).map(({ outcome }) => outcome);
+    };
+    expect(await wait('/b/1')).toEqual([]);
+    expect(await wait('/a/1')).toEqual(['failed']);
+    host.fails = () => false;
+    expect(await wait('/a/2')).toEqual(['delivered']);
+  });
+});
+
+describe('once = "cluster"', () => {
+  const ONCE = { ...A, once: 'cluster' } as const;
+
+  async function cluster() {
+    const source = new HistorySource();
+    const hosts = [new Host(source), new Host(source), new Host(source)] as const;
+    for (const host of hosts) await host.set(ONCE);
+    const delivered = () => keysOf(hosts.flatMap(({ succeeded }) => succeeded)).sort();
+    return { source, clock: source.clock, hosts, delivered };
   }
-}
 
-const ok: CommandResult = { ok: true, outcome: 'exit 0', exitCode: 0, output: '', durationMs: 1 };
+  test('three hosts deliver each change once, and never at the same time', async () => {
+    const { source, clock, hosts, delivered } = await cluster();
+    const keys = Array.from({ length: 40 }, (_, at) => `/a/${at + 10}`);
+    for (const key of keys) {
+      await source.put(key);
+      await clock.advance(35);
+      expect(hosts.filter(({ running }) => running > 0).length).toBeLessThan(2);
+    }
+    await clock.advance(3_000);
+    expect(delivered()).toEqual(keys);
+    expect(hosts.map(({ state }) => state)).toEqual(['Idle', 'Idle', 'Idle']);
+  });
 
-function hook(name: string, ...subtrees: string[]): Hook {
-  return {
-    name,
-    position: { file: 'h.toml', line: 1, column: 1 },
-    prefix: '',
-    sensitive: false,
-    subtrees,
-    command: name,
-    timeoutMs: 1000,
-  };
-}
+  test('another host repeats the run of one that dies', async () => {
+    const { source, clock, hosts, delivered } = await cluster();
+    await source.put('/a/1');
+    await clock.advance(60);
+    const restarted = hosts.find(({ running }) => running > 0)?.crash();
+    await clock.advance(5_000);
+    expect(delivered()).toEqual([]);
+    await clock.advance(3_000);
+    expect(delivered()).toEqual(['/a/1']);
+    expect((await restarted?.set(ONCE))?.attempts).toEqual([]);
+  });
 
-function pair(key: string, value: string, modRevision: number): Pair {
-  return { key, value, modRevision };
-}
+  test('a host whose command fails lets another one try, and is up to date after its success', async () => {
+    const { source, clock, hosts, delivered } = await cluster();
+    hosts[0].fails = () => true;
+    await source.put('/a/1');
+    await clock.advance(3_000);
+    expect([hosts[0].attempts, delivered(), hosts[0].state]).toEqual([['a: /a/1'], ['/a/1'], 'Idle']);
+  });
 
-function setup() {
-  const runs: string[] = [];
-  const run: RunCommand = async (spec, { input }) => {
-    const keys = (input ?? '')
-      .trim()
-      .split('\n')
-      .map((line) => (JSON.parse(line) as { key: string }).key);
-    runs.push(`${String(spec)}: ${keys.join(' ')}`);
-    return ok;
-  };
-  const clock = new VirtualClock();
-  const source = new ManualSource();
-  const hooks = new HookSet({ source, run, clock, log: silentLog });
-  const snapshot = (revision: number, ...pairs: Pair[]) =>
-    source.listener?.snapshot({ origin: 'c', revision, pairs });
-  const changes = (revision: number, ...list: Change[]) =>
-    source.listener?.changes({ revision, changes: list, committedAtMs: undefined });
-  return { runs, clock, source, hooks, snapshot, changes };
-}
+  test('a new host delivers what was changed while all others were down', async () => {
+    const { source, clock, hosts } = await cluster();
+    for (const host of hosts) host.crash();
+    await source.put('/a/1');
+    const replacement = await new Host(source).set(ONCE);
+    await clock.advance(500);
+    expect(replacement.succeeded).toEqual(['a: /a/1']);
+  });
 
-test('a hook runs for changes of its keys, but not for the initial snapshot', async () => {
-  const { runs, clock, source, hooks, snapshot, changes } = setup();
-  await hooks.setHooks([hook('a', '/a'), hook('b', '/b', '/a/x')]);
-  expect(source.subtrees).toEqual(['/a', '/b']);
-  snapshot(5, pair('/a/1', 'v', 3));
-  await clock.advance(0);
-  expect(runs).toEqual([]);
-  changes(6, { type: 'put', pair: pair('/a/x', 'v', 6) }, { type: 'delete', key: '/b', modRevision: 6 });
-  await clock.advance(0);
-  expect(runs).toEqual(['a: /a/x', 'b: /a/x /b']);
-});
+  test('skipping on one host skips on all', async () => {
+    const { source, clock, hosts } = await cluster();
+    for (const host of hosts) host.fails = () => true;
+    await source.put('/a/1');
+    await clock.advance(20_000);
+    expect(hosts.map(({ state }) => state)).toEqual(['Failed', 'Failed', 'Failed']);
+    await Promise.all([hosts[1].hooks.skip('a'), clock.advance(2_000)]);
+    expect(hosts.map(({ state }) => state)).toEqual(['Idle', 'Idle', 'Idle']);
+  });
 
-test('changes during a disconnection are found in the next snapshot', async () => {
-  const { runs, clock, hooks, snapshot } = setup();
-  await hooks.setHooks([hook('a', '/a')]);
-  snapshot(5, pair('/a/1', 'v', 3), pair('/a/2', 'v', 4), pair('/a/3', 'v', 5));
-  snapshot(9, pair('/a/1', 'v', 3), pair('/a/2', 'w', 8), pair('/a/4', 'v', 9));
-  await clock.advance(0);
-  expect(runs).toEqual(['a: /a/2 /a/4 /a/3']);
-});
+  test('idle hosts keep the position ahead of compaction, and then stop writing', async () => {
+    const { source, clock } = await cluster();
+    await source.put('/b/1');
+    await clock.advance(31_000);
+    source.compact();
+    const { revision } = source.store;
+    const added = await new Host(source).set(ONCE);
+    await clock.advance(300_000);
+    expect([added.attempts, source.store.revision]).toEqual([[], revision]);
+  });
 
-test('a snapshot of another cluster triggers no hook', async () => {
-  const { runs, clock, source, hooks, snapshot } = setup();
-  await hooks.setHooks([hook('a', '/a')]);
-  snapshot(5, pair('/a/1', 'v', 3));
-  source.listener?.snapshot({ origin: 'other', revision: 2, pairs: [pair('/a/9', 'v', 2)] });
-  await clock.advance(0);
-  expect(runs).toEqual([]);
-});
-
-test('replacing hooks loses no change for a kept hook, and replays none to a new one', async () => {
-  const { runs, clock, hooks, snapshot } = setup();
-  await hooks.setHooks([hook('a', '/a')]);
-  snapshot(5, pair('/a/1', 'v', 3));
-  await hooks.setHooks([hook('a', '/a'), hook('b', '/b')]);
-  // /a/1 changed in between; /b/1 had been there all the time.
-  snapshot(6, pair('/a/1', 'w', 6), pair('/b/1', 'v', 2));
-  await clock.advance(0);
-  expect(runs).toEqual(['a: /a/1']);
-});
-
-test('toHookBatch keeps only the changes in the hook’s subtrees', () => {
-  const changes = [
-    { type: 'put', pair: { key: '/a/x', value: '1', modRevision: 5 } },
-    { type: 'put', pair: { key: '/ab', value: '2', modRevision: 5 } },
-    { type: 'delete', key: '/a', modRevision: 6 },
-  ] as const;
-  expect(toHookBatch({ revision: 6, changes, committedAtMs: undefined }, ['/a'])).toEqual({
-    revision: 6,
-    events: [
-      { type: 'put', key: '/a/x', value: '1', modRevision: 5 },
-      { type: 'delete', key: '/a', value: '', modRevision: 6 },
-    ],
+  test('without a store to coordinate through, the hook doesn’t run', async () => {
+    const source = new HistorySource();
+    const host = await Host.withoutCoordinator(source).set(ONCE);
+    await source.put('/a/1');
+    await source.clock.advance(5_000);
+    expect([host.attempts, host.state]).toEqual([[], 'Uncoordinated']);
   });
 });

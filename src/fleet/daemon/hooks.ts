@@ -1,0 +1,69 @@
+import { ConfetdError, codeOf, messageOf } from '../../lib/index.js';
+import { type Clock, withTimeout } from '../../lib/io/index.js';
+import type { SourcePosition } from '../../render/backends/index.js';
+import type { HookCoordinator, HookLock } from '../../render/hooks/index.js';
+import { StoreHookCoordinator } from '../hooks/coordinator.js';
+import { PERMISSION_HINT } from '../keys.js';
+import type { FleetStore } from './store.js';
+
+export interface FleetHooksOptions {
+  /** Returns the name under which this host reports. */
+  readonly name: () => string;
+  readonly store: Pick<FleetStore, 'open' | 'unsupportedBackend'>;
+  readonly clock: Clock;
+}
+
+const OPEN_TIMEOUT_MS = 1_000;
+
+/** Coordinates this host's hooks with `once = "cluster"`. The store is opened when the first of them starts. */
+export class FleetHooks implements HookCoordinator {
+  readonly #options: FleetHooksOptions;
+  #coordinator: StoreHookCoordinator | undefined;
+
+  constructor(options: FleetHooksOptions) {
+    this.#options = options;
+  }
+
+  position(id: string): Promise<SourcePosition | undefined> {
+    return this.#use((coordinator) => coordinator.position(id));
+  }
+
+  advance(id: string, position: SourcePosition): Promise<void> {
+    return this.#use((coordinator) => coordinator.advance(id, position));
+  }
+
+  lock(id: string, limitMs: number): Promise<HookLock> {
+    return this.#use((coordinator) => coordinator.lock(id, limitMs));
+  }
+
+  async lockEnded(id: string): Promise<void> {
+    await this.#coordinator?.lockEnded(id);
+  }
+
+  async unlock(id: string): Promise<void> {
+    await this.#coordinator?.unlock(id);
+  }
+
+  async close(): Promise<void> {
+    await this.#coordinator?.close();
+  }
+
+  async #use<Result>(task: (coordinator: StoreHookCoordinator) => Promise<Result>): Promise<Result> {
+    const { name, store, clock } = this.#options;
+    if (store.unsupportedBackend !== undefined) {
+      const message = `once = "cluster" needs a store with etcd's API, which --backend ${store.unsupportedBackend} lacks: remove the setting, or use another backend`;
+      throw new ConfetdError('failed_precondition', message);
+    }
+    const deps = await withTimeout(clock, OPEN_TIMEOUT_MS, store.open());
+    if (deps === undefined) throw new ConfetdError('unavailable', "the store isn't open yet");
+    this.#coordinator ??= new StoreHookCoordinator(name, deps);
+    try {
+      return await task(this.#coordinator);
+    } catch (error) {
+      if (codeOf(error) !== 'permission_denied') throw error;
+      throw new ConfetdError('permission_denied', `${messageOf(error)}: ${PERMISSION_HINT}`, {
+        cause: error,
+      });
+    }
+  }
+}

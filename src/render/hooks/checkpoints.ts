@@ -1,0 +1,132 @@
+import { hash } from 'node:crypto';
+import * as v from 'valibot';
+import { Mutex, messageOf } from '../../lib/index.js';
+import type { Log } from '../../lib/io/index.js';
+import { parseJson } from '../../lib/text/index.js';
+import type { SourcePosition } from '../backends/index.js';
+import type { Hook } from '../confdir/index.js';
+
+/** A hook has received all changes of `subtrees` up to this position. */
+export interface Checkpoint extends SourcePosition {
+  readonly subtrees: readonly string[];
+}
+
+/** What identifies a hook across edits of conf.d. */
+export interface HookIdentity {
+  readonly name: string;
+  /** Digests, because a command may contain a token. */
+  readonly command: string;
+  readonly keys: string;
+}
+
+export interface HookRecord extends HookIdentity {
+  readonly checkpoint: Checkpoint;
+}
+
+export function identityOf({ name, command, subtrees }: Hook): HookIdentity {
+  return { name, command: digest(command), keys: digest(subtrees.toSorted()) };
+}
+
+function digest(value: unknown): string {
+  return hash('sha256', JSON.stringify(value)).slice(0, 16);
+}
+
+/**
+ * From the best evidence to the weakest. The name alone comes last: it contains the hook's number in its file, which
+ * changes when another hook is inserted above it.
+ */
+const MATCHES: readonly (readonly (keyof HookIdentity)[])[] = [
+  ['name', 'command', 'keys'],
+  ['command', 'keys'],
+  ['name', 'keys'],
+  ['name', 'command'],
+  ['keys'],
+  ['command'],
+  ['name'],
+];
+
+/** Finds the predecessor of each hook that was kept, renamed or edited. New hooks have none. */
+export function matchHooks<Previous extends HookIdentity>(
+  hooks: readonly Hook[],
+  previous: readonly Previous[],
+): ReadonlyMap<Hook, Previous> {
+  const identities = new Map(hooks.map((hook) => [hook, identityOf(hook)]));
+  const unmatched = new Set(previous);
+  const matched = new Map<Hook, Previous>();
+  for (const fields of MATCHES) {
+    for (const [hook, identity] of identities) {
+      const found = [...unmatched].find((other) => fields.every((field) => other[field] === identity[field]));
+      if (found === undefined) continue;
+      matched.set(hook, found);
+      unmatched.delete(found);
+      identities.delete(hook);
+    }
+  }
+  return matched;
+}
+
+/** Named files in the state directory, which are replaced durably. */
+export interface Notes {
+  note(name: string): Promise<string | undefined>;
+  saveNote(name: string, content: string): Promise<void>;
+}
+
+const FILE_NAME = 'hooks.json';
+const FileSchema = v.object({
+  version: v.literal(1),
+  hooks: v.array(
+    v.object({
+      name: v.string(),
+      command: v.string(),
+      keys: v.string(),
+      checkpoint: v.object({
+        origin: v.string(),
+        revision: v.pipe(v.number(), v.safeInteger(), v.minValue(0)),
+        subtrees: v.array(v.string()),
+      }),
+    }),
+  ),
+});
+
+function serialize(hooks: readonly HookRecord[]): string {
+  return `${JSON.stringify({ version: 1, hooks })}\n`;
+}
+
+/** The checkpoints of all hooks, in one file, so that a rename is a single atomic write. */
+export class CheckpointFile {
+  readonly #notes: Notes;
+  readonly #log: Log;
+  readonly #mutex = new Mutex();
+  #saved = serialize([]);
+
+  constructor(notes: Notes, log: Log) {
+    this.#notes = notes;
+    this.#log = log;
+  }
+
+  /** Resolves with `damaged` if there is a file that can't be used. */
+  async load(): Promise<readonly HookRecord[] | 'damaged'> {
+    const text = await this.#notes.note(FILE_NAME).catch(() => '');
+    if (text === undefined) return [];
+    this.#saved = text;
+    const parsed = v.safeParse(FileSchema, parseJson(text));
+    if (parsed.success) return parsed.output.hooks;
+    this.#log.warn({}, `${FILE_NAME} in the state directory can't be read: hooks may have missed changes`);
+    return 'damaged';
+  }
+
+  /** Never rejects: with an outdated checkpoint, a hook only gets some events twice. */
+  save(records: () => readonly HookRecord[]): Promise<void> {
+    return this.#mutex.run(async () => {
+      const text = serialize(records());
+      if (text === this.#saved) return;
+      try {
+        await this.#notes.saveNote(FILE_NAME, text);
+        this.#saved = text;
+      } catch (error) {
+        const message = `the positions of hooks can't be saved, so a restart may repeat or miss changes: ${messageOf(error)}`;
+        this.#log.error({}, message);
+      }
+    });
+  }
+}

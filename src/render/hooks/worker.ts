@@ -1,0 +1,434 @@
+import { type Backoff, backoffMs, codeOf, messageOf } from '../../lib/index.js';
+import { type Clock, type Log, sleep, type Timer } from '../../lib/io/index.js';
+import type { RunCommand } from '../../lib/subprocess/index.js';
+import type { Source, SourcePosition, SourceSubscription } from '../backends/index.js';
+import type { Hook } from '../confdir/index.js';
+import { Backlog } from './backlog.js';
+import { type Checkpoint, identityOf } from './checkpoints.js';
+import type { HookCoordinator } from './coordinator.js';
+import { HookFeed } from './feed.js';
+import { type HookBatch, type HookInput, hookEnvironment, toJsonLines } from './input.js';
+import type { HookReport, HookRun, HookState } from './report.js';
+
+const REDACTED = '[redacted: with sensitive = false under [[hook]], it is shown]';
+const RETRY_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
+/** For polling the shared position while another host runs the hook, or while the store doesn't respond. */
+const POLL_BACKOFF: Backoff = { initialMs: 50, maxMs: 1_000 };
+/** How long a lock outlasts the command's timeout: the time to terminate the command and to save the position. */
+const LOCK_MARGIN_MS = 30_000;
+/** How often a checkpoint is saved that has moved without a run, so that compaction doesn't overtake it. */
+const IDLE_SAVE_MS = 30_000;
+
+export interface HookWorkerDeps {
+  readonly source: Source;
+  readonly coordinator: HookCoordinator;
+  readonly run: RunCommand;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Saves the worker's checkpoint on this host. Never rejects. */
+  readonly save: () => Promise<void>;
+  /** Called when the state has changed; with the run, if one has ended. */
+  readonly onChange: (report: HookReport, run?: HookRun) => void;
+}
+
+/** Consecutive failed runs. */
+interface Failure {
+  readonly run: HookRun;
+  readonly count: number;
+  /** The revision that the last run's input covered. */
+  readonly through: number;
+  /** Clock.monotonicMs(). */
+  readonly retryAtMs: number;
+}
+
+/** The name of a hook in the cluster. Hosts on which it has other keys don't share its events, nor its position. */
+export function sharedId(hook: Hook): string | undefined {
+  return hook.once === 'cluster' ? `${hook.name}/${identityOf(hook).keys}` : undefined;
+}
+
+/**
+ * Delivers the events of one hook: one run at a time, in order, and at least once. The checkpoint moves past an event
+ * only when a run with it has succeeded, here or on another host, or when an operator has skipped it.
+ */
+export class HookWorker {
+  readonly #deps: HookWorkerDeps;
+  readonly #sharedId: string | undefined;
+  readonly #backlog = new Backlog();
+  readonly #closing = new AbortController();
+  readonly #waiters = new Set<() => void>();
+  readonly #totals = { runs: 0, failures: 0, gaps: 0, skipped: 0 };
+  readonly #done: Promise<void>;
+  #hook: Hook;
+  #checkpoint: Checkpoint | undefined;
+  #feed: HookFeed | undefined;
+  #subscription: SourceSubscription | undefined;
+  #activity: HookState = { is: 'Starting' };
+  #sourceError: string | undefined;
+  #failure: Failure | undefined;
+  #lastRun: HookRun | undefined;
+  #newestEventRevision = 0;
+  #idleSave: Timer | undefined;
+  /** Ends the current sleep of the main loop. */
+  #wakeUp = new AbortController();
+  /** Terminates the current run. */
+  #cancelRun: AbortController | undefined;
+
+  constructor(hook: Hook, checkpoint: Checkpoint | undefined, deps: HookWorkerDeps) {
+    this.#hook = hook;
+    this.#checkpoint = checkpoint;
+    this.#sharedId = sharedId(hook);
+    this.#deps = deps;
+    this.#done = this.#main();
+  }
+
+  get hook(): Hook {
+    return this.#hook;
+  }
+
+  /** Undefined until a new hook has seen the source. */
+  get checkpoint(): Checkpoint | undefined {
+    return this.#checkpoint;
+  }
+
+  /** The revision of the newest event that this worker has received. */
+  get newestEventRevision(): number {
+    return this.#newestEventRevision;
+  }
+
+  report(): HookReport {
+    return {
+      hook: this.#hook,
+      state: this.#state(),
+      deliveredRevision: this.#checkpoint?.revision ?? 0,
+      backlog: this.#backlog.count,
+      lastRun: this.#lastRun,
+      totals: { ...this.#totals },
+    };
+  }
+
+  /** Applies settings with the same keys and {@link sharedId} to later runs. A new command is tried at once. */
+  update(hook: Hook): void {
+    const isNewCommand = identityOf(hook).command !== identityOf(this.#hook).command;
+    this.#hook = hook;
+    if (isNewCommand) this.retry();
+  }
+
+  /** Ends the backoff. Returns false if the hook hasn't failed. */
+  retry(): boolean {
+    if (this.#failure === undefined) return false;
+    this.#failure = { ...this.#failure, retryAtMs: 0 };
+    this.#wakeUp.abort();
+    return true;
+  }
+
+  /**
+   * Gives up the events of the first run that failed; later ones are tried at once. Returns false if the hook hasn't
+   * failed. Rejects if the other hosts can't be informed.
+   */
+  async skip(): Promise<boolean> {
+    const skipped = this.#failure && this.#backlog.skip();
+    if (skipped === undefined) return false;
+    const { count, revision } = skipped.input;
+    this.#deps.log.warn(
+      { hook: this.#hook.name, revision, count },
+      'an operator has skipped changes for a hook',
+    );
+    this.#totals.skipped += count;
+    this.#failure = undefined;
+    this.#checkpoint = skipped.checkpoint;
+    this.#cancelRun?.abort();
+    this.#wakeUp.abort();
+    this.#notify();
+    await this.#deps.save();
+    if (this.#sharedId !== undefined)
+      await this.#deps.coordinator.advance(this.#sharedId, skipped.checkpoint);
+    return true;
+  }
+
+  /** Resolves when the changes up to `revision` have been delivered or can't be, or when the signal aborts. */
+  wait(revision: number, signal: AbortSignal): Promise<'delivered' | 'failed' | 'aborted'> {
+    void this.#subscription?.catchUp?.(revision, signal);
+    return new Promise((resolve) => {
+      const check = (): void => {
+        const outcome = this.#outcome(revision) ?? (signal.aborted ? 'aborted' : undefined);
+        if (outcome === undefined) return;
+        this.#waiters.delete(check);
+        signal.removeEventListener('abort', check);
+        resolve(outcome);
+      };
+      this.#waiters.add(check);
+      signal.addEventListener('abort', check);
+      check();
+    });
+  }
+
+  /** Terminates the running command and starts no new one. */
+  async close(): Promise<void> {
+    this.#closing.abort();
+    this.#cancelRun?.abort();
+    this.#wakeUp.abort();
+    await this.#done;
+    await this.#subscription?.close();
+    this.#idleSave?.cancel();
+    this.#checkWaiters();
+  }
+
+  #state(): HookState {
+    const { clock } = this.#deps;
+    const activity = this.#activity;
+    if (this.#failure !== undefined) {
+      const inMs = Math.max(0, this.#failure.retryAtMs - clock.monotonicMs());
+      const retryAt = activity.is === 'Running' ? undefined : Math.round(clock.wallMs() + inMs);
+      return { is: 'Failed', run: this.#failure.run, retryAt };
+    }
+    if (this.#sourceError !== undefined) return { is: 'Disconnected', error: this.#sourceError };
+    return activity.is === 'Idle' && !this.#backlog.isEmpty ? { is: 'Running' } : activity;
+  }
+
+  #outcome(revision: number): 'delivered' | 'failed' | 'aborted' | undefined {
+    const received = this.#feed?.checkpoint?.revision;
+    // The revisions of a source without history aren't those that the caller knows.
+    const wanted = this.#deps.source.canResume === true ? revision : received;
+    if (received !== undefined && wanted !== undefined) {
+      if ((this.#checkpoint?.revision ?? 0) >= wanted && this.#activity.is !== 'Starting') return 'delivered';
+      if (this.#failure !== undefined && received >= wanted) {
+        if (this.#failure.through >= Math.min(wanted, this.#newestEventRevision)) return 'failed';
+        // The change may be the correction, so the caller needn't wait for the backoff.
+        this.retry();
+      }
+    }
+    if (this.#activity.is === 'Uncoordinated' && this.#activity.isPermanent) return 'failed';
+    return this.#closing.signal.aborted ? 'aborted' : undefined;
+  }
+
+  async #main(): Promise<void> {
+    const { clock, log } = this.#deps;
+    for (let polls = 0; !this.#closing.signal.aborted; ) {
+      this.#wakeUp = new AbortController();
+      const { signal } = this.#wakeUp;
+      let next: 'continue' | 'poll' | 'wait';
+      try {
+        next = await this.#step();
+      } catch (error) {
+        const message = messageOf(error);
+        if (this.#activity.is !== 'Uncoordinated')
+          log.error({ hook: this.#hook.name }, `a hook can't coordinate with other hosts: ${message}`);
+        const isPermanent = codeOf(error) === 'failed_precondition' || codeOf(error) === 'permission_denied';
+        this.#setActivity({ is: 'Uncoordinated', error: message, isPermanent });
+        next = 'poll';
+      }
+      if (next === 'poll') await sleep(clock, backoffMs(polls++, POLL_BACKOFF), this.#closing.signal);
+      else polls = 0;
+      if (next === 'wait') await this.#waitForWork(signal);
+    }
+  }
+
+  /** Does the next thing that is due. Rejects if the coordinator does. */
+  async #step(): Promise<'continue' | 'poll' | 'wait'> {
+    const id = this.#sharedId;
+    const feed =
+      this.#feed ?? this.#subscribe(id === undefined ? undefined : await this.#deps.coordinator.position(id));
+    if (feed.checkpoint === undefined) return 'wait';
+    const isStarting = this.#activity.is === 'Starting';
+    // Without a saved checkpoint, a new hook would lose the changes that a crash interrupts.
+    if (isStarting) await this.#deps.save();
+    if (id !== undefined && (isStarting || !this.#backlog.isEmpty || this.#activity.is === 'Uncoordinated'))
+      await this.#synchronize(id);
+    const isBackingOff = (this.#failure?.retryAtMs ?? 0) > this.#deps.clock.monotonicMs();
+    if (this.#backlog.isEmpty || isBackingOff) {
+      this.#advanceIfIdle();
+      this.#setActivity({ is: 'Idle' });
+      // During the backoff, another host may succeed.
+      return isBackingOff && id !== undefined ? 'poll' : 'wait';
+    }
+    if (id !== undefined) return await this.#runExclusively(id);
+    await this.#run();
+    return 'continue';
+  }
+
+  #waitForWork(signal: AbortSignal): Promise<void> {
+    const { clock } = this.#deps;
+    if (this.#failure !== undefined)
+      return sleep(clock, this.#failure.retryAtMs - clock.monotonicMs(), signal);
+    return new Promise((resolve) => {
+      if (signal.aborted) resolve();
+      else signal.addEventListener('abort', () => resolve());
+    });
+  }
+
+  /** Subscribes from this host's checkpoint, or from the cluster's position if that is later. */
+  #subscribe(shared: SourcePosition | undefined): HookFeed {
+    const { source, log } = this.#deps;
+    const { subtrees } = this.#hook;
+    const own = this.#checkpoint;
+    if (shared !== undefined && (own?.origin !== shared.origin || own.revision < shared.revision))
+      this.#checkpoint = { ...shared, subtrees };
+    const feed = new HookFeed({
+      subtrees,
+      start: this.#checkpoint,
+      canResume: source.canResume === true,
+      onBatch: (batch) => this.#onBatch(batch),
+    });
+    const setSourceError = (error: string | undefined): void => {
+      const fields = { hook: this.#hook.name, source: source.name };
+      if (error === this.#sourceError) return;
+      if (error === undefined) log.info(fields, 'hooks resume');
+      else log.warn(fields, `hooks are suspended: ${error}`);
+      this.#sourceError = error;
+      this.#notify();
+    };
+    this.#feed = feed;
+    this.#activity = { is: 'Starting' };
+    this.#subscription = source.subscribe(subtrees, {
+      resumeFrom: () => feed.resumeFrom(),
+      snapshot: (snapshot) => feed.snapshot(snapshot),
+      changes: (batch) => feed.changes(batch),
+      newest: (revision) => feed.newest(revision),
+      connected: () => setSourceError(undefined),
+      disconnected: (reason) => setSourceError(reason),
+    });
+    return feed;
+  }
+
+  #onBatch(batch: HookBatch): void {
+    const { log } = this.#deps;
+    const fields = { hook: this.#hook.name, revision: batch.revision };
+    const { isCoalesced } = this.#backlog;
+    this.#backlog.add(batch);
+    if (this.#backlog.isCoalesced && !isCoalesced)
+      log.warn(fields, 'changes arrive faster than the hook runs: only the last change of each key is kept');
+    if (batch.gap !== undefined) {
+      this.#totals.gaps++;
+      log.warn(
+        { ...fields, cause: batch.gap.cause },
+        'a hook may have missed changes: it runs with CONFETD_GAP',
+      );
+    }
+    const hasWork = batch.events.length > 0 || batch.gap !== undefined;
+    if (hasWork) this.#newestEventRevision = batch.events.at(-1)?.modRevision || batch.revision;
+    if (hasWork || this.#activity.is === 'Starting') this.#wakeUp.abort();
+    this.#advanceIfIdle();
+    this.#checkWaiters();
+  }
+
+  /** Without a backlog, everything that the feed has seen counts as delivered. */
+  #advanceIfIdle(): void {
+    const checkpoint = this.#feed?.checkpoint;
+    if (!this.#backlog.isEmpty || checkpoint === undefined || checkpoint === this.#checkpoint) return;
+    this.#checkpoint = checkpoint;
+    this.#idleSave ??= this.#deps.clock.schedule(IDLE_SAVE_MS, () => {
+      this.#idleSave = undefined;
+      void this.#deps.save();
+      // A failure is harmless: the next run saves the position too.
+      if (this.#sharedId !== undefined && this.#checkpoint !== undefined)
+        this.#deps.coordinator.advance(this.#sharedId, this.#checkpoint).catch(() => undefined);
+    });
+  }
+
+  /** Discards what other hosts have delivered, and publishes the checkpoint if they would repeat or miss events. */
+  async #synchronize(id: string): Promise<void> {
+    const { coordinator } = this.#deps;
+    const shared = await coordinator.position(id);
+    const seen = this.#feed?.checkpoint;
+    const own = this.#checkpoint;
+    if (seen === undefined || own === undefined) return;
+    if (shared?.origin === seen.origin) {
+      this.#backlog.discardThrough(shared.revision);
+      if (!this.#backlog.wasAttempted) this.#failure = undefined;
+      const revision = Math.min(shared.revision, seen.revision);
+      if (revision > own.revision) this.#checkpoint = { ...own, origin: seen.origin, revision };
+      this.#checkWaiters();
+    }
+    const isUnpublished = this.#activity.is === 'Uncoordinated' || shared === undefined;
+    if (isUnpublished && own.origin === seen.origin) await coordinator.advance(id, own);
+  }
+
+  async #runExclusively(id: string): Promise<'continue' | 'poll'> {
+    const { coordinator } = this.#deps;
+    const lock = await coordinator.lock(id, this.#hook.timeoutMs + LOCK_MARGIN_MS);
+    if (lock.status === 'held') {
+      this.#setActivity({ is: 'RunningElsewhere', host: lock.host });
+      return 'poll';
+    }
+    const lost = new AbortController();
+    const onLost = (): void => lost.abort();
+    void coordinator.lockEnded(id).then(onLost, onLost);
+    try {
+      // The previous holder may have finished since the position was read.
+      await this.#synchronize(id);
+      await this.#run(lost.signal, (checkpoint) => coordinator.advance(id, checkpoint));
+    } finally {
+      await coordinator.unlock(id);
+    }
+    return 'continue';
+  }
+
+  /** Runs the command once, with the whole backlog. A run that is cancelled counts as neither success nor failure. */
+  async #run(lockLost?: AbortSignal, publish?: (checkpoint: Checkpoint) => Promise<void>): Promise<void> {
+    const checkpoint = this.#feed?.checkpoint;
+    if (checkpoint === undefined || this.#closing.signal.aborted || lockLost?.aborted === true) return;
+    const input = this.#backlog.begin(checkpoint);
+    if (input === undefined) return;
+    const cancel = new AbortController();
+    lockLost?.addEventListener('abort', () => cancel.abort());
+    this.#cancelRun = cancel;
+    this.#setActivity({ is: 'Running' });
+    const run = await this.#execute(input, cancel.signal);
+    this.#cancelRun = undefined;
+    if (run.result.ok) {
+      this.#backlog.commit();
+      this.#failure = undefined;
+      this.#checkpoint = checkpoint;
+      try {
+        await Promise.all([this.#deps.save(), publish?.(checkpoint)]);
+      } finally {
+        this.#record(run);
+      }
+      return;
+    }
+    this.#backlog.rollBack();
+    if (cancel.signal.aborted) return;
+    const count = this.#failure?.count ?? 0;
+    const retryAtMs = this.#deps.clock.monotonicMs() + backoffMs(count, RETRY_BACKOFF);
+    this.#failure = { run, count: count + 1, through: checkpoint.revision, retryAtMs };
+    this.#record(run);
+  }
+
+  async #execute(input: HookInput, signal: AbortSignal): Promise<HookRun> {
+    const { command, timeoutMs, sensitive } = this.#hook;
+    const env = hookEnvironment(input);
+    const result = await this.#deps.run(command, { timeoutMs, env, input: toJsonLines(input), signal });
+    const output = sensitive && result.output !== '' ? REDACTED : result.output;
+    const { revision, count, gap } = input;
+    return { result: { ...result, output }, at: this.#deps.clock.wallMs(), revision, count, gap };
+  }
+
+  #record(run: HookRun): void {
+    const { ok, outcome, output, durationMs } = run.result;
+    const { revision, count } = run;
+    const fields = { hook: this.#hook.name, revision, count, outcome, ms: Math.round(durationMs) };
+    if (ok) this.#deps.log.info(fields, 'hook ran');
+    else this.#deps.log.error({ ...fields, output }, 'hook failed');
+    this.#totals.runs++;
+    if (!ok) this.#totals.failures++;
+    this.#lastRun = run;
+    this.#activity = { is: 'Idle' };
+    this.#notify(run);
+  }
+
+  #setActivity(activity: HookState): void {
+    const hasChanged = activity.is !== this.#activity.is;
+    this.#activity = activity;
+    if (hasChanged) this.#notify();
+    else this.#checkWaiters();
+  }
+
+  #notify(run?: HookRun): void {
+    this.#deps.onChange(this.report(), run);
+    this.#checkWaiters();
+  }
+
+  #checkWaiters(): void {
+    for (const check of this.#waiters) check();
+  }
+}
