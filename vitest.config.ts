@@ -15,7 +15,7 @@ const UNIT = 'test/unit/**/*.test.ts';
 const EXHAUSTIVE = [
   'test/unit/**/{*crash,*fuzz,chaos,malformed,histories,store-model}.test.ts',
   'test/unit/store/member/{durability,interrupted-start,long-entries,directory/state-directory}.test.ts',
-  'test/unit/{render/engine/groups,store/mvcc/backend/lmdb-file,store/mvcc/backend/full-disk,lib/node/directory-lock}.test.ts',
+  'test/unit/{render/engine/groups,render/engine/scale,store/mvcc/backend/lmdb-file,store/mvcc/backend/full-disk,lib/node/directory-lock}.test.ts',
 ];
 
 /** The files that take longest. */

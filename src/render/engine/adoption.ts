@@ -79,7 +79,7 @@ export class Adoption {
     this.#hasGeneration = true;
     // Not in sync until a pass has ended with the new version.
     const { revision } = context.mirror;
-    for (const target of changed) target.settle({ from: revision, to: revision });
+    for (const target of changed) this.#parts.targets.settle(target, { from: revision, to: revision });
     // Templates of a for_each are kept while it has no items, since the keys may not be loaded yet.
     templates.keepOnly(new Set(generation.resources.map(({ srcPath }) => srcPath)));
     this.#report(generation);
@@ -111,7 +111,8 @@ export class Adoption {
     this.#running = range;
     try {
       const changed = await this.#update([...this.errors, ...this.#warnings]);
-      for (const target of changed) target.settle({ from: range.from, to: context.mirror.revision });
+      for (const target of changed)
+        this.#parts.targets.settle(target, { from: range.from, to: context.mirror.revision });
       return changed;
     } catch (error) {
       this.#expansion.invalidate();

@@ -203,14 +203,16 @@ export class Renderer {
 
   /** Makes targets due, and runs their reload groups. */
   #enqueue(targets: Iterable<Target>, trigger: Trigger): void {
+    const hasKeys = ({ resource }: Target): boolean => this.#keys.covers(resource.subtrees);
+    const complete = new Map<ReloadGroup, boolean>();
     for (const target of targets) {
       // It was removed while it waited.
       if (!this.#targets.has(target)) continue;
       const group = this.#targets.groupOf(target);
       target.because(trigger);
+      if (group.atomic && !complete.has(group)) complete.set(group, group.involved.every(hasKeys));
       // Otherwise its keys, or those of its group, arrive with the next snapshot.
-      const needed = group.atomic ? [...group.members] : [target];
-      if (!needed.every(({ resource }) => this.#keys.covers(resource.subtrees))) continue;
+      if (!hasKeys(target) || complete.get(group) === false) continue;
       group.add(target);
       group.running ??= this.#run(group);
     }
@@ -229,21 +231,22 @@ export class Renderer {
     while (group.hasWork(signal.aborted)) {
       await this.#updateInputs(group);
       // A file may change groups until they are locked, so what is due is taken afterwards.
-      const release = await group.lock();
-      try {
-        const work = group.take(signal.aborted);
-        for (const target of work.due) this.#agenda.forget(target);
-        const pass = await runPass(work, this.#context);
-        this.#report.passed(group, settle(group, work, pass, this.#agenda, this.#context));
-        for (const target of group.members)
-          if (target.isRemoved) this.#adoptKeys(() => this.#adoption.drop(target));
-        this.#report.progress();
-      } finally {
-        release();
-      }
+      await group.withLock(() => this.#runPass(group));
     }
     // In the same turn as the last check for work, so nothing can become due in between.
     group.running = undefined;
+  }
+
+  async #runPass(group: ReloadGroup): Promise<void> {
+    const work = this.#targets.beginPass(group, this.#stopping.signal.aborted);
+    for (const target of work.due) this.#agenda.forget(target);
+    const pass = await runPass(work, this.#context);
+    const settled = settle(group, work, pass, this.#agenda, this.#context);
+    this.#targets.endPass(group, work, this.#context.ports.clock.wallMs());
+    this.#report.passed(group, settled);
+    for (const target of work.members)
+      if (target.isRemoved) this.#adoptKeys(() => this.#adoption.drop(target));
+    this.#report.progress();
   }
 
   /**
@@ -273,8 +276,8 @@ export class Renderer {
   }
 
   #awaitEdits(): void {
-    const targets = [...this.#targets].filter(({ resource }) => resource.onDrift === 'report');
-    if (targets.length > 0) this.#agenda.after(this.#targets, EDITS_MS, { type: 'edits', targets });
+    const targets = this.#targets.reportingDrift;
+    if (targets.size > 0) this.#agenda.after(this.#targets, EDITS_MS, { type: 'edits', targets });
   }
 
   #awaitEndOfPause(): void {
@@ -305,7 +308,7 @@ export class Renderer {
   async lookForEdits(targets: Iterable<Target> = this.#targets): Promise<void> {
     const edited = await editedTargets(targets, this.#context.ports);
     const { revision } = this.#context.mirror;
-    for (const target of edited) target.settle({ from: revision, to: revision });
+    for (const target of edited) this.#targets.settle(target, { from: revision, to: revision });
     this.#enqueue(edited, 'reconcile');
   }
 
@@ -385,7 +388,7 @@ export class Renderer {
     for (const target of targets) {
       target.phase = 'pending';
       target.lastError = '';
-      target.settle({ from: revision, to: revision });
+      this.#targets.settle(target, { from: revision, to: revision });
     }
     this.#enqueue(targets, trigger);
   }

@@ -146,11 +146,8 @@ export class TargetSetup {
       ({ state, resource }) =>
         state.swap !== undefined && (resource.groupName !== undefined || resource.service !== undefined),
     );
-    for (const group of new Set(torn.map((target) => this.#targets.groupOf(target)))) {
-      const release = await group.lock();
-      await repairGroup([...group.members], this.#context);
-      release();
-    }
+    for (const group of new Set(torn.map((target) => this.#targets.groupOf(target))))
+      await group.withLock(() => repairGroup(group.involved, this.#context));
   }
 }
 

@@ -44,12 +44,12 @@ export function settle(
   for (const { target, status } of results) if (status === 'postponed') target.postpone();
   for (const target of due) target.end();
   if (reloaded !== undefined) group.failures = reloaded.ok ? 0 : group.failures + 1;
-  const owed = [...group.members].filter(
+  const owed = group.involved.filter(
     (target) => !context.pass.syncOnly && isReloadDue(target, context.pauses),
   );
   const waiting = new Set(reloaded === undefined ? owed : []);
   const files = results.map((result) => settleFile(result, waiting.has(result.target), agenda, context));
-  const caughtUp = [...group.members].filter(
+  const caughtUp = group.involved.filter(
     (target) => target.unreloadedFrom !== undefined && !waiting.has(target),
   );
   for (const target of caughtUp) target.unreloadedFrom = undefined;
@@ -117,6 +117,6 @@ function reloadLater(
   }
   const again = { type: 'reload', group } as const;
   if (postponedMs > 0) return agenda.retry(group, 0, again, postponedMs);
-  const { postponedMs: restMs } = group.pacing.turn([...group.members], context);
+  const { postponedMs: restMs } = group.pacing.turn(group.involved, context);
   return agenda.retry(group, group.failures, again, restMs);
 }

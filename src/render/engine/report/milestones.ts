@@ -1,3 +1,4 @@
+import type { Targets } from '../schedule/targets.js';
 import type { Target } from '../target/target.js';
 import type { RenderEvent } from './events.js';
 
@@ -11,6 +12,8 @@ export class Milestones {
   #isReady = false;
   #isComplete = false;
   #written = 0;
+  /** A file that prevents the next event. While it does, the others needn't be examined. */
+  #straggler: Target | undefined;
 
   constructor(emit: (event: RenderEvent) => void) {
     this.#emit = emit;
@@ -22,15 +25,26 @@ export class Milestones {
   }
 
   /** Called with the targets of all resources, once the keys are loaded. */
-  reached(targets: readonly Target[], revision: number): void {
-    if (!this.#isReady) this.#emitReady(targets, revision);
-    if (!this.#isReady || this.#isComplete || !targets.every(isThere)) return;
+  reached(targets: Targets, revision: number): void {
+    if (this.#isComplete) return;
+    if (!this.#isReady) {
+      if (!this.#all(targets, ({ tried }) => tried)) return;
+      this.#emitReady([...targets], revision);
+    }
+    if (!this.#all(targets, isThere)) return;
     this.#isComplete = true;
     this.#emit({ type: 'complete', revision });
   }
 
+  #all(targets: Targets, isDone: (target: Target) => boolean): boolean {
+    const known = this.#straggler;
+    // Files tend to finish in order, so the last one remains the straggler longest.
+    if (known === undefined || !targets.has(known) || isDone(known))
+      this.#straggler = [...targets].findLast((target) => !isDone(target));
+    return this.#straggler === undefined;
+  }
+
   #emitReady(targets: readonly Target[], revision: number): void {
-    if (targets.some(({ tried }) => !tried)) return;
     this.#isReady = true;
     const count = (phase: Target['phase']): number =>
       targets.filter((target) => target.phase === phase).length;

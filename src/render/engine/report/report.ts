@@ -100,8 +100,7 @@ export class Report {
         this.#parts.reporter.emit({ type: 'settled', revision });
       }
     }
-    if (this.#filesKnown)
-      this.#milestones.reached([...this.#parts.targets], this.#parts.context.mirror.revision);
+    if (this.#filesKnown) this.#milestones.reached(this.#parts.targets, this.#parts.context.mirror.revision);
   }
 
   /** Whether the targets are complete: all files that conf.d and the keys ask for. */
@@ -115,10 +114,7 @@ export class Report {
     const { adoption, keys, context, targets } = this.#parts;
     let first = (keys.loaded ? context.mirror.revision : -1) + 1;
     if (adoption.isEmpty) first = Number.POSITIVE_INFINITY;
-    first = Math.min(first, adoption.unsettledFrom ?? first);
-    for (const { unsettledFrom, unreloadedFrom } of targets)
-      first = Math.min(first, unsettledFrom ?? first, unreloadedFrom ?? first);
-    return first - 1;
+    return Math.min(first, adoption.unsettledFrom ?? first, targets.oldestPendingRevision) - 1;
   }
 
   /** Records and reports the outcome of a pass. */

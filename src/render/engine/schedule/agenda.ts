@@ -11,7 +11,7 @@ export type ScheduledTask =
   | { readonly type: 'reload'; readonly group: ReloadGroup }
   | { readonly type: 'reconcile' }
   /** Looking whether files were edited by hand. */
-  | { readonly type: 'edits'; readonly targets: readonly Target[] }
+  | { readonly type: 'edits'; readonly targets: Iterable<Target> }
   | { readonly type: 'end of pause' };
 
 interface Entry {

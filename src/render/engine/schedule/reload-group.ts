@@ -16,7 +16,7 @@ export function reloadGroupKey({ dest, service, reloadCmd, groupName }: Resource
 /** The input of one pass. */
 export interface Work {
   readonly due: readonly Target[];
-  /** All targets of the group: one that isn't due may still need a reload. */
+  /** The due targets, and the others that matter to the pass: see {@link ReloadGroup.involved}. */
   readonly members: readonly Target[];
   /** Either all due targets are swapped, or none. */
   readonly atomic: boolean;
@@ -40,6 +40,13 @@ export class ReloadGroup {
   #reloadIsDue = false;
   /** Members that belong to a `[[group]]`. */
   readonly #grouped = new Set<Target>();
+  /** Ascending in the order in which the members have joined. */
+  readonly #order = new WeakMap<Target, number>();
+  #joined = 0;
+  /** Members that are new, in a pass, or have work left from one. */
+  readonly #busy = new Set<Target>();
+  /** See {@link representativesOf}. Undefined if they have to be chosen again. */
+  #representatives: ReadonlySet<Target> | undefined = new Set();
 
   /** Whether its files are swapped all together or not at all: one of them belongs to a `[[group]]`. */
   get atomic(): boolean {
@@ -58,8 +65,27 @@ export class ReloadGroup {
     );
   }
 
+  /**
+   * The members that a pass has to consider, in order: those that are due or have work left, and a few that stand for
+   * the idle ones. So the cost of a pass doesn't depend on the size of the group.
+   */
+  get involved(): readonly Target[] {
+    const representatives = this.#representatives ?? this.members;
+    const involved = new Set([...representatives, ...this.#busy, ...this.#due, ...this.#blocked]);
+    return [...involved].sort((a, b) => (this.#order.get(a) ?? 0) - (this.#order.get(b) ?? 0));
+  }
+
+  /** Leaves the members that have no work left out of later passes. `nowMs` is in Unix milliseconds. */
+  releaseIdle(nowMs: number): void {
+    const { involved } = this;
+    this.#representatives = representativesOf(involved, nowMs);
+    for (const target of involved) if (!hasWorkLeft(target)) this.#busy.delete(target);
+  }
+
   join(target: Target): void {
     this.members.add(target);
+    this.#order.set(target, this.#joined++);
+    this.#busy.add(target);
     if (target.resource.groupName !== undefined) this.#grouped.add(target);
   }
 
@@ -71,6 +97,8 @@ export class ReloadGroup {
   leave(target: Target): void {
     this.members.delete(target);
     this.#grouped.delete(target);
+    this.#busy.delete(target);
+    if (this.#representatives?.has(target) === true) this.#representatives = undefined;
     this.#due.delete(target);
     this.#blocked = this.#blocked.filter((other) => other !== target);
   }
@@ -84,32 +112,59 @@ export class ReloadGroup {
     this.#reloadIsDue = true;
   }
 
-  /** Waits until no other group works on any member. Returns a function that releases them. */
-  async lock(): Promise<() => void> {
+  /** Runs a task once no other group works on an involved member, and keeps those members locked until it ends. */
+  async withLock(task: () => Promise<void>): Promise<void> {
     for (;;) {
       // All locks are requested in one turn, so that two groups can't deadlock.
-      const asked = [...this.members];
+      const asked = this.involved;
       const releases = await Promise.all(asked.map((target) => target.acquire()));
-      const release = (): void => {
-        for (const one of releases) one();
-      };
-      // A member that has left belongs to another group now, and one that has joined isn't locked.
-      if (asked.length === this.members.size && asked.every((target) => this.members.has(target)))
-        return release;
-      release();
+      try {
+        // A member that has left belongs to another group now, and one that has become involved isn't locked.
+        const { involved } = this;
+        if (asked.length === involved.length && asked.every((target, at) => target === involved[at]))
+          return await task();
+      } finally {
+        for (const release of releases) release();
+      }
     }
   }
 
   /** Returns everything that is due, for the next pass. */
   take(isStopping: boolean): Work {
     const due = isStopping ? [] : this.due;
+    const members = this.involved;
+    for (const target of members) this.#busy.add(target);
     this.#due.clear();
     this.#reloadIsDue = false;
-    return { due, members: [...this.members], atomic: this.atomic, pacing: this.pacing };
+    return { due, members, atomic: this.atomic, pacing: this.pacing };
   }
 
   /** Records the targets that could not be swapped together. */
   block(targets: readonly Target[]): void {
     this.#blocked = targets.filter((target) => this.members.has(target));
   }
+}
+
+/** Whether a later pass has to finish the swap or the reload of a file, or may try it again. */
+function hasWorkLeft({ state, unreloadedFrom }: Target): boolean {
+  const { swap, reload, refused } = state;
+  return swap !== undefined || reload === 'pending' || refused !== undefined || unreloadedFrom !== undefined;
+}
+
+/**
+ * Chooses the members from which a pass learns about the whole group: one of each resource, since the items of a
+ * `for_each` have the same settings, if possible one that has a file; and the one that was reloaded last.
+ */
+function representativesOf(members: readonly Target[], nowMs: number): ReadonlySet<Target> {
+  const byResource = new Map<string, Target>();
+  let last: { readonly target: Target; readonly at: number } | undefined;
+  for (const target of members) {
+    const { resource, state } = target;
+    const name = resource.item?.of ?? resource.name;
+    if (byResource.get(name)?.state.applied === undefined) byResource.set(name, target);
+    // A reload that seems to be in the future doesn't count for min_reload_interval.
+    const at = state.lastReload?.at ?? 0;
+    if (at <= nowMs && at > (last?.at ?? 0)) last = { target, at };
+  }
+  return new Set([...byResource.values(), ...(last === undefined ? [] : [last.target])]);
 }

@@ -1,10 +1,13 @@
 import { ConfetdError } from '../../../lib/index.js';
 import { filesNamed, truncatedList } from '../../../lib/text/index.js';
 import type { Resource, Wait } from '../../confdir/index.js';
-import type { KeysChanged } from '../keys/changes.js';
+import { KeyIndex } from '../core/key-index.js';
+import { PendingRevisions } from '../core/pending-revisions.js';
+import type { KeysChanged, Range } from '../keys/changes.js';
+import { selectorOf } from '../keys/selector.js';
 import type { RenderPorts } from '../ports/ports.js';
 import type { Target } from '../target/target.js';
-import { ReloadGroup, reloadGroupKey } from './reload-group.js';
+import { ReloadGroup, reloadGroupKey, type Work } from './reload-group.js';
 
 /** Targets that are due once their keys have been quiet for a while. */
 export interface Delayed {
@@ -17,10 +20,23 @@ export interface Delayed {
 /** Maximum number of files listed in an error. */
 const MAX_NAMED = 20;
 
-/** The targets that result from conf.d and the keys, by destination, and their reload groups. */
+/**
+ * The targets that result from conf.d and the keys, by destination, and their reload groups. The cost of a change
+ * depends only on the targets that it affects.
+ */
 export class Targets {
   readonly #byDest = new Map<string, Target>();
   readonly #groups = new Map<string, ReloadGroup>();
+  /** The keys of the groups that may have no members. */
+  readonly #deserted = new Set<string>();
+  /** Ascending in the order in which the targets were added. */
+  readonly #order = new WeakMap<Target, number>();
+  #added = 0;
+  readonly #index = new KeyIndex<Target>();
+  /** Targets that see every change: they are being rendered, or wait for the source to catch up. */
+  readonly #unindexed = new Set<Target>();
+  readonly #pending = new PendingRevisions<Target>();
+  readonly #reportingDrift = new Set<Target>();
 
   [Symbol.iterator](): Iterator<Target> {
     return this.#byDest.values();
@@ -32,6 +48,16 @@ export class Targets {
 
   get isEmpty(): boolean {
     return this.#byDest.size === 0;
+  }
+
+  /** The first revision that a target hasn't applied and reloaded yet; Infinity if there is none. */
+  get oldestPendingRevision(): number {
+    return this.#pending.oldest;
+  }
+
+  /** The targets with `on_drift = "report"`. */
+  get reportingDrift(): ReadonlySet<Target> {
+    return this.#reportingDrift;
   }
 
   at(dest: string): Target | undefined {
@@ -51,32 +77,88 @@ export class Targets {
 
   add(target: Target): void {
     this.#byDest.set(target.resource.dest, target);
-    this.groupOf(target).join(target);
+    this.#order.set(target, this.#added++);
+    this.#join(target);
   }
 
   remove(target: Target): void {
     this.#byDest.delete(target.resource.dest);
-    this.groupOf(target).leave(target);
+    this.#leave(target);
   }
 
   /** Replaces a target's resource. Must be called between two passes of the target, so that each sees one version. */
   change(target: Target, resource: Resource): void {
-    this.groupOf(target).leave(target);
+    this.#leave(target);
     target.resource = resource;
+    this.#join(target);
+  }
+
+  #join(target: Target): void {
     this.groupOf(target).join(target);
+    if (target.resource.onDrift === 'report') this.#reportingDrift.add(target);
+    this.#reindex(target);
+    this.#updatePending(target);
+  }
+
+  #leave(target: Target): void {
+    this.groupOf(target).leave(target);
+    this.#deserted.add(reloadGroupKey(target.resource));
+    for (const all of [this.#index, this.#unindexed, this.#pending, this.#reportingDrift]) all.delete(target);
   }
 
   dropEmptyGroups(): void {
-    for (const [key, { members }] of this.#groups) if (members.size === 0) this.#groups.delete(key);
+    for (const key of this.#deserted) if (this.#groups.get(key)?.members.size === 0) this.#groups.delete(key);
+    this.#deserted.clear();
+  }
+
+  /** Requires a pass for these revisions, even if nothing changed for the file. */
+  settle(target: Target, range: Range): void {
+    target.settle(range);
+    this.#updatePending(target);
+  }
+
+  /** Takes the work of a locked group. What its due targets depend on is unknown until {@link endPass}. */
+  beginPass(group: ReloadGroup, isStopping: boolean): Work {
+    const work = group.take(isStopping);
+    for (const target of work.due) this.#unindexed.add(target);
+    return work;
+  }
+
+  /** Must be called once the results of a pass are recorded. `nowMs` is in Unix milliseconds. */
+  endPass(group: ReloadGroup, { due }: Work, nowMs: number): void {
+    for (const target of due) this.#reindex(target);
+    for (const target of group.involved) this.#updatePending(target);
+    group.releaseIdle(nowMs);
+  }
+
+  #reindex(target: Target): void {
+    if (!this.has(target)) return;
+    this.#index.set(target, selectorOf(target.resource, target.relevantLookups));
+    if (target.heldByKeys === 'behind') this.#unindexed.add(target);
+    else this.#unindexed.delete(target);
+  }
+
+  #updatePending(target: Target): void {
+    const { unsettledFrom = Number.POSITIVE_INFINITY, unreloadedFrom = Number.POSITIVE_INFINITY } = target;
+    if (this.has(target)) this.#pending.set(target, Math.min(unsettledFrom, unreloadedFrom));
+  }
+
+  /** The targets that changed keys may affect, in order, each with the names that may matter to it. */
+  #candidates({ names }: KeysChanged): readonly (readonly [Target, KeysChanged['names']])[] {
+    if (names === undefined) return [...this].map((target) => [target, undefined]);
+    const found: Map<Target, ReadonlySet<string>> = this.#index.lookup(names);
+    for (const target of this.#unindexed) found.set(target, names);
+    return [...found].sort(([a], [b]) => (this.#order.get(a) ?? 0) - (this.#order.get(b) ?? 0));
   }
 
   /** Records changes with the targets that depend on them. Returns the targets that need a pass. */
   touch(keys: KeysChanged): { readonly now: readonly Target[]; readonly later: readonly Delayed[] } {
     const now: Target[] = [];
     const later: Delayed[] = [];
-    for (const target of this) {
-      if (keys.names === undefined) target.settle(keys.range);
-      const touched = keys.names !== undefined && keys.names.size > 0 && target.touch(keys);
+    for (const [target, names] of this.#candidates(keys)) {
+      if (names === undefined) this.settle(target, keys.range);
+      const touched = target.touch({ ...keys, names });
+      if (touched) this.#updatePending(target);
       const { wait } = target.resource;
       if (touched && wait !== undefined && target.tried) {
         // The files of an atomic group change together, so they wait as one.
@@ -86,7 +168,7 @@ export class Targets {
             ? { key: group, wait, targets: group.members }
             : { key: target, wait, targets: [target] },
         );
-      } else if (touched || keys.names === undefined || target.heldByKeys === 'behind') now.push(target);
+      } else if (touched || names === undefined || target.heldByKeys === 'behind') now.push(target);
     }
     return { now, later };
   }

@@ -118,6 +118,12 @@ export class Target {
     return this.#inPass?.range?.from ?? this.#due.range?.from;
   }
 
+  /** The lookups that decide whether a change matters; undefined if any change of the resource's keys does. */
+  get relevantLookups(): Dependencies | undefined {
+    const isHeld = this.heldByKeys === 'too few' || this.heldByKeys === 'none';
+    return this.rendering || isHeld ? undefined : this.dependencies;
+  }
+
   /** Records the changed keys that the file depends on. Returns false if there are none. */
   touch(keys: KeysChanged): boolean {
     const names: string[] = [];
@@ -129,7 +135,7 @@ export class Target {
     return true;
   }
 
-  /** Requires a pass for these revisions, even if nothing changed for the file. */
+  /** Requires a pass for these revisions, even if nothing changed for the file. Call it through `Targets.settle`. */
   settle(range: Range): void {
     this.#due.settle(range);
   }
@@ -225,10 +231,7 @@ export class Target {
   }
 
   #touchedBy(name: string): boolean {
-    const isHeld = this.heldByKeys === 'too few' || this.heldByKeys === 'none';
-    if (this.dependencies === undefined || this.rendering || isHeld)
-      return inSubtrees(this.resource.subtrees, name);
-    return this.dependencies.isAffectedBy(name);
+    return this.relevantLookups?.isAffectedBy(name) ?? inSubtrees(this.resource.subtrees, name);
   }
 }
 

@@ -78,7 +78,7 @@ function isTriedAgain({ state, triesRefused }: Target): boolean {
 /** Makes refused files due again after other files of their service have changed: they may have lacked that. */
 export function retryRefused(group: ReloadGroup, written: ReadonlySet<Target>, { ports }: PassContext): void {
   if (written.size === 0) return;
-  for (const target of group.members) {
+  for (const target of group.involved) {
     const { refused } = target.state;
     if (refused === undefined || target.phase !== 'failed' || written.has(target)) continue;
     if (target.triesRefused === 'no') target.triesRefused = 'after rest';
