@@ -16,6 +16,7 @@ import { million } from './scenarios/million.js';
 import { change } from './scenarios/render/change.js';
 import { onetime } from './scenarios/render/onetime.js';
 import { render } from './scenarios/render/render.js';
+import { scale } from './scenarios/render/scale.js';
 import { tls } from './scenarios/tls.js';
 import { users } from './scenarios/users.js';
 import { v2 } from './scenarios/v2.js';
@@ -35,6 +36,7 @@ const PARTS: Readonly<Record<PartName, Scenario>> = {
   v2: (bench) => v2(bench).then(() => longPoll(bench)),
   million,
   render,
+  scale,
   cluster,
 };
 

@@ -57,6 +57,11 @@ consul-template runs once without and once with its \`wait\` setting, which is 2
     about:
       'The time from the start of a put until the file is replaced, without a check or reload command, and a run with `--onetime` that writes 500 upstreams; confd uses an etcd for both. Then how the store responds while a template is rendered that takes two seconds.',
   },
+  scale: {
+    title: 'Ten thousand files',
+    about:
+      'A `for_each` with one reload command, with 100 files and with almost 10,000: the time from the start of a put until the file is written, and the processor time of the daemon, which includes its store.',
+  },
   cluster: {
     title: 'Clusters of three',
     about:

@@ -75,7 +75,7 @@ interface Waiter {
 }
 
 /** Detects replaced files through the kernel's notification of the rename. */
-class Destinations {
+export class Destinations {
   readonly #directory: string;
   readonly #watcher: FSWatcher;
   #waiters: Waiter[] = [];

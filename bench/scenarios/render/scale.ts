@@ -1,0 +1,131 @@
+import { join } from 'node:path';
+import { makeDirectory, removeDirectory } from '../../cleanup.js';
+import { LoadClient } from '../../grpc-load.js';
+import { PATHS, put, putAll } from '../../messages.js';
+import { atMost, type Figure, median } from '../../report.js';
+import type { Bench } from '../../runner.js';
+import { Server } from '../../servers.js';
+import { sleep } from '../../timeout.js';
+import { writeConfdir } from './confdir.js';
+import { Destinations } from './daemon.js';
+
+const FEW = 100;
+/** Leaves room for the new items below the maximum of 10,000. */
+const MANY = 9_950;
+const CHANGES = 40;
+/** etcd's limit is 128 operations in a transaction. */
+const KEYS_PER_TXN = 100;
+/** A daemon that has used no processor time for this long has finished its work. */
+const QUIET_MS = 200;
+const TIMEOUT_MS = 200_000;
+
+const SITES = {
+  name: '{{name}}',
+  keys: ['/sites/{{name}}'],
+  engine: 'tmpl',
+  template: 'listen {{getv (printf "%s/port" (getenv "CONFETD_ITEM"))}};\n',
+  settings: ['for_each = "/sites/*"', 'reload_cmd = "true"', 'min_reload_interval = "0s"'],
+} as const;
+
+interface Cost {
+  readonly medianMs: number;
+  readonly cpuMs: number;
+}
+
+interface Costs {
+  readonly key: Cost;
+  readonly item: Cost;
+  readonly restartCpuMs: number;
+}
+
+function figure(name: string, unit: string, limit?: number): Figure {
+  return { name, unit, better: 'lower', ...(limit !== undefined && { target: atMost(limit, unit) }) };
+}
+
+/** Compares a `for_each` of 100 files with one of almost 10,000, all with one reload command. */
+export async function scale(bench: Bench): Promise<void> {
+  if (!bench.kinds.includes('confetd')) return;
+  const count = bench.quick ? 2 * FEW : MANY;
+  const files = `${count.toLocaleString('en')} files`;
+  const add = (what: Figure, value: number): void => bench.report.add(what, 'confetd', value);
+  for (let round = 1; round <= bench.longRounds; round++) {
+    bench.report.round = round;
+    const few = await measure(FEW);
+    const many = await measure(count);
+    for (const [kind, what, limit] of [
+      ['key', 'changed key', 1.5],
+      ['item', 'new item', 3],
+    ] as const) {
+      add(figure(`${what} to file, median: ${FEW} files`, 'ms'), few[kind].medianMs);
+      add(
+        figure(`${what} to file, median: ${files}, of ${FEW}`, '×', limit),
+        many[kind].medianMs / few[kind].medianMs,
+      );
+      add(figure(`${what}, processor time: ${FEW} files`, 'ms'), few[kind].cpuMs);
+      add(figure(`${what}, processor time: ${files}, of ${FEW}`, '×'), many[kind].cpuMs / few[kind].cpuMs);
+    }
+    add(figure(`restart, processor time: ${files}`, 's'), many.restartCpuMs / 1000);
+  }
+}
+
+async function measure(count: number): Promise<Costs> {
+  const directory = await makeDirectory('scale');
+  await writeConfdir(directory, [SITES]);
+  const destinations = new Destinations(join(directory, 'out'));
+  const server = await Server.start('confetd', [`--confdir=${directory}`]);
+  let client = await LoadClient.connect(server.endpoint);
+
+  /** Returns the milliseconds until the file has the port. */
+  const setPort = async (site: string, port: number): Promise<number> => {
+    const began = performance.now();
+    const [swapped] = await Promise.all([
+      destinations.waitFor(site, `listen ${port};`, TIMEOUT_MS),
+      client.call(PATHS.put, put(`/sites/${site}/port`, String(port))),
+    ]);
+    return swapped - began;
+  };
+  const costOf = async (siteAt: (index: number) => string): Promise<Cost> => {
+    const before = await cpuMsOnceIdle(server);
+    const times: number[] = [];
+    for (let index = 0; index < CHANGES; index++) {
+      times.push(await setPort(siteAt(index), 1000 + index));
+      // The next change must not wait for this one's reload.
+      await sleep(50);
+    }
+    return { medianMs: median(times), cpuMs: ((await cpuMsOnceIdle(server)) - before) / CHANGES };
+  };
+
+  try {
+    for (let first = 0; first < count; first += KEYS_PER_TXN) {
+      const length = Math.min(KEYS_PER_TXN, count - first);
+      const pairs = Array.from({ length }, (_, at) => [`/sites/site-${first + at}/port`, '80'] as const);
+      await client.call(PATHS.txn, putAll(pairs));
+    }
+    await setPort(`site-${count - 1}`, 81);
+    await cpuMsOnceIdle(server);
+
+    // The restart comes first, so that neither daemon is warmed up by writing its files.
+    client.close();
+    await server.stop();
+    await server.run();
+    client = await LoadClient.connect(server.endpoint);
+    await setPort('site-0', 82);
+    const restartCpuMs = await cpuMsOnceIdle(server);
+    const key = await costOf((index) => `site-${index}`);
+    return { key, item: await costOf((index) => `new-${index}`), restartCpuMs };
+  } finally {
+    client.close();
+    destinations.close();
+    await server.remove();
+    await removeDirectory(directory);
+  }
+}
+
+async function cpuMsOnceIdle(server: Server): Promise<number> {
+  for (let waitedMs = 0; waitedMs < TIMEOUT_MS; waitedMs += QUIET_MS) {
+    const before = server.cpuMs();
+    await sleep(QUIET_MS);
+    if (server.cpuMs() === before) return before;
+  }
+  throw new Error(`confetd is still busy after ${TIMEOUT_MS / 1000} s`);
+}
