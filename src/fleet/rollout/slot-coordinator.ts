@@ -2,7 +2,7 @@ import type { Backoff } from '../../lib/index.js';
 import { backoffMs, codeOf, messageOf } from '../../lib/index.js';
 import type { Random } from '../../lib/io/index.js';
 import { type Clock, sleep, withTimeout } from '../../lib/io/index.js';
-import type { RolloutSlots, SlotDecision, SlotRequest } from '../../render/index.js';
+import type { RolloutSlots, RolloutStop, SlotDecision, SlotRequest } from '../../render/index.js';
 import { ALIVE_PREFIX, PERMISSION_HINT } from '../keys.js';
 import type { ProcessLeases } from '../registration/process-leases.js';
 import { type RolloutRecord, slotKey, updateRollout } from './record.js';
@@ -92,24 +92,28 @@ export class SlotCoordinator implements RolloutSlots {
         : supersede(before, rolloutRevision(request)),
     );
     if (record === undefined) return this.#retry('the rollout was deleted');
-    const wait = (status: 'pending' | 'blocked', reason: string): SlotDecision => {
+    const beginWait = (): number => {
       this.#watcher.beginWait(rollout, parallel, record.state);
-      return { status, reason, retryMs: this.#withJitter(isWatched ? WATCHED_RETRY_MS : RETRY_MS) };
+      return this.#withJitter(isWatched ? WATCHED_RETRY_MS : RETRY_MS);
     };
-    const resumeHint = `\`confetctl rollout resume ${rollout}\` continues it`;
+    const stopped = (reason: RolloutStop): SlotDecision => ({
+      status: 'blocked',
+      reason,
+      retryMs: beginWait(),
+    });
     // The failed host may retry: it only does so with different files, or if the failure may have been transient.
     if (record.state === 'halted' && (record.failed !== host || (await this.#hasNameCollision(host)))) {
       // Omits the failed service's output: it changes with each attempt, and would make every host write a new report.
-      const cause = record.failed === '' ? `: ${record.reason}` : ` at ${record.failed}`;
-      return wait('blocked', `the rollout was halted${cause}; ${resumeHint}`);
+      const detail = record.failed === '' ? record.reason : '';
+      return stopped({ code: 'RolloutHalted', rollout, host: record.failed, detail });
     }
-    if (record.state === 'paused') return wait('blocked', `the rollout is paused; ${resumeHint}`);
+    if (record.state === 'paused') return stopped({ code: 'RolloutPaused', rollout });
     if (record.state === 'open') return { status: 'granted', revision: 0 };
     const otherSlots = await this.#otherSlots(host, rollout, record.slotHolders);
     const others = otherSlots.map((other) => other.host);
     // Two changes never overlap: the next one starts when all slots of the previous one have been released.
     if (others.length >= parallel || otherSlots.some(({ revision: earlier }) => earlier !== record.revision))
-      return wait('pending', waitingReason(rollout));
+      return { status: 'pending', reason: waitingReason(rollout), retryMs: beginWait() };
     return (await this.#checkKeys(request, record)) ?? (await this.#claim(request, record, host, others));
   }
 

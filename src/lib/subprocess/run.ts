@@ -5,16 +5,16 @@ import type { Options } from 'execa';
 import { messageOf, systemCode } from '../errors.js';
 import { type Clock, unlessAborted, withTimeout } from '../io/clock.js';
 import { commandEnvironment } from './environment.js';
+import type { Exit } from './exit.js';
 import { loadPipeCalls, OutputPipe } from './pipe.js';
 import { killProcessGroup } from './process-group.js';
-import type { CommandOptions, CommandResult, CommandSpec, RunCommand } from './types.js';
+import type { CommandOptions, CommandSpec, RunCommand } from './types.js';
 
 const MAX_OUTPUT_BYTES = 64 * 1024;
 const DEFAULT_KILL_GRACE_MS = 2_000;
 
-type Exit = { readonly exitCode: number | null; readonly signal: string | null };
+type ChildExit = { readonly exitCode: number | null; readonly signal: string | null };
 type StopReason = 'timeout' | 'cancelled';
-type RunOutcome = Pick<CommandResult, 'outcome' | 'exitCode' | 'isUnavailable'>;
 
 /**
  * The real {@link RunCommand}. The child leads its own process group, so that a timeout also kills the processes that it
@@ -29,11 +29,11 @@ export function commandRunner(clock: Clock): RunCommand {
       output.push(chunk);
       options.onOutput?.(chunk);
     };
-    const result = await run(spec, options, onOutput, clock).catch((error: unknown) =>
+    const exit = await run(spec, options, onOutput, clock).catch((error: unknown) =>
       spawnFailure(spec, error),
     );
     const durationMs = clock.monotonicMs() - start;
-    return { ok: result.exitCode === 0, ...result, output: output.text(), durationMs };
+    return { ok: exit.type === 'exited' && exit.code === 0, exit, output: output.text(), durationMs };
   };
 }
 
@@ -43,9 +43,9 @@ async function run(
   options: CommandOptions,
   onOutput: (chunk: Buffer) => void,
   clock: Clock,
-): Promise<RunOutcome> {
+): Promise<Exit> {
   const [spawn, pipeCalls] = await Promise.all([loadSpawn(), loadPipeCalls()]);
-  if (options.signal?.aborted === true) return withoutExitCode('cancelled');
+  if (options.signal?.aborted === true) return { type: 'cancelled' };
   const [program = '', ...args] = typeof spec === 'string' ? ['/bin/sh', '-c', spec] : spec;
   const pipe = new OutputPipe(pipeCalls, onOutput);
   try {
@@ -61,7 +61,7 @@ async function run(
       }),
     );
     if (child.pid === undefined) throw await failure();
-    const exit = new Promise<Exit>((resolve) => {
+    const exit = new Promise<ChildExit>((resolve) => {
       child.once('exit', (exitCode, signal) => resolve({ exitCode, signal }));
     });
     // A command may exit without reading its input.
@@ -72,22 +72,18 @@ async function run(
       await killProcessGroup(child.pid, options.killGraceMs ?? DEFAULT_KILL_GRACE_MS, clock);
     const { exitCode, signal } = await exit;
 
-    if (stopped === 'cancelled') return withoutExitCode('cancelled');
-    if (stopped === 'timeout') return withoutExitCode(`timed out after ${seconds(options.timeoutMs)}`);
-    if (exitCode === null) return withoutExitCode(`killed by ${signal}`);
-    return { outcome: `exit ${exitCode}`, exitCode };
+    if (stopped === 'cancelled') return { type: 'cancelled' };
+    if (stopped === 'timeout') return { type: 'timedOut', timeoutMs: options.timeoutMs };
+    if (exitCode === null) return { type: 'killed', signal: signal ?? '' };
+    return { type: 'exited', code: exitCode };
   } finally {
     pipe.close();
   }
 }
 
-function withoutExitCode(outcome: string): RunOutcome {
-  return { outcome, exitCode: undefined };
-}
-
 /** Resolves with undefined when the child exits, or with the reason for killing it. */
 async function stopOrExit(
-  exit: Promise<Exit>,
+  exit: Promise<ChildExit>,
   { timeoutMs, signal }: CommandOptions,
   clock: Clock,
 ): Promise<StopReason | undefined> {
@@ -97,17 +93,13 @@ async function stopOrExit(
   return signal?.aborted === true ? 'cancelled' : 'timeout';
 }
 
-function spawnFailure(spec: CommandSpec, error: unknown): RunOutcome {
+function spawnFailure(spec: CommandSpec, error: unknown): Exit {
   const code = systemCode(error);
   const program = typeof spec === 'string' ? '/bin/sh' : (spec[0] ?? '');
-  if (code === 'ENOENT') return { ...withoutExitCode(`not found: ${program}`), isUnavailable: true };
-  if (code === 'EACCES') return { ...withoutExitCode(`not executable: ${program}`), isUnavailable: true };
-  if (code === 'E2BIG') return withoutExitCode(`too many bytes of arguments and environment for ${program}`);
-  return withoutExitCode(`can't run ${program}: ${messageOf(error)}`);
-}
-
-function seconds(ms: number): string {
-  return ms < 1000 ? `${ms}ms` : `${ms / 1000}s`;
+  if (code === 'ENOENT') return { type: 'notFound', program };
+  if (code === 'EACCES') return { type: 'notExecutable', program };
+  if (code === 'E2BIG') return { type: 'tooLarge', program };
+  return { type: 'notStarted', program, error: messageOf(error) };
 }
 
 /**

@@ -1,3 +1,5 @@
+import type { Exit } from './exit.js';
+
 /** A string for /bin/sh, or an array that runs without a shell. */
 export type CommandSpec = string | readonly string[];
 
@@ -16,15 +18,9 @@ export interface CommandOptions {
 }
 
 export interface CommandResult {
+  /** Whether it exited with 0. */
   readonly ok: boolean;
-  /**
-   * Readable outcome: `exit 0`, `exit 1`, `timed out after 10s`, `killed by SIGTERM`, `not found: nginx` or
-   * `cancelled`.
-   */
-  readonly outcome: string;
-  readonly exitCode: number | undefined;
-  /** Set if the command didn't start because its program is missing or isn't executable. */
-  readonly isUnavailable?: true;
+  readonly exit: Exit;
   /** Interleaved standard output and standard error, truncated to the last 64 KiB. */
   readonly output: string;
   readonly durationMs: number;

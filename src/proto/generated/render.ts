@@ -42,7 +42,7 @@ export enum Status_State {
 
 /**
  * Why a file or a hook isn't up to date, or a warning. Programs decide by `code` and the typed fields, and show `message`
- * for a code that they don't know. A caller who may not see the details gets only `code` and a `message` that says so.
+ * for a code that they don't know. A caller who may not see the reason gets only a `message` that says so.
  */
 export interface Reason {
   code: Reason_Code;
@@ -98,6 +98,7 @@ export enum Reason_Code {
   KEYS_MISSING = 35,
   GROUP_BLOCKED = 36,
   ROLLOUT_HALTED = 37,
+  NOT_PRUNED = 38,
   /** CONFIG_INVALID - Failed. */
   CONFIG_INVALID = 50,
   TEMPLATE_FAILED = 51,
@@ -120,6 +121,8 @@ export enum Reason_Code {
   CONFIG_IGNORED = 103,
   KEYS_SKIPPED = 104,
   NONDETERMINISTIC = 105,
+  KEYS_DELETED = 106,
+  OTHER_WRITER = 107,
 }
 
 /** How a command ended, or why it didn't start. */

@@ -13,7 +13,7 @@
 
 export { type Expanded, Expansion } from './config/expansion.js';
 export { Templates } from './config/templates.js';
-export type { Reason, Warning } from './core/reasons.js';
+export { type Reason, type RolloutStop, reasonOf, type Warning } from './core/reasons.js';
 export { type State, type Status, stateOf } from './core/status.js';
 export { type OnceFile, type OnceOptions, type OnceResult, renderOnce } from './onetime.js';
 export { check } from './pass/check.js';
@@ -21,7 +21,6 @@ export { type Look, octal, reasonToKeep } from './pass/compare.js';
 export { createContext, type PassContext, type PassOptions } from './pass/context.js';
 export { examine } from './pass/examine.js';
 export type { Activity } from './pass/facts.js';
-export { Hold } from './pass/hold.js';
 export { hostAccounts } from './ports/accounts.js';
 export type { RenderFiles } from './ports/files.js';
 export { NodeRenderFiles } from './ports/node-files.js';

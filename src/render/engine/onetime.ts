@@ -16,6 +16,7 @@ import { Reporter } from './report/reporter.js';
 import { Agenda } from './schedule/agenda.js';
 import type { ReloadGroup } from './schedule/reload-group.js';
 import { Targets } from './schedule/targets.js';
+import { describeReason } from './status/messages.js';
 import type { PassOutcome } from './target/history.js';
 import { TargetSetup } from './target-setup.js';
 
@@ -77,17 +78,18 @@ export async function renderOnce(
     const settled = settle(group, work, await runPass(work, context), agenda, context);
     const { reloaded } = settled;
     if (reloaded !== undefined) {
-      const { command, dests, ok, error, outcome } = reloaded;
+      const { command, dests, failure, outcome } = reloaded;
       reporter.emit(reloadEvent(reloaded, undefined));
-      if (!ok) ports.log.error({ command, dests, outcome }, error);
+      if (failure !== undefined)
+        ports.log.error({ command, dests, outcome }, describeReason(failure, dests[0] ?? ''));
     }
     for (const { result } of settled.files) {
       const { status, reason } = result;
       const { name, dest } = result.target.resource;
       // A failed reload counts as a failure of its files: they are in place, but not in use.
-      const failedReload = reloaded?.ok === false && reloaded.dests.includes(dest) ? reloaded.error : '';
-      const error = reason === '' ? failedReload : reason;
-      if (reason !== '') ports.log.error({ dest, resource: name }, reason);
+      const failure = reason ?? (reloaded?.dests.includes(dest) === true ? reloaded.failure : undefined);
+      const error = failure === undefined ? '' : describeReason(failure, dest);
+      if (reason !== undefined) ports.log.error({ dest, resource: name }, error);
       files.push({
         resource: name,
         dest,

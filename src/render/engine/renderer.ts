@@ -337,7 +337,9 @@ export class Renderer {
     const done = new AbortController();
     void this.#keys.catchUp(revision, done.signal);
     const waited = await this.#report.wait(revision, timeoutMs, key).finally(() => done.abort());
-    return reveal ? { ...waited, errors: this.#redactions.reveal(waited.errors) } : waited;
+    if (!reveal) return waited;
+    const { errors, problems } = waited;
+    return { ...waited, ...this.#redactions.reveal({ errors, problems }) };
   }
 
   /**
@@ -386,8 +388,8 @@ export class Renderer {
   #tryAgain(targets: readonly Target[], trigger: Trigger): void {
     const { revision } = this.#context.mirror;
     for (const target of targets) {
-      target.phase = 'pending';
-      target.lastError = '';
+      target.reason = undefined;
+      target.waitsFor = { code: 'Applying' };
       this.#targets.settle(target, { from: revision, to: revision });
     }
     this.#enqueue(targets, trigger);
@@ -411,7 +413,7 @@ export class Renderer {
    */
   retry(dest: string): readonly string[] {
     const targets = this.#named(dest).filter(
-      ({ phase, state }) => dest !== '' || phase === 'failed' || state.reload === 'pending',
+      ({ phase, state }) => dest !== '' || phase === 'Failed' || state.reload === 'pending',
     );
     for (const target of targets) {
       target.triesRefused = 'now';

@@ -1,6 +1,7 @@
 import { type Backoff, backoffMs, codeOf, messageOf } from '../../lib/index.js';
 import { type Clock, type Log, sleep, type Timer } from '../../lib/io/index.js';
 import type { RunCommand } from '../../lib/subprocess/index.js';
+import { describeExit } from '../../lib/subprocess/index.js';
 import type { Source, SourcePosition, SourceSubscription } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
 import { Backlog } from './backlog.js';
@@ -404,7 +405,8 @@ export class HookWorker {
   }
 
   #record(run: HookRun): void {
-    const { ok, outcome, output, durationMs } = run.result;
+    const { ok, exit, output, durationMs } = run.result;
+    const outcome = describeExit(exit);
     const { revision, count } = run;
     const fields = { hook: this.#hook.name, revision, count, outcome, ms: Math.round(durationMs) };
     if (ok) this.#deps.log.info(fields, 'hook ran');

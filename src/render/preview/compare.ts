@@ -1,15 +1,24 @@
 import { cleanKey } from '../backends/index.js';
-import { type DiffOptions, type Look, octal, redactedDiff, unifiedDiff, WHOLE } from '../engine/index.js';
+import {
+  type DiffOptions,
+  describeReason,
+  type Look,
+  octal,
+  type Reason,
+  redactedDiff,
+  unifiedDiff,
+  WHOLE,
+} from '../engine/index.js';
 import type { KeyChange } from './key-changes.js';
-import type { PreviewFile } from './previewer.js';
+import { type PreviewFile, problemOf } from './previewer.js';
 
 /** How a destination would change. */
 export interface Difference {
   readonly dest: string;
   readonly resource: string;
   readonly status: 'in sync' | 'would change' | 'would be removed' | 'held' | 'failed';
-  /** Why the file is blocked (`held`) or has failed. */
-  readonly reason: string;
+  /** Why the file is blocked (`held`) or has failed; in a comparison of two revisions, at `revision`. */
+  readonly problem?: { readonly reason: Reason; readonly revision?: number };
   /** Changes of mode, owner and group, and whether the file is new, with one message for each. */
   readonly attributes: readonly string[];
   /** A unified diff of the content; empty if it doesn't change. Undefined if the file is too large or isn't text. */
@@ -19,17 +28,28 @@ export interface Difference {
   readonly moreKeys: number;
 }
 
+/** Why a file would fail or be blocked, and the sentence for that; undefined if neither is the case. */
+export function explainProblem(
+  file: PreviewFile,
+  difference: Difference | undefined,
+): { readonly reason: Reason; readonly message: string } | undefined {
+  const { reason = problemOf(file), revision } = difference?.problem ?? {};
+  if (reason === undefined) return undefined;
+  const message = describeReason(reason, file.resource.dest);
+  return { reason, message: revision === undefined ? message : `at revision ${revision}: ${message}` };
+}
+
 type Context = Pick<DiffOptions, 'context'>;
 
 /** Compares a file with its destination on disk. The destination must have been inspected. */
 export function compareWithDisk(file: PreviewFile, options: Context): Difference {
-  const { resource, content, blockedReason, error, observed } = file;
+  const { resource, content, blocked, failure, observed } = file;
   const common = { dest: resource.dest, resource: resource.name, keys: [], moreKeys: 0 };
   const unchanged = { ...common, attributes: [], diff: '' };
-  if (error !== '') return { ...unchanged, status: 'failed', reason: error };
-  if (blockedReason !== '') return { ...unchanged, status: 'held', reason: blockedReason };
+  if (failure !== undefined) return { ...unchanged, status: 'failed', problem: { reason: failure } };
+  if (blocked !== undefined) return { ...unchanged, status: 'held', problem: { reason: blocked } };
   if (observed === undefined || (content === undefined && observed.now === undefined))
-    return { ...unchanged, status: 'in sync', reason: '' };
+    return { ...unchanged, status: 'in sync' };
   const before = observed.now?.content;
   const diff = contentDiff(file, before, content, options);
   const attributes =
@@ -40,7 +60,7 @@ export function compareWithDisk(file: PreviewFile, options: Context): Difference
       : diff === '' && attributes.length === 0
         ? 'in sync'
         : 'would change';
-  return { ...common, status, reason: '', attributes, diff };
+  return { ...common, status, attributes, diff };
 }
 
 /** Maximum number of changed keys listed per file. */
@@ -76,16 +96,15 @@ export function compareRevisions(
   ] as const;
   for (const status of ['failed', 'held'] as const) {
     for (const [file, revision] of sides) {
-      const reason = status === 'failed' ? file?.error : file?.blockedReason;
-      if (reason !== undefined && reason !== '')
-        return { ...common, status, reason: `at revision ${revision}: ${reason}`, diff: '' };
+      const reason = status === 'failed' ? file?.failure : file?.blocked;
+      if (reason !== undefined) return { ...common, status, problem: { reason, revision }, diff: '' };
     }
   }
   const diff = contentDiff(newest, before?.content, after?.content, options);
   const [existedBefore, existsAfter] = [before?.content !== undefined, after?.content !== undefined];
   // An empty file that was added or removed has no diff.
-  if (diff === '' && existedBefore === existsAfter) return { ...common, status: 'in sync', reason: '', diff };
-  return { ...common, status: existsAfter ? 'would change' : 'would be removed', reason: '', diff };
+  if (diff === '' && existedBefore === existsAfter) return { ...common, status: 'in sync', diff };
+  return { ...common, status: existsAfter ? 'would change' : 'would be removed', diff };
 }
 
 /** Returns an empty diff if both files exist and are equal; an added or removed file always counts as different. */

@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { Problem, Resource } from '../confdir/index.js';
-import type { Difference } from './compare.js';
+import { stateOf } from '../engine/index.js';
+import { type Difference, explainProblem } from './compare.js';
 import type { KeyChange } from './key-changes.js';
 import { locateError } from './locate-error.js';
 import type { PreviewFile } from './previewer.js';
@@ -35,17 +36,18 @@ export interface FileDocument {
 
 /** Converts a file and its difference to an entry of the JSON output. */
 export function fileDocument(
-  { resource, content, blockedReason, error, isSensitive }: PreviewFile,
+  file: PreviewFile,
   difference: Difference | undefined,
   withText: boolean,
 ): FileDocument {
-  const plainStatus = error !== '' ? 'failed' : blockedReason !== '' ? 'held' : 'rendered';
-  const reason = difference?.status === 'held' ? difference.reason : blockedReason;
-  const failure = difference?.status === 'failed' ? difference.reason : error;
+  const { resource, content, isSensitive } = file;
+  const problem = explainProblem(file, difference);
+  const hasFailed = stateOf(problem?.reason) === 'Failed';
+  const plainStatus = problem === undefined ? 'rendered' : hasFailed ? 'failed' : 'held';
   return {
     ...documentHeader(resource),
     status: difference?.status ?? plainStatus,
-    ...(reason === '' ? {} : { reason }),
+    ...(problem === undefined || hasFailed ? {} : { reason: problem.message }),
     ...(isSensitive ? { sensitive: true } : {}),
     ...(withText && !isSensitive && content !== undefined ? encodeContent(content) : {}),
     ...(difference === undefined
@@ -56,7 +58,10 @@ export function fileDocument(
           keys: difference.keys,
           moreKeys: difference.moreKeys,
         }),
-    errors: failure === '' ? [] : documentProblems([locateError(failure, resource)], 'error'),
+    errors:
+      problem !== undefined && hasFailed
+        ? documentProblems([locateError(problem.message, resource)], 'error')
+        : [],
   };
 }
 

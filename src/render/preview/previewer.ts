@@ -1,5 +1,5 @@
 import { basename, join } from 'node:path';
-import { mapConcurrently, messageOf } from '../../lib/index.js';
+import { mapConcurrently } from '../../lib/index.js';
 import type { Snapshot } from '../backends/index.js';
 import { Mirror } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
@@ -9,15 +9,18 @@ import {
   check,
   createContext,
   createTarget,
+  describeReason,
   type Expanded,
   Expansion,
   examine,
-  Hold,
   type Look,
   newState,
   type PassContext,
+  type Reason,
   Reporter,
+  reasonOf,
   reasonToKeep,
+  stateOf,
   Target,
   Templates,
 } from '../engine/index.js';
@@ -43,10 +46,10 @@ export interface PreviewFile {
   readonly resource: Resource;
   /** Undefined if rendering failed, or if the file would be removed because its `for_each` item is gone. */
   readonly content: Buffer | undefined;
-  /** Why the update of the destination would be blocked; empty if it wouldn't. */
-  readonly blockedReason: string;
-  /** The error; empty if there is none. */
-  readonly error: string;
+  /** Why the update of the destination would be blocked or paused; undefined if it wouldn't. */
+  readonly blocked: Reason | undefined;
+  /** Why the file can't be rendered or compared; undefined if it can. */
+  readonly failure: Reason | undefined;
   /** Warnings about keys that the template has skipped. */
   readonly warnings: readonly string[];
   /** The keys that the render looked up; undefined if it failed before that. */
@@ -165,7 +168,7 @@ export class RevisionPreview {
       await check(new Target(resource, newState(resource.dest)), { path, content, revision }, this.#context);
       return '';
     } catch (thrown) {
-      return messageOf(thrown);
+      return describeReason(reasonOf(thrown), resource.dest);
     }
   }
 
@@ -173,10 +176,10 @@ export class RevisionPreview {
     const context = this.#context;
     const template = await this.#templates.usable(resource.srcPath);
     const target = await createTarget(resource, template, context.states);
-    let blockedReason = context.pauses.reason(resource.dest) ?? '';
+    let blocked: Reason | undefined = context.pauses.reason(resource.dest);
     let examined = await examine(target, context, { disk });
-    if (examined.draft === undefined && examined.obstacle instanceof Hold && !resource.absent) {
-      blockedReason ||= examined.obstacle.message;
+    if (examined.draft === undefined && isGuard(examined.obstacle) && !resource.absent) {
+      blocked ??= reasonOf(examined.obstacle);
       // A safety check such as `min_entries` blocks the file, but its content is still worth showing. If rendering
       // fails without the check, the check's reason is the better message.
       const unguarded = new Target({ ...resource, minEntries: 0 }, newState(resource.dest));
@@ -186,15 +189,15 @@ export class RevisionPreview {
     }
     const { draft, look: observed, obstacle: thrown } = examined;
     const keptBecause = observed && reasonToKeep(target, observed);
-    if (keptBecause !== undefined) blockedReason ||= `no longer wanted, but stays: ${keptBecause}`;
-    if (thrown instanceof Hold) blockedReason ||= thrown.message;
-    const error = thrown === undefined || thrown instanceof Hold ? '' : messageOf(thrown);
+    if (keptBecause !== undefined) blocked ??= { code: 'NotPruned', detail: keptBecause };
+    if (isGuard(thrown)) blocked ??= reasonOf(thrown);
+    const failure = thrown === undefined || isGuard(thrown) ? undefined : reasonOf(thrown);
     const isPrivate = target.inputs.isPrivate || observed === undefined;
     return {
       resource,
       content: draft?.content,
-      blockedReason,
-      error,
+      blocked,
+      failure,
       warnings: draft?.warnings ?? [],
       dependencies: target.dependencies,
       observed,
@@ -204,19 +207,27 @@ export class RevisionPreview {
   }
 }
 
+function isGuard(thrown: unknown): boolean {
+  return thrown !== undefined && stateOf(reasonOf(thrown)) !== 'Failed';
+}
+
+/** Why a file wouldn't be installed; undefined if it would. */
+export function problemOf({ failure, blocked }: PreviewFile): Reason | undefined {
+  return failure ?? blocked;
+}
+
 export function byDest(files: readonly PreviewFile[]): ReadonlyMap<string, PreviewFile> {
   return new Map(files.map((file) => [file.resource.dest, file]));
 }
 
 /** Blocks a file if another file of its group can't be installed, because a group is swapped as a whole. */
 function blockWithGroup(file: PreviewFile, all: readonly PreviewFile[]): PreviewFile {
-  const { groupName, dest } = file.resource;
-  if (groupName === undefined || file.blockedReason !== '' || file.error !== '') return file;
-  const blocker = all.find(
-    ({ resource, blockedReason, error }) =>
-      resource.groupName === groupName && resource.dest !== dest && (blockedReason !== '' || error !== ''),
-  );
-  if (blocker === undefined) return file;
-  const blockedReason = `its group waits for ${blocker.resource.dest}: ${blocker.error || blocker.blockedReason}`;
-  return { ...file, blockedReason };
+  const { groupName } = file.resource;
+  if (groupName === undefined || problemOf(file) !== undefined) return file;
+  for (const other of all) {
+    const cause = other.resource.groupName === groupName ? problemOf(other) : undefined;
+    if (cause !== undefined)
+      return { ...file, blocked: { code: 'GroupBlocked', by: other.resource.dest, cause } };
+  }
+  return file;
 }

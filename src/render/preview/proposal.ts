@@ -1,8 +1,12 @@
-import type { PreviewedFile, RenderPreviewResponse } from '../../proto/generated/render.js';
+import {
+  PreviewedFile_Effect as Effect,
+  type PreviewedFile,
+  type RenderPreviewResponse,
+} from '../../proto/generated/render.js';
 import type { Pair, Snapshot, Subtree } from '../backends/index.js';
 import { combinedSubtrees, inSubtrees } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
-import { unifiedDiff } from '../engine/index.js';
+import { encodeReason, type Reason, unifiedDiff } from '../engine/index.js';
 import { byDest, type Previewer, type PreviewFile } from './previewer.js';
 
 /** A key with its proposed value, which is undefined if the key would be deleted. */
@@ -71,16 +75,22 @@ function compareFiles(
   const subtrees = [...file.resource.subtrees];
   const diffIsPrivate = before?.isPrivate === true || after?.isPrivate === true;
   const sensitive = file.isSensitive;
-  const common = { dest, subtrees, diffIsPrivate, sensitive, effect: 0, problem: undefined };
-  const { error = '', blockedReason = '', content } = after ?? {};
-  if (error !== '') return { ...common, status: 'failed', reason: error, diff: '' };
+  const common = { dest, subtrees, diffIsPrivate, sensitive };
+  const { failure, blocked, content } = after ?? {};
+  const withProblem = (reason: Reason) => {
+    const problem = encodeReason(reason, dest);
+    return { ...common, problem, reason: problem.message };
+  };
+  if (failure !== undefined)
+    return { ...withProblem(failure), effect: Effect.FAILED, status: 'failed', diff: '' };
   // A file that can't be rendered at present has nothing to compare with.
-  const isKnown = before === undefined || before.error === '';
+  const isKnown = before === undefined || before.failure === undefined;
   const oldContent = before?.content;
   if (isKnown && (oldContent === undefined ? content === undefined : content?.equals(oldContent) === true))
     return undefined;
   const diff = isKnown && !sensitive ? unifiedDiff(dest, oldContent, content) : '';
-  if (blockedReason !== '') return { ...common, status: 'held', reason: blockedReason, diff };
+  if (blocked !== undefined) return { ...withProblem(blocked), effect: Effect.BLOCKED, status: 'held', diff };
   const status = content === undefined ? 'removed' : before === undefined ? 'new' : 'changed';
-  return { ...common, status, reason: '', diff };
+  const effect = content === undefined ? Effect.REMOVED : before === undefined ? Effect.NEW : Effect.CHANGED;
+  return { ...common, effect, status, problem: undefined, reason: '', diff };
 }

@@ -1,3 +1,6 @@
+import { stateOf } from '../engine/index.js';
+import { explainProblem } from './compare.js';
+
 // The work and the output of `confetd render`. Its flags are in main/commands/render.ts.
 
 import { writeStderr, writeStdout } from '../../lib/node/index.js';
@@ -184,13 +187,10 @@ function printContents({ files }: RenderResult, { showsSensitive, color }: Rende
 }
 
 /** Explains why a file failed to render or is blocked; undefined if neither is the case. */
-function describeFailure(
-  { resource, blockedReason, error }: PreviewFile,
-  difference: Difference | undefined,
-): string | undefined {
-  const { status, reason } =
-    difference?.status === 'failed' || difference?.status === 'held'
-      ? difference
-      : { status: error === '' ? 'held' : 'failed', reason: error || blockedReason };
-  return reason === '' ? undefined : `${resource.dest}: ${status}: ${reason}`;
+function describeFailure(file: PreviewFile, difference: Difference | undefined): string | undefined {
+  const problem = explainProblem(file, difference);
+  return (
+    problem &&
+    `${file.resource.dest}: ${stateOf(problem.reason) === 'Failed' ? 'failed' : 'held'}: ${problem.message}`
+  );
 }

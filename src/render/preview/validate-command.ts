@@ -1,3 +1,6 @@
+import { describeReason } from '../engine/index.js';
+import { problemOf } from './previewer.js';
+
 // The checks and the output of `confetd validate`. Its flags are in main/commands/validate.ts.
 
 import { existsSync } from 'node:fs';
@@ -168,13 +171,14 @@ export async function checkMockOutput(
 }
 
 function renderedFileProblems(
-  { resource, blockedReason, error, warnings }: PreviewFile,
+  { resource, blocked, failure, warnings }: PreviewFile,
   check: FileDocument['check'],
 ): readonly Problem[] {
   const { dest, position } = resource;
   const problems: Problem[] = [];
-  if (error !== '') problems.push(locateError(error, resource));
-  else if (blockedReason !== '') problems.push({ severity: 'warning', ...position, message: blockedReason });
+  if (failure !== undefined) problems.push(locateError(describeReason(failure, dest), resource));
+  else if (blocked !== undefined)
+    problems.push({ severity: 'warning', ...position, message: describeReason(blocked, dest) });
   else if (check?.ok === false)
     problems.push({ severity: 'error', ...position, message: `${dest}: ${check.outcome}` });
   for (const warning of warnings)
@@ -184,8 +188,8 @@ function renderedFileProblems(
 
 /** Runs the check command on a copy of the file, in a temporary directory that is removed afterwards. */
 async function runCheckCommand(preview: RevisionPreview, file: PreviewFile): Promise<FileDocument['check']> {
-  const { resource, content, blockedReason, error } = file;
-  if (resource.checkCmd === undefined || content === undefined || blockedReason !== '' || error !== '')
+  const { resource, content } = file;
+  if (resource.checkCmd === undefined || content === undefined || problemOf(file) !== undefined)
     return undefined;
   // A copy keeps the name of its file, and names may be equal, so each copy gets its own directory.
   const directory = await mkdtemp(join(tmpdir(), 'confetd-validate-'));

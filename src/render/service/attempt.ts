@@ -1,4 +1,4 @@
-import { formatSeconds, messageOf } from '../../lib/index.js';
+import { formatSeconds } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import { sleep, unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { commandText } from '../../lib/subprocess/index.js';
@@ -7,7 +7,7 @@ import type { Host, ProcessInfo } from './host.js';
 import { type ProbeResult, probe } from './probe.js';
 import { findMainProcess, type NotRunning, type ProcessLookup } from './process/find.js';
 import { describeUnresponsiveSystemd, findUnit, resetStartLimit, type Unit } from './process/systemd.js';
-import { prove, STOPPING } from './proof/prove.js';
+import { describeObservationError, prove, STOPPING } from './proof/prove.js';
 import type { ProofPoll, ProofStrategy } from './proof/strategy.js';
 import { needsRestart, reload, reloadByCommand } from './reload.js';
 import { type StartTask, startService } from './start.js';
@@ -357,8 +357,11 @@ export class Attempt {
     if (ok) return result;
     if (signal.aborted) return { ...result, status: 'unverified', reason: STOPPING };
     const current = state.lastMain === undefined ? before : await this.#findAgain(state.lastMain);
-    if (this.#baselineProbeError !== undefined && !isNotRunning(current))
-      return { ...result, reason: `${result.reason}, but the probe fails as it did before: ${text}` };
+    if (this.#baselineProbeError !== undefined && !isNotRunning(current)) {
+      // The new files aren't to blame, but nothing shows that the service is healthy with them.
+      const reason = `${result.reason}, but the probe fails as it did before: ${text}`;
+      return { ...result, status: 'unverified', reason };
+    }
     return this.#rejectedOrStopped(
       current,
       probeFailed(result, { text, output }),
@@ -377,7 +380,7 @@ export class Attempt {
       const poll = await this.#withTimeout((deadline) => strategy.captureBaseline(main, deadline));
       if (poll !== undefined || change.purpose === 'change') return poll;
     } catch (error) {
-      return unverifiablePoll(messageOf(error));
+      return unverifiablePoll(describeObservationError(error));
     }
     // The service hangs. If it responds after the rollback, it has loaded the previous files.
     return this.#captureStartBaseline();
@@ -390,7 +393,7 @@ export class Attempt {
       );
       return poll ?? unverifiablePoll('no response');
     } catch (error) {
-      return unverifiablePoll(messageOf(error));
+      return unverifiablePoll(describeObservationError(error));
     }
   }
 

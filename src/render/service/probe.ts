@@ -1,7 +1,7 @@
 import { type Backoff, backoffMs, formatSeconds, messageOf } from '../../lib/index.js';
 import { sleep, unlessAborted, withDeadline } from '../../lib/io/index.js';
 import type { CommandSpec } from '../../lib/subprocess/index.js';
-import { commandTitle } from '../../lib/subprocess/index.js';
+import { commandTitle, describeExit } from '../../lib/subprocess/index.js';
 import type { Host } from './host.js';
 import type { Probe } from './types.js';
 
@@ -86,7 +86,7 @@ function tcpAttempt(address: string, { sockets }: ProbeDeps): ProbeAttempt {
 
 function commandAttempt(command: CommandSpec, timeoutMs: number, deps: ProbeDeps): ProbeAttempt {
   return async (signal) => {
-    const { ok, outcome, output } = await deps.run(command, { timeoutMs, signal });
-    return { ok, text: outcome, output };
+    const { ok, exit, output } = await deps.run(command, { timeoutMs, signal });
+    return { ok, text: describeExit(exit), output };
   };
 }

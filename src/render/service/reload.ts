@@ -1,6 +1,6 @@
 import { messageOf, systemCode } from '../../lib/index.js';
 import type { CommandSpec } from '../../lib/subprocess/index.js';
-import { commandTitle, substitute } from '../../lib/subprocess/index.js';
+import { commandTitle, describeExit, substitute } from '../../lib/subprocess/index.js';
 import type { Host, ProcessInfo } from './host.js';
 import { pollUntil } from './poll.js';
 import { terminateProcesses } from './process/terminate.js';
@@ -53,11 +53,16 @@ export async function reloadByCommand(
   host: Host,
   signal: AbortSignal,
 ): Promise<ReloadResult> {
-  const { ok, outcome, output, isUnavailable } = await host.run(command, {
+  const { ok, exit, output } = await host.run(command, {
     timeoutMs: spec.reloadTimeoutMs,
     signal,
   });
-  return { ok, text: `${commandTitle(command)}: ${outcome}`, output, notified: isUnavailable !== true };
+  return {
+    ok,
+    text: `${commandTitle(command)}: ${describeExit(exit)}`,
+    output,
+    notified: exit.type !== 'notFound' && exit.type !== 'notExecutable',
+  };
 }
 
 /** Waits for the process to handle the signal first: one that is still starting would be terminated by it. */

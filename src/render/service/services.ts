@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { Mutex, messageOf } from '../../lib/index.js';
+import { Mutex } from '../../lib/index.js';
 import { unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { Attempt, type ServiceState } from './attempt.js';
 import type { Host, ProcessInfo } from './host.js';
@@ -7,6 +7,7 @@ import { markLogEnd } from './log-tail.js';
 import { findPortConflict } from './port-conflict.js';
 import { findMainProcess } from './process/find.js';
 import { findOwningUnit } from './process/systemd.js';
+import { describeObservationError } from './proof/prove.js';
 import { createProofStrategy } from './proof/select.js';
 import type { ProofPoll, ProofStrategy } from './proof/strategy.js';
 import type { FileChange, Service, ServiceChange, ServiceResult, ServiceSpec, Services } from './types.js';
@@ -98,7 +99,7 @@ class ManagedService implements Service {
         const output = [result.output.trimEnd(), await readLogTail()].filter(Boolean).join('\n');
         return { ...result, output };
       } catch (error) {
-        const reason = `it can't be observed: ${messageOf(error)}`;
+        const reason = `it can't be observed: ${describeObservationError(error)}`;
         return { status: 'unverified', reason, output: '', notified: true, steps: attempt.steps };
       }
     });

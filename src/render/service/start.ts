@@ -1,6 +1,6 @@
 import { formatSeconds } from '../../lib/index.js';
 import type { CommandSpec } from '../../lib/subprocess/index.js';
-import { commandTitle } from '../../lib/subprocess/index.js';
+import { commandTitle, describeExit } from '../../lib/subprocess/index.js';
 import type { Address } from './addresses.js';
 import type { Host, LaunchedCommand, ProcessInfo } from './host.js';
 import { pollUntil } from './poll.js';
@@ -74,8 +74,8 @@ async function startUnit(unit: Unit, task: StartTask, signal: AbortSignal): Prom
   const { host, spec } = task;
   await resetStartLimit(unit, host, signal);
   const command = ['systemctl', 'restart', '--', unit.name];
-  const { ok, outcome, output } = await host.run(command, { timeoutMs: spec.reloadTimeoutMs, signal });
-  const text = `${commandTitle(command)}: ${outcome}`;
+  const { ok, exit, output } = await host.run(command, { timeoutMs: spec.reloadTimeoutMs, signal });
+  const text = `${commandTitle(command)}: ${describeExit(exit)}`;
   if (!ok) return { ok, text, output };
   const main = await waitForMain(task, PID_FILE_TIMEOUT_MS, signal);
   if (main !== undefined) return { ok, text, output, main };

@@ -7,6 +7,7 @@ import type { MemberService } from '../../store/index.js';
 import { type CheckResult, checkPaths, type Health, memberHealth } from './health.js';
 import { type Method, method } from './method.js';
 import type { RenderControl } from './render-control.js';
+import { redactStatus } from './render-redaction.js';
 import { StatusPoller } from './render-status.js';
 import { type ApiVersions, duringDowngrade } from './versions.js';
 
@@ -144,7 +145,7 @@ export function publicStatus(
   return {
     status: () =>
       render.status().then(
-        (status) => (redactsErrors() ? redactStatus(status) : status),
+        (status) => (redactsErrors() ? redactErrors(status) : status),
         (error: unknown) => {
           throw redactsErrors() ? new ConfetdError('unavailable', redact(messageOf(error))) : error;
         },
@@ -152,7 +153,9 @@ export function publicStatus(
   };
 }
 
-function redactStatus(status: RenderStatusResponse): RenderStatusResponse {
+const REDACTED = 'see confetctl render status';
+
+function redactErrors(status: RenderStatusResponse): RenderStatusResponse {
   // These messages of etcd quote no data, and show that this daemon lacks a user or a permission.
   const authError = /etcdserver: (user name is empty|permission denied|authentication failed)/.exec(
     status.sourceError,
@@ -161,6 +164,7 @@ function redactStatus(status: RenderStatusResponse): RenderStatusResponse {
     ...status,
     resources: status.resources.map((resource) => ({
       ...resource,
+      status: resource.status && redactStatus(resource.status, REDACTED),
       lastError: redact(resource.lastError),
       configError: redact(resource.configError),
     })),
@@ -171,5 +175,5 @@ function redactStatus(status: RenderStatusResponse): RenderStatusResponse {
 
 /** Errors may quote keys and the output of commands. */
 function redact(error: string): string {
-  return error === '' ? '' : 'see confetctl render status';
+  return error === '' ? '' : REDACTED;
 }

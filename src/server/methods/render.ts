@@ -1,10 +1,16 @@
 import { ConfetdError, codeOf, etcdError } from '../../lib/index.js';
 import { byteText } from '../../lib/text/index.js';
-import type { RenderPreviewRequest, RenderService, ResourceStatus } from '../../proto/generated/render.js';
+import type {
+  RenderPreviewRequest,
+  RenderProblem,
+  RenderService,
+  ResourceStatus,
+} from '../../proto/generated/render.js';
 import type { Caller, Principal } from '../../store/auth/index.js';
 import { isRootOrOwnAccount, type RenderAuthorizer } from '../authorization/render-authorizer.js';
 import type { ServiceMethods } from './method.js';
 import type { RenderControl } from './render-control.js';
+import { redactProblem } from './render-redaction.js';
 
 /** As many keys as etcd allows in a transaction by default. */
 const MAX_PREVIEW_KEYS = 128;
@@ -79,10 +85,22 @@ export function renderMethods(render: RenderControl, authorizer: RenderAuthorize
         const result = await render.wait(revision, limitMs, byteText(key), isRevealed);
         if (canReadAll(principal)) return result;
         const { resources } = await render.status();
-        const dests = readable(principal, resources).map(({ dest }) => dest);
-        const isReadable = (line: string) => dests.some((dest) => line.startsWith(`${dest}: `));
-        const errors = result.errors.map((line) => (isReadable(line) ? line : redactError(line, resources)));
-        return { ...result, errors: [...new Set(errors)], warnings: result.warnings.filter(isReadable) };
+        const dests = new Set(readable(principal, resources).map(({ dest }) => dest));
+        const isReadable = ({ dest }: RenderProblem): boolean => dests.has(dest);
+        // One entry stands for all hidden errors of a file, or of the configuration.
+        const hidden = new Map(
+          result.problems.filter((one) => !isReadable(one)).map((one) => [one.dest, redactProblem(one)]),
+        );
+        const problems = [...result.problems.filter(isReadable), ...hidden.values()];
+        const notices = result.notices.filter(isReadable);
+        return {
+          ...result,
+          problems,
+          notices,
+          moreNotices: 0,
+          errors: problems.map(lineOf),
+          warnings: notices.map(lineOf),
+        };
       },
     }),
     why: authorizer.method({
@@ -152,7 +170,7 @@ export function renderMethods(render: RenderControl, authorizer: RenderAuthorize
         const preview = await render.preview(request);
         if (!authorizer.authenticatesCallers())
           for (const file of preview.files)
-            if (file.diffIsPrivate) Object.assign(file, { diff: '', reason: '' });
+            if (file.diffIsPrivate) Object.assign(file, { diff: '', reason: '', problem: undefined });
         if (canReadAll(principal)) return preview;
         return { ...preview, files: readable(principal, preview.files), more: 0, errors: [] };
       },
@@ -160,10 +178,8 @@ export function renderMethods(render: RenderControl, authorizer: RenderAuthorize
   };
 }
 
-/** The writer of a key learns which files failed to update, but not why: the reason may quote other keys. */
-function redactError(error: string, resources: readonly ResourceStatus[]): string {
-  const dest = resources.find((resource) => error.startsWith(`${resource.dest}: `))?.dest;
-  return `${dest ?? 'conf.d or a template'}: there is an error, which this user may not see`;
+function lineOf({ dest, reason }: RenderProblem): string {
+  return `${dest || 'conf.d or a template'}: ${reason?.message}`;
 }
 
 function checkPreview({ keys, revision }: RenderPreviewRequest): void {

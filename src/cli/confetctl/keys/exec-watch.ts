@@ -1,7 +1,7 @@
 import { flag } from '../../../lib/flags/index.js';
 import { Mutex } from '../../../lib/index.js';
 import { silentLog } from '../../../lib/io/index.js';
-import { commandRunner } from '../../../lib/subprocess/index.js';
+import { commandRunner, describeExit } from '../../../lib/subprocess/index.js';
 import { Event_EventType } from '../../../proto/generated/etcd_kv.js';
 import type { WatchResponse } from '../../../proto/generated/etcd_rpc.js';
 import { type HookBatch, type HookEvent, HookRunner } from '../../../render/hooks/index.js';
@@ -43,9 +43,11 @@ export const execWatch = command({
       run: commandRunner(clock),
       log: { ...silentLog, warn: (_fields, message) => void output.run(() => deps.stderr(`${message}\n`)) },
       onOutput: (chunk) => void output.run(() => deps.stdout(chunk)),
-      onResult: ({ ok, outcome }, { revision }) => {
+      onResult: ({ ok, exit }, { revision }) => {
         if (!ok && !interrupted.aborted) {
-          void output.run(() => deps.stderr(`${exec[0]} failed for revision ${revision}: ${outcome}\n`));
+          void output.run(() =>
+            deps.stderr(`${exec[0]} failed for revision ${revision}: ${describeExit(exit)}\n`),
+          );
         }
       },
     });

@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { flag } from '../../../lib/flags/index.js';
 import { messageOf } from '../../../lib/index.js';
 import { withDeadline } from '../../../lib/io/index.js';
-import { commandTitle } from '../../../lib/subprocess/index.js';
+import { commandTitle, describeExit } from '../../../lib/subprocess/index.js';
 import { oneLine } from '../../../lib/text/index.js';
 import {
   type FilledRecipe,
@@ -126,19 +126,19 @@ async function checkInstalled({ spec, versionCmd }: FilledRecipe, host: Host): P
     const ok = await host.files.hasProgram(program);
     return { ok, text: ok ? program : `the program ${program} isn't installed here` };
   }
-  const { ok, outcome, output } = await host.run(versionCmd, { timeoutMs: COMMAND_TIMEOUT_MS });
+  const { ok, exit, output } = await host.run(versionCmd, { timeoutMs: COMMAND_TIMEOUT_MS });
   const version = output.split('\n').find((line) => /\d/.test(line));
-  return { ok, text: ok ? (version ?? program) : `${commandTitle(versionCmd)}: ${outcome}` };
+  return { ok, text: ok ? (version ?? program) : `${commandTitle(versionCmd)}: ${describeExit(exit)}` };
 }
 
 /** Runs the service's own configuration check, such as `nginx -t`, on the installed files. */
 async function checkConfiguration({ config, verifyCmd }: FilledRecipe, host: Host): Promise<CheckResult> {
   if (verifyCmd === undefined) return { ok: true, text: 'there is no check for it' };
-  const { ok, outcome, output } = await host.run(verifyCmd, { timeoutMs: COMMAND_TIMEOUT_MS });
+  const { ok, exit, output } = await host.run(verifyCmd, { timeoutMs: COMMAND_TIMEOUT_MS });
   const subject = config ?? commandTitle(verifyCmd);
   if (ok) return { ok, text: `${subject} passes its check` };
   const lines = output.trimEnd().split('\n').slice(-MAX_OUTPUT_LINES);
-  return { ok, text: [`${subject} fails its check (${outcome})`, ...lines].join('\n') };
+  return { ok, text: [`${subject} fails its check (${describeExit(exit)})`, ...lines].join('\n') };
 }
 
 /**

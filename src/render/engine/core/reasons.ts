@@ -1,3 +1,4 @@
+import { codeOf, messageOf, systemCode } from '../../../lib/index.js';
 import type { Exit } from '../../../lib/subprocess/index.js';
 
 /**
@@ -47,12 +48,17 @@ export type GuardReason =
   | { readonly code: 'SourceBehind'; readonly detail: string }
   /** The keys belong to another history than the file. This lasts until an operator accepts them. */
   | { readonly code: 'SourceChanged'; readonly detail: string }
-  | { readonly code: 'KeysMissing'; readonly detail: string };
+  | { readonly code: 'KeysMissing'; readonly detail: string }
+  /** Its `for_each` item is gone, but the file isn't removed. Only a preview reports this. */
+  | { readonly code: 'NotPruned'; readonly detail: string };
 
 /** Nothing is wrong with the file itself, but it changes together with other files, or with other hosts. */
 export type GroupReason =
   /** `by` is the file of its `[[group]]` that can't be changed, and `cause` is that file's reason. */
   | { readonly code: 'GroupBlocked' | 'GroupRolledBack'; readonly by: string; readonly cause: Reason }
+  | RolloutStop;
+
+export type RolloutStop =
   | { readonly code: 'RolloutPaused'; readonly rollout: string }
   /** `host` is where the change failed; '' if something else halted the rollout, which `detail` then says. */
   | {
@@ -123,4 +129,37 @@ export type Warning =
       readonly clock?: string | undefined;
       readonly lookups?: readonly string[] | undefined;
     }
+  /** The last key that the file is made from was deleted, and the file is written without it. */
+  | { readonly code: 'KeysDeleted'; readonly detail: string }
+  /** The file has been repaired again and again. */
+  | { readonly code: 'OtherWriter' }
   | ReloadLoop;
+
+/** Thrown by a step that knows why a file can't be updated. */
+export class ReasonError extends Error {
+  override readonly name = 'ReasonError';
+  readonly reason: Reason;
+
+  constructor(reason: Reason) {
+    super(reason.code);
+    this.reason = reason;
+  }
+}
+
+/** The reason for anything that was thrown while a file was rendered, compared or replaced. */
+export function reasonOf(error: unknown): Reason {
+  if (error instanceof ReasonError) return error.reason;
+  const detail = messageOf(error);
+  switch (codeOf(error)) {
+    case 'template':
+      return { code: 'TemplateFailed', detail };
+    case 'config':
+      return { code: 'ConfigInvalid', detail };
+    case 'data_dir':
+      return { code: 'StateFailed', detail };
+    default: {
+      const errno = systemCode(error) ?? (error instanceof Error ? systemCode(error.cause) : undefined);
+      return { code: 'WriteFailed', errno, detail };
+    }
+  }
+}

@@ -29,6 +29,7 @@ const STATES: Readonly<Record<Reason['code'], Exclude<State, 'UpToDate'>>> = {
   SourceBehind: 'Blocked',
   SourceChanged: 'Blocked',
   KeysMissing: 'Blocked',
+  NotPruned: 'Blocked',
   GroupBlocked: 'Blocked',
   RolloutHalted: 'Blocked',
 

@@ -2,8 +2,10 @@ import { ConfetdError } from '../../../lib/index.js';
 import { hasSrcPlaceholder } from '../../../lib/subprocess/index.js';
 import { goQuote } from '../../../lib/text/index.js';
 import type { Resource } from '../../confdir/index.js';
+import { ReasonError } from '../core/reasons.js';
+import { describeSkip } from '../status/messages.js';
 import type { Target } from '../target/target.js';
-import { missingProgram, runCommand, withOutput } from './command.js';
+import { lastLines, missingProgram, runCommand } from './command.js';
 import { aboutDestination, complaints, firstPosition } from './complaint.js';
 import type { PassContext } from './context.js';
 
@@ -14,7 +16,7 @@ export interface Checked {
   readonly revision: number;
 }
 
-/** Runs check_cmd on the staged file. Fails with a `command` error that names the destination. */
+/** Runs check_cmd on the staged file. Fails with the reason `CheckFailed`, which names the destination. */
 export async function check(
   target: Target,
   { path, content, revision }: Checked,
@@ -27,27 +29,29 @@ export async function check(
   const { result, record, unredacted } = await runCommand(checkCmd, checkTimeoutMs, subject, context);
   const missing = context.pass.skipsUnavailable ? missingProgram(result) : undefined;
   if (missing !== undefined) {
-    const reason = `${missing} is not installed`;
-    const outcome = `skipped: ${reason}`;
     // Reported once, not for every change.
-    if (target.state.check?.outcome !== outcome)
-      context.report({ type: 'skipped', kind: 'check', dests: [dest], reason });
-    target.state.check = { ...record, ok: true, outcome, output: '', skipped: true };
+    if (target.state.check?.skipped?.program !== missing)
+      context.report({
+        type: 'skipped',
+        kind: 'check',
+        dests: [dest],
+        reason: describeSkip(result.exit, missing),
+      });
+    target.state.check = { ...record, ok: true, output: '', skipped: { program: missing } };
     return;
   }
-  target.state.check = { ...record, skipped: false };
+  target.state.check = record;
   if (result.ok) return;
   const examined = { path, dest, content };
-  const why =
-    complaints(unredacted, examined) ??
-    withOutput({ ...result, output: aboutDestination(unredacted, examined) });
-  const position = firstPosition(unredacted, [examined]);
-  const summary = position === undefined ? result.outcome : `${result.outcome}: ${position}`;
-  const shown = unredacted === '' ? why : context.sensitivity.outputRedactor([target.resource])(why, summary);
+  const located = complaints(unredacted, examined);
+  const output = context.sensitivity.outputRedactor([target.resource])(
+    located ?? lastLines(aboutDestination(unredacted, examined)),
+    firstPosition(unredacted, [examined]),
+  );
+  const isLocated = located !== undefined && output === located;
   // nginx and Apache say this of a directive that belongs into another context.
-  const hint =
-    mainFileHint !== undefined && unredacted.includes('not allowed here') ? `\n${mainFileHint}` : '';
-  throw new ConfetdError('command', `Config check failed: ${shown}${hint}`);
+  const hint = unredacted.includes('not allowed here') ? mainFileHint : undefined;
+  throw new ReasonError({ code: 'CheckFailed', exit: result.exit, output, isLocated, hint });
 }
 
 /**
@@ -59,7 +63,7 @@ function assertNoForeignSyntax(staged: string, { dest, stageDir = '' }: Resource
   const foreign = special.find((character) => !`${dest}${stageDir}`.includes(character));
   if (foreign === undefined) return;
   throw new ConfetdError(
-    'command',
+    'config',
     `the check wasn't run, because the path of the staged file, ${goQuote(staged)}, contains ${goQuote(foreign)}: set dest to the file that its links lead to, or write "$CONFETD_SRC" instead of {{.src}}`,
   );
 }

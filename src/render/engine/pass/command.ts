@@ -1,5 +1,10 @@
 import type { CommandResult, CommandSpec } from '../../../lib/subprocess/index.js';
-import { commandTitle, fitsEnvironmentVariable, substitute } from '../../../lib/subprocess/index.js';
+import {
+  commandTitle,
+  describeExit,
+  fitsEnvironmentVariable,
+  substitute,
+} from '../../../lib/subprocess/index.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import type { CommandRecord } from '../target/record.js';
 import type { Target } from '../target/target.js';
@@ -51,13 +56,26 @@ export async function runCommand(
   const ran = await ports.run(command, { timeoutMs, env, signal, ...input });
   const result = { ...ran, output: redactedOutput(ran.output, targets, sensitivity) };
   for (const target of targets) target.command = undefined;
-  const { ok, outcome, durationMs } = result;
+  const { ok, exit, durationMs } = result;
   report({ type: 'command ended', kind, durationMs });
   const output = ok ? '' : lastLines(result.output);
-  ports.log.debug({ command, outcome, ms: durationMs, output: result.output }, 'command ran');
+  ports.log.debug(
+    { command, outcome: describeExit(exit), ms: durationMs, output: result.output },
+    'command ran',
+  );
   // A staged file no longer exists when somebody reads this.
   const name = commandTitle(substitute(spec, { src: dests[0] ?? src, dest: dests[0] ?? src }));
-  const record = { at: ports.clock.wallMs(), ok, outcome, output, durationMs, command: name, revision };
+  const record = {
+    at: ports.clock.wallMs(),
+    ok,
+    exit,
+    detail: '',
+    skipped: undefined,
+    output,
+    durationMs,
+    command: name,
+    revision,
+  };
   return { result, record, unredacted: ran.output };
 }
 
@@ -74,18 +92,11 @@ export function redactedOutput(output: string, targets: readonly Target[], sensi
  * The program that a command could not run because it isn't installed; undefined if the command ended in any other
  * way.
  */
-export function missingProgram({ exitCode, outcome, output }: CommandResult): string | undefined {
-  const notFound = 'not found: ';
-  if (outcome.startsWith(notFound)) return outcome.slice(notFound.length);
+export function missingProgram({ exit, output }: CommandResult): string | undefined {
+  if (exit.type === 'notFound') return exit.program;
   // Shells report `sh: 1: nginx: not found` or `bash: line 1: nginx: command not found`.
-  if (exitCode !== 127) return undefined;
+  if (exit.type !== 'exited' || exit.code !== 127) return undefined;
   return /(\S+): (?:command )?not found/.exec(output)?.[1] ?? 'its program';
-}
-
-/** An outcome, followed by the last lines of output. */
-export function withOutput({ outcome, output }: Pick<CommandResult, 'outcome' | 'output'>): string {
-  const lines = lastLines(output);
-  return lines === '' ? outcome : `${outcome}: ${lines}`;
 }
 
 const MAX_OUTPUT_LINES = 5;

@@ -97,7 +97,7 @@ async function wantedAttributes(
   const askedUid = uid ?? (await numbered('owner', owner));
   const askedGid = gid ?? (await numbered('group', group));
   if (missing.length > 0) warnMissingAccounts(target, missing, context);
-  else target.warn('owner', '');
+  else target.warn('owner', undefined);
   // Otherwise, whoever creates the file first would get its secrets, and could edit it.
   if (now?.mayBePlanted === true && askedUid !== now.uid)
     return { mode: mode ?? now.mode & 0o644, uid: askedUid ?? 0, gid: askedGid ?? 0 };
@@ -115,7 +115,12 @@ function warnMissingAccounts(target: Target, missing: readonly string[], context
   const what = `${position.file}:${position.line}: this host has no ${missing.join(' and no ')}`;
   if (context.pass.strict)
     throw new ConfetdError('config', `${what}: name an account that it has, or a number`);
-  warnOnce(target, 'owner', `${what}: ${dest} keeps the owner that it has`, context);
+  warnOnce(
+    target,
+    'owner',
+    { code: 'ConfigIgnored', detail: `${what}: ${dest} keeps the owner that it has` },
+    context,
+  );
 }
 
 /** The mode and owner that the resource requests, to distinguish a changed resource from a changed file. */

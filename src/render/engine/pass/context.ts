@@ -1,9 +1,11 @@
 import pLimit from 'p-limit';
 import type { History, Mirror } from '../../backends/index.js';
+import type { Warning } from '../core/reasons.js';
 import type { RenderPorts } from '../ports/ports.js';
 import { Pauses } from '../schedule/pauses.js';
 import type { Redactions } from '../sensitive/redactions.js';
 import { Sensitivity } from '../sensitive/sensitivity.js';
+import { describeReason } from '../status/messages.js';
 import { StateDirectory } from '../target/state-directory.js';
 import type { Subject, Target } from '../target/target.js';
 import type { Fact } from './facts.js';
@@ -81,11 +83,12 @@ export interface PassContext {
 }
 
 /** Reports something that doesn't prevent a file from being rendered, once. */
-export function warnOnce(target: Target, subject: Subject, warning: string, context: PassContext): void {
+export function warnOnce(target: Target, subject: Subject, warning: Warning, context: PassContext): void {
   const { name, dest } = target.resource;
   if (!target.warn(subject, warning)) return;
-  context.ports.log.warn({ dest, resource: name }, warning);
-  context.report({ type: 'warning', resource: name, dest, message: warning });
+  const message = describeReason(warning, dest);
+  context.ports.log.warn({ dest, resource: name }, message);
+  context.report({ type: 'warning', resource: name, dest, message });
 }
 
 /** Maximum number of commands that run at the same time. */

@@ -53,24 +53,18 @@ export async function renderDraft(target: Target, touched: boolean, context: Pas
 
 /** Shows the template's warnings until the next render. Without a draft there are none. */
 export function warnOfSkippedKeys(target: Target, draft: Draft | undefined, context: PassContext): void {
-  if (draft === undefined || draft.warnings.length === 0) target.warn('skipped keys', '');
-  else warnOnce(target, 'skipped keys', draft.warnings.join('; '), context);
+  if (draft === undefined || draft.warnings.length === 0) target.warn('skipped keys', undefined);
+  else warnOnce(target, 'skipped keys', { code: 'KeysSkipped', detail: draft.warnings.join('; ') }, context);
 }
 
 /** Warns of a template that makes different texts from the same keys. A lookup may well change once. */
 export function warnIfUnsteady(target: Target, context: PassContext): void {
   const { inputs, unsteady } = target;
-  const { src, dest } = target.resource;
-  const types = [...new Set(inputs.lookups.map(({ type }) => type))].join(', ');
-  const warn = (why: string) =>
-    warnOnce(target, 'unsteady', `${src} renders differently each time, because ${why}`, context);
-  if (unsteady > 1 && types !== '')
-    warn(`what it looks up (${types}) keeps changing: see confetctl render why ${dest}`);
-  else if (inputs.time !== '')
-    warn(
-      `it calls ${inputs.time}: hosts get different files, and a put of the same value replaces them too. Take the time from a key instead`,
-    );
-  else target.warn('unsteady', '');
+  const warning = { code: 'Nondeterministic', src: target.resource.src } as const;
+  const lookups = [...new Set(inputs.lookups.map(({ type }) => type))];
+  if (unsteady > 1 && lookups.length > 0) warnOnce(target, 'unsteady', { ...warning, lookups }, context);
+  else if (inputs.time !== '') warnOnce(target, 'unsteady', { ...warning, clock: inputs.time }, context);
+  else target.warn('unsteady', undefined);
 }
 
 /** Renders the same keys once more, but with another revision or time. Fails like a render. */

@@ -1,8 +1,9 @@
+import { ReasonError } from '../core/reasons.js';
 import type { Target } from '../target/target.js';
 import { askedAttributes, type Look } from './compare.js';
 import { type PassContext, warnOnce } from './context.js';
 import { type Draft, sha256 } from './draft.js';
-import { Hold, hasHistory, refuseBackwards } from './hold.js';
+import { hasHistory, refuseBackwards } from './hold.js';
 
 /** This many repairs within this time are more than manual edits: another program writes the file, too. */
 const MANY_REPAIRS = 3;
@@ -31,9 +32,10 @@ export async function refuseOldCopy(target: Target, { now }: Look, context: Pass
   const { revision, newest = Number.POSITIVE_INFINITY } = context.mirror;
   if (revision >= newest) return;
   target.heldByKeys = 'behind';
-  throw new Hold(
-    `the file has changed while confetd was stopped, or the data directory is an old copy: it is kept until this member has caught up with its cluster, or until confetctl render accept ${resource.dest}`,
-  );
+  throw new ReasonError({
+    code: 'SourceBehind',
+    detail: `the file has changed while confetd was stopped, or the data directory is an old copy: it is kept until this member has caught up with its cluster, or until confetctl render accept ${resource.dest}`,
+  });
 }
 
 /** Counts each edit once, however often a file that is left as it is gets checked. */
@@ -51,14 +53,12 @@ function warnOfOtherWriter(target: Target, context: PassContext): void {
   const { clock } = context.ports;
   target.repairsAtMs = [...target.repairsAtMs, clock.monotonicMs()].slice(-MANY_REPAIRS);
   if (!isRepairedOften(target, clock.monotonicMs())) return;
-  const { dest } = target.resource;
-  const warning = `something else keeps changing ${dest}, and confetd keeps repairing it: is it written by another confetd or by a configuration management tool?`;
-  warnOnce(target, 'drift', warning, context);
+  warnOnce(target, 'drift', { code: 'OtherWriter' }, context);
 }
 
 /** Withdraws the warning of another writer when the file has been left alone for long enough. */
 export function forgetOtherWriter(target: Target, { ports }: PassContext): void {
-  if (!isRepairedOften(target, ports.clock.monotonicMs())) target.warn('drift', '');
+  if (!isRepairedOften(target, ports.clock.monotonicMs())) target.warn('drift', undefined);
 }
 
 function isRepairedOften({ repairsAtMs: [first = 0, ...later] }: Target, nowMs: number): boolean {

@@ -8,7 +8,7 @@ import { validate } from './validate.js';
 export interface Examined {
   readonly draft: Draft | undefined;
   readonly look: Look | undefined;
-  /** Why the rest is missing: an error, or a Hold if the file is to stay as it is. */
+  /** Why the rest is missing: what was thrown, also by a guard. */
   readonly obstacle: unknown;
 }
 

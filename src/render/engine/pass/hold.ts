@@ -1,15 +1,11 @@
 import { clusterOf } from '../../../lib/index.js';
 import { inSubtrees, Mirror, outermostSubtrees, textPrefix } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
+import { ReasonError } from '../core/reasons.js';
 import type { FileNow } from '../ports/files.js';
 import { namesReadBy, overlaps, subtreesReadBy } from '../target/read-names.js';
 import type { Target } from '../target/target.js';
 import { type PassContext, warnOnce } from './context.js';
-
-/** Thrown when a destination is deliberately left as it is. */
-export class Hold extends Error {
-  override readonly name = 'Hold';
-}
 
 /** Whether a source's revisions continue from one process to the next, so that a lower one is older. */
 export function hasHistory(origin: string): boolean {
@@ -37,34 +33,36 @@ export function refuseBackwards(target: Target, { mirror, pass }: PassContext): 
   }
   const release = `confetctl render accept ${resource.dest} to accept it`;
   if (origin !== mirror.origin && clusterOf(origin) === clusterOf(mirror.origin)) {
-    throw new Hold(
-      `the store was restored from a snapshot since the file was made from its revision ${revision}; check the keys, then run ${release}`,
-    );
+    throw new ReasonError({
+      code: 'SourceChanged',
+      detail: `the store was restored from a snapshot since the file was made from its revision ${revision}; check the keys, then run ${release}`,
+    });
   }
   if (origin !== mirror.origin) {
-    throw new Hold(
-      `the file was made from the keys of another cluster, ${origin}, and this one is ${mirror.origin}; check the keys, then run ${release}`,
-    );
+    throw new ReasonError({
+      code: 'SourceChanged',
+      detail: `the file was made from the keys of another cluster, ${origin}, and this one is ${mirror.origin}; check the keys, then run ${release}`,
+    });
   }
   if (state.lostRevision) {
-    throw new Hold(
-      `the store or the state directory was restored or has lost data since the file was made; check the keys, then run ${release}`,
-    );
+    throw new ReasonError({
+      code: 'SourceChanged',
+      detail: `the store or the state directory was restored or has lost data since the file was made; check the keys, then run ${release}`,
+    });
   }
-  throw new Hold(
-    `source is behind: the file was made from revision ${revision}, this is ${mirror.revision}; run ${release}`,
-  );
+  throw new ReasonError({
+    code: 'SourceBehind',
+    detail: `source is behind: the file was made from revision ${revision}, this is ${mirror.revision}; run ${release}`,
+  });
 }
 
 /** Holds a file if there are fewer keys than min_entries. */
 export function refuseTooFew(target: Target, { mirror }: PassContext): void {
-  const { minEntries, subtrees, dest } = target.resource;
+  const { minEntries, subtrees } = target.resource;
   const count = countEntries(mirror, target.resource, minEntries);
   if (count >= minEntries) return;
   target.heldByKeys = 'too few';
-  throw new Hold(
-    `${count} of at least ${minEntries} entries (min_entries) under ${subtrees.join(', ') || '/'}: ${dest} is left as it is`,
-  );
+  throw new ReasonError({ code: 'TooFewKeys', count, minimum: minEntries, keys: subtrees });
 }
 
 /** Counts the keys that a template may see, up to `enough`. */
@@ -94,9 +92,10 @@ export function refuseWithoutKeys(target: Target, now: FileNow | undefined, cont
   if (loss !== undefined) {
     state.lostKeys = true;
     target.heldByKeys = 'none';
-    throw new Hold(
-      `the new version of its template or resource ${loss}, or run confetctl render accept ${resource.dest} to write the file without them`,
-    );
+    throw new ReasonError({
+      code: 'KeysMissing',
+      detail: `the new version of its template or resource ${loss}, or run confetctl render accept ${resource.dest} to write the file without them`,
+    });
   }
   const lack = isUnknown(target) ? lackOf(target, context) : undefined;
   if (lack === undefined) return;
@@ -106,9 +105,10 @@ export function refuseWithoutKeys(target: Target, now: FileNow | undefined, cont
   const release = hasHistory(context.mirror.origin)
     ? `, or until confetctl render accept ${resource.dest}`
     : `. To write it without keys, ${acceptAdvice(resource.dest)}`;
-  throw new Hold(
-    `${lack.what}, and this daemon has no record of writing the file: it is kept until there is ${lack.until}${release}`,
-  );
+  throw new ReasonError({
+    code: 'KeysMissing',
+    detail: `${lack.what}, and this daemon has no record of writing the file: it is kept until there is ${lack.until}${release}`,
+  });
 }
 
 /**
@@ -153,9 +153,10 @@ export async function refuseAfterLoss(
   if (lost.length === 0 || (await wereDeleted(target, lost, context))) return;
   target.heldByKeys = 'none';
   const names = lost.map((subtree) => (textPrefix(subtree) ?? subtree) || '/').join(', ');
-  throw new Hold(
-    `its keys under ${names} are gone, but weren't seen being deleted, so ${storeOf(origin)} may have lost its data: ${resource.dest} is kept until they are back. If they were deleted on purpose, ${acceptAdvice(resource.dest)}`,
-  );
+  throw new ReasonError({
+    code: 'KeysMissing',
+    detail: `its keys under ${names} are gone, but weren't seen being deleted, so ${storeOf(origin)} may have lost its data: ${resource.dest} is kept until they are back. If they were deleted on purpose, ${acceptAdvice(resource.dest)}`,
+  });
 }
 
 /** Whether the store's history shows that it had keys in the subtrees when the file was made. */
@@ -283,16 +284,19 @@ export function warnWithoutKeys(target: Target, now: FileNow | undefined, contex
     const emptied = subtrees.find(
       (each) => target.usedSubtrees.has(each) && !hasEntries(context.mirror, each),
     );
-    if (emptied === undefined) target.warn('keys', '');
+    if (emptied === undefined) target.warn('keys', undefined);
     else
       warnOnce(
         target,
         'keys',
-        `no key under ${emptied} is left: ${dest} is written without them. ${advice}`,
+        {
+          code: 'KeysDeleted',
+          detail: `no key under ${emptied} is left: ${dest} is written without them. ${advice}`,
+        },
         context,
       );
   } else if (now !== undefined && (target.state.applied === undefined || isMadeFromKeys(target))) {
-    const warning = `none of the keys that the template of ${dest} reads is left: it is written without them. ${advice}`;
-    warnOnce(target, 'keys', warning, context);
+    const detail = `none of the keys that the template of ${dest} reads is left: it is written without them. ${advice}`;
+    warnOnce(target, 'keys', { code: 'KeysDeleted', detail }, context);
   }
 }

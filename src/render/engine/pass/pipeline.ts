@@ -1,3 +1,4 @@
+import type { Reason } from '../core/reasons.js';
 import type { Work } from '../schedule/reload-group.js';
 import { admit, avoidObstacles } from './activate/admission.js';
 import { reloadByCommand } from './activate/by-command.js';
@@ -45,10 +46,10 @@ async function replaceAll(
     proposed.map(async (one) => (isProposal(one) ? stage(one, context) : one)),
   );
   if (context.stopping.aborted && due.length > 0)
-    return { results: await discardAll(prepared, 'stopped', ''), ...NO_RELOAD };
+    return { results: await discardAll(prepared, 'stopped'), ...NO_RELOAD };
   if (reader !== undefined) prepared = await avoidObstacles(reader, prepared, context);
   if (atomic) prepared = await allOrNone(prepared);
-  if (isLate()) prepared = await discardAll(prepared, 'postponed', '');
+  if (isLate()) prepared = await discardAll(prepared, 'postponed');
 
   // Swap all together, so that the files of one service differ in age as briefly as possible.
   const previousFiles: PreviousFiles = new Map(
@@ -63,7 +64,7 @@ async function replaceAll(
     : undefined;
   if (torn !== undefined) {
     await restoreAll(swapped, previousFiles, context);
-    const reason = `its group was restored: ${torn.target.resource.dest}: ${torn.reason}`;
+    const reason = groupReason('GroupRolledBack', torn);
     return { results: undone(results, new Set(swapped), reason, context), ...NO_RELOAD };
   }
 
@@ -99,6 +100,9 @@ async function proposeAll(
 async function allOrNone(prepared: readonly (Staged | Result)[]): Promise<readonly (Staged | Result)[]> {
   const culprit = prepared.find((one): one is Result => !isStaged(one) && isObstacle(one));
   if (culprit === undefined) return prepared;
-  const reason = `its group waits for ${culprit.target.resource.dest}: ${culprit.reason}`;
-  return discardAll(prepared, 'held', reason);
+  return discardAll(prepared, 'held', groupReason('GroupBlocked', culprit));
+}
+
+function groupReason(code: 'GroupBlocked' | 'GroupRolledBack', { target, reason }: Result): Reason {
+  return { code, by: target.resource.dest, cause: reason ?? { code: 'Applying' } };
 }

@@ -1,5 +1,7 @@
 import { messageOf } from '../../../lib/index.js';
 import { isLogged } from '../../../lib/io/index.js';
+import { ReasonError, reasonOf } from '../core/reasons.js';
+import { stateOf } from '../core/status.js';
 import { reloaderOf } from '../schedule/owed-reload.js';
 import type { Due } from '../target/due.js';
 import { excerptOf } from '../target/excerpt.js';
@@ -15,7 +17,6 @@ import { countDrift, forgetOtherWriter, isDrift, refuseOldCopy } from './drift.j
 import { examine } from './examine.js';
 import {
   failedWithoutKeys,
-  Hold,
   noteUsedSubtrees,
   type Population,
   populationOf,
@@ -72,7 +73,7 @@ export async function propose(
   target.fileVersion = undefined;
   try {
     const paused = context.pauses.reason(dest);
-    if (paused !== undefined) throw new Hold(paused);
+    if (paused !== undefined) throw new ReasonError(paused);
     const population = populationOf(context.mirror, resource);
     const { draft, look, obstacle } = await examine(target, context, { touched: due.cause !== undefined });
     revision = draft?.revision ?? 0;
@@ -109,9 +110,7 @@ export async function propose(
     if (drift && resource.onDrift === 'report') {
       target.fileVersion = found.version;
       target.excerpt = excerptOf(found.now?.content, draft.content, isSensitive);
-      throw new Hold(
-        `edited by hand, and left unchanged (on_drift = "report"): ${differing.join(', ')}; confetctl render accept ${dest} puts the file back`,
-      );
+      throw new ReasonError({ code: 'Modified', detail: differing.join(', ') });
     }
     for (const difference of differing) log[level]({ dest }, difference);
     const counts = countLines(found.now?.content, draft.content);
@@ -121,7 +120,8 @@ export async function propose(
     warnWithoutKeys(target, found.now, context);
     return { target, due, draft, look: found, drift };
   } catch (error) {
-    const isHold = error instanceof Hold;
+    const reason = reasonOf(error);
+    const isHold = stateOf(reason) !== 'Failed';
     const status = context.stopping.aborted ? 'stopped' : isHold ? 'held' : 'failed';
     if (isHold || failedWithoutKeys(target, context)) {
       const now = found === undefined ? await fileNow(target, context) : found.now;
@@ -129,7 +129,7 @@ export async function propose(
     }
     const isNews = (target.state.lostRevision && !lostRevision) || (target.state.lostKeys && !lostKeys);
     if (isNews) await saveHold(target, { lostRevision, lostKeys }, context);
-    return resultOf(target, due, status, { reason: messageOf(error), revision });
+    return resultOf(target, due, status, { reason, revision });
   }
 }
 

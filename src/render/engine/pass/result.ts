@@ -1,3 +1,4 @@
+import type { Reason } from '../core/reasons.js';
 import type { Due } from '../target/due.js';
 import type { PassOutcome } from '../target/history.js';
 import type { Target } from '../target/target.js';
@@ -10,8 +11,8 @@ export interface Result {
   readonly target: Target;
   readonly due: Due;
   readonly status: PassOutcome;
-  /** Why it is held or has failed. */
-  readonly reason: string;
+  /** Undefined if the file is up to date, or confetd is stopping. */
+  readonly reason: Reason | undefined;
   /** Revision of the keys it was rendered from; 0 if it wasn't rendered. */
   readonly revision: number;
   /** Clock.monotonicMs() of the swap. */
@@ -39,14 +40,14 @@ export function resultOf(
   status: PassOutcome,
   more: Partial<Omit<Result, 'target' | 'due' | 'status'>> = {},
 ): Result {
-  return { target, due, status, reason: '', revision: 0, postponedMs: 0, ...more };
+  return { target, due, status, reason: undefined, revision: 0, postponedMs: 0, ...more };
 }
 
-/** The results after the swaps of some targets were undone. */
+/** The results after the swaps of some targets were undone, or were interrupted. */
 export function undone(
   results: readonly Result[],
   targets: ReadonlySet<Target>,
-  reason: string,
+  reason: Reason,
   { stopping }: PassContext,
 ): readonly Result[] {
   const status = stopping.aborted ? 'stopped' : 'failed';
@@ -58,9 +59,4 @@ export function undone(
 /** Whether a file could not be brought up to date, so that its atomic group can't be either. */
 export function isObstacle({ status }: Result): boolean {
   return status !== 'written' && status !== 'in sync';
-}
-
-/** The reason for a hold, for callers that wait for the file. */
-export function heldBecause(reason: string): string {
-  return `held: ${reason}`;
 }

@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from 'node:util';
+import { stateOf } from '../core/status.js';
 import type { Agenda } from '../schedule/agenda.js';
 import { isReloadDue } from '../schedule/owed-reload.js';
 import type { ReloadGroup, Work } from '../schedule/reload-group.js';
@@ -67,37 +69,34 @@ export function settle(
 function settleFile(result: Result, isOwed: boolean, agenda: Agenda, context: PassContext): SettledFile {
   const { target, due, status, reason, revision } = result;
   const isFirst = !target.tried;
-  const isNews = target.lastError !== reason;
+  const isNews = !isDeepStrictEqual(target.reason, reason);
   let retryInMs: number | undefined;
   if (status === 'stopped') return { result, isFirst, isNews, retryInMs, waits: false };
   const again = { type: 'render', targets: [target], trigger: 'retry' } as const;
-  target.waitsFor = status === 'postponed' ? reason : '';
   if (status === 'postponed') {
-    // Otherwise the reason of a hold that has ended would pass for a failure.
-    if (target.phase === 'held') target.lastError = '';
-    target.phase = 'postponed';
+    // A guard that has let the change pass no longer applies.
+    if (stateOf(target.reason) !== 'Failed') target.reason = undefined;
+    target.waitsFor = reason ?? { code: 'Applying' };
     retryInMs = agenda.retry(target, 0, again, result.postponedMs);
     return { result, isFirst, isNews, retryInMs, waits: true };
   }
   target.tried = true;
-  target.lastError = reason;
-  const waits = isOwed && reason === '';
+  target.reason = reason;
+  target.waitsFor = undefined;
+  const waits = isOwed && reason === undefined;
   if (waits) {
     const from = due.range?.from ?? Number.POSITIVE_INFINITY;
     target.unreloadedFrom = Math.min(target.unreloadedFrom ?? Number.POSITIVE_INFINITY, from);
   }
   if (status === 'failed') {
-    target.phase = 'failed';
     target.failures++;
     if (target.inputs.timeout === undefined) retryInMs = agenda.retry(target, target.failures, again);
   } else if (status === 'refused') {
-    target.phase = 'failed';
     target.failures = 0;
     const restMs = refusalRetryMs(target, context);
     if (restMs !== undefined) retryInMs = agenda.retry(target, 0, again, restMs);
   } else {
     target.failures = 0;
-    target.phase = status === 'held' ? 'held' : 'in_sync';
     if (status !== 'held') target.appliedRevision = revision;
     else if (result.postponedMs > 0) retryInMs = agenda.retry(target, 0, again, result.postponedMs);
   }

@@ -3,8 +3,8 @@ import { ConfetdError } from '../../../lib/index.js';
 import { invalidUtf8Position, locateJsonSyntaxError, type TextPosition } from '../../../lib/text/index.js';
 import type { OutputFormat, Resource } from '../../confdir/index.js';
 import { parseToml } from '../../confdir/index.js';
+import { ReasonError } from '../core/reasons.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
-import { Hold } from './hold.js';
 
 /** What is wrong with a text, and where. Lines and columns start at 1; line 0 means unknown. */
 interface Fault extends TextPosition {
@@ -17,8 +17,7 @@ interface Fault extends TextPosition {
  */
 export async function validate(resource: Resource, content: Buffer, sensitivity: Sensitivity): Promise<void> {
   const { src, dest, refuseEmpty, outputFormat } = resource;
-  if (refuseEmpty && content.every(isSpace))
-    throw new Hold(`the text is empty (refuse_empty): ${dest} is left as it is`);
+  if (refuseEmpty && content.every(isSpace)) throw new ReasonError({ code: 'EmptyOutput' });
   if (outputFormat === undefined) return;
   const fault = isUtf8(content) ? await FAULTS[outputFormat](content.toString('utf8')) : foreign(content);
   if (fault === undefined) return;

@@ -1,7 +1,8 @@
 import type { CommandSpec } from '../../../lib/subprocess/index.js';
-import { commandText, substitute } from '../../../lib/subprocess/index.js';
+import { commandText, describeExit, substitute } from '../../../lib/subprocess/index.js';
+import type { Reason } from '../core/reasons.js';
 import type { Target } from '../target/target.js';
-import { runCommand, withOutput } from './command.js';
+import { runCommand } from './command.js';
 import type { PassContext } from './context.js';
 import { type PreviousFiles, restoreAll } from './replace/restore.js';
 
@@ -13,7 +14,7 @@ export async function verify(
   members: readonly Target[],
   previousFiles: PreviousFiles,
   context: PassContext,
-): Promise<string | undefined> {
+): Promise<Reason | undefined> {
   const swapped = members.filter(({ state }) => state.swap !== undefined);
   for (const { spec, timeoutMs, target, sharing } of commandsOf(swapped, context)) {
     const { dest } = target.resource;
@@ -23,18 +24,17 @@ export async function verify(
     const { result, record } = await runCommand(spec, timeoutMs, subject, context);
     for (const { state } of sharing) state.verify = record;
     // The swap stays recorded as unverified, so the next start continues from here.
-    if (context.stopping.aborted) return 'shutting down';
+    if (context.stopping.aborted) return { code: 'Applying' };
     if (result.ok) continue;
-    const reason = `verify failed, the previous file was restored: ${withOutput(result)}`;
-    await restoreAll(swapped, previousFiles, context);
+    const rolledBack = (await restoreAll(swapped, previousFiles, context)).length === swapped.length;
     const restored = swapped.map(({ resource }) => resource.dest);
     context.report({
       type: 'restored',
       dests: restored,
       command: commandText(spec),
-      outcome: result.outcome,
+      outcome: describeExit(result.exit),
     });
-    return reason;
+    return { code: 'VerifyFailed', exit: result.exit, output: record.output, rolledBack };
   }
   return undefined;
 }

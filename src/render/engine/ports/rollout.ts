@@ -1,3 +1,5 @@
+import type { RolloutStop } from '../core/reasons.js';
+
 /** A host's request for a rollout slot: the permission to change the files of a service now. */
 export interface SlotRequest {
   /** The name of the rollout. All hosts that use the same name share its slots. */
@@ -29,15 +31,17 @@ export type SlotDecision =
    * needed.
    */
   | { readonly status: 'granted'; readonly revision: number }
-  /** `pending`: a slot will become available. `blocked`: not until an operator intervenes or a newer change arrives. */
-  | { readonly status: 'pending' | 'blocked'; readonly reason: string; readonly retryMs: number };
+  /** A slot will become available. `reason` says in words what the host waits for. */
+  | { readonly status: 'pending'; readonly reason: string; readonly retryMs: number }
+  /** No slot is granted until an operator intervenes or a newer change arrives. */
+  | { readonly status: 'blocked'; readonly reason: RolloutStop; readonly retryMs: number };
 
 /** Acquires and releases this host's slots in the rollouts of the fleet. */
 export interface RolloutSlots {
   /** Never rejects: if the store doesn't respond, the decision is `pending`. */
   acquire(request: SlotRequest): Promise<SlotDecision>;
   /**
-   * Releases a slot. `failure` is why the change was rolled back, '' if it succeeded, or undefined if nothing was
+   * Releases a slot. `failure` is why the change was rolled back or is unverified, '' if it succeeded, or undefined if nothing was
    * changed.
    */
   release(rollout: string, failure: string | undefined): Promise<void>;

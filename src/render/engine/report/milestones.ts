@@ -3,7 +3,7 @@ import type { Target } from '../target/target.js';
 import type { RenderEvent } from './events.js';
 
 function isThere({ phase, present }: Target): boolean {
-  return phase === 'in_sync' || present;
+  return phase === 'UpToDate' || present;
 }
 
 /** Events that are emitted once per process: every file was tried, and every file is there. */
@@ -52,9 +52,9 @@ export class Milestones {
       type: 'ready',
       revision,
       written: this.#written,
-      inSync: Math.max(0, count('in_sync') - this.#written),
-      failed: count('failed'),
-      held: count('held'),
+      inSync: Math.max(0, count('UpToDate') - this.#written),
+      failed: count('Failed'),
+      held: count('Blocked') + count('Paused'),
     });
   }
 }

@@ -1,6 +1,7 @@
 import { ConfetdError } from '../../../lib/index.js';
 import type { Clock, Timer } from '../../../lib/io/index.js';
 import type { RenderWaitResponse } from '../../../proto/generated/render.js';
+import type { Reason } from '../core/reasons.js';
 import type { Range } from '../keys/changes.js';
 
 /** What happened to changes at one destination. */
@@ -14,14 +15,16 @@ export interface Outcome {
   readonly swappedAtMs: number | undefined;
   /** Clock.monotonicMs() at the end of the last command. */
   readonly endedAtMs: number;
-  /** '' on success. */
-  readonly error: string;
+  /** Undefined on success. */
+  readonly reason: Reason | undefined;
   /** Its reload was postponed; `reloaded` records the result. */
   readonly waits: boolean;
 }
 
 /** The part of a response that concerns the revision itself. */
-export type RevisionOutcome = Pick<RenderWaitResponse, 'files' | 'latencyMs' | 'timedOut' | 'errors'>;
+export interface RevisionOutcome extends Pick<RenderWaitResponse, 'files' | 'latencyMs' | 'timedOut'> {
+  readonly problems: readonly { readonly dest: string; readonly reason: Reason }[];
+}
 
 /** Maximum number of remembered outcomes of each kind and of commits, and of waiting callers. */
 const MAX_REMEMBERED = 1024;
@@ -60,18 +63,22 @@ export class Outcomes {
   }
 
   record(outcome: Outcome): void {
-    const ended = outcome.error === '' ? this.#good : this.#failed;
+    const ended = outcome.reason === undefined ? this.#good : this.#failed;
     const kind = outcome.waits ? this.#waits : ended;
     kind.push(outcome);
     if (kind.length > MAX_REMEMBERED) kind.shift();
   }
 
-  /** Records the result of a postponed reload for these destinations. `errorOf` returns '' on success. */
-  reloaded(dests: ReadonlySet<string>, endedAtMs: number, errorOf: (dest: string) => string): void {
+  /** Records the result of a postponed reload for these destinations. */
+  reloaded(
+    dests: ReadonlySet<string>,
+    endedAtMs: number,
+    reasonOf: (dest: string) => Reason | undefined,
+  ): void {
     const ended = this.#waits.filter(({ dest }) => dests.has(dest));
     this.#waits = this.#waits.filter(({ dest }) => !dests.has(dest));
     for (const outcome of ended)
-      this.record({ ...outcome, waits: false, endedAtMs, error: errorOf(outcome.dest) });
+      this.record({ ...outcome, waits: false, endedAtMs, reason: reasonOf(outcome.dest) });
   }
 
   /** The source went back, so earlier commits belong to another history. */
@@ -130,7 +137,7 @@ export class Outcomes {
       files,
       latencyMs: Math.max(0, ...own.map(({ endedAtMs }) => since(endedAtMs))),
       timedOut,
-      errors: own.flatMap(({ dest, error }) => (error === '' ? [] : [`${dest}: ${error}`])),
+      problems: own.flatMap(({ dest, reason }) => (reason === undefined ? [] : { dest, reason })),
     };
   }
 }

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type {
   RenderStatusResponse,
   RenderWaitResponse,
@@ -6,27 +7,27 @@ import type {
 } from '../../../proto/generated/render.js';
 import { inSubtrees } from '../../backends/index.js';
 import { type ConfigError, mayRead } from '../config/config-errors.js';
+import type { Reason } from '../core/reasons.js';
 import type { KeysChanged } from '../keys/changes.js';
 import type { KeyEvent, KeyFeed } from '../keys/feed.js';
+import { serviceWarning } from '../pass/activate/refusals.js';
 import type { Reloaded } from '../pass/activate/reload.js';
 import type { PassContext } from '../pass/context.js';
-import { heldBecause } from '../pass/result.js';
 import type { Settled, SettledFile } from '../pass/settle.js';
 import type { Agenda } from '../schedule/agenda.js';
 import { CUT_OFF_TWICE, waitsForChange } from '../schedule/owed-reload.js';
 import type { ReloadGroup } from '../schedule/reload-group.js';
 import type { Targets } from '../schedule/targets.js';
+import { describeReason } from '../status/messages.js';
+import { encodeProblems, type Problem } from '../status/problems.js';
 import { missedChange } from '../target/missed-change.js';
 import type { Target } from '../target/target.js';
 import type { RenderEvent } from './events.js';
 import { Milestones } from './milestones.js';
-import { Outcomes, type RevisionOutcome } from './outcomes.js';
+import { Outcomes } from './outcomes.js';
 import type { Reporter } from './reporter.js';
-import { checkWarning, serviceWarning, statusOf } from './status.js';
+import { checkWarning, problemOf, statusOf } from './status.js';
 import { why } from './why.js';
-
-/** Maximum number of files listed in a response; the rest are only counted. */
-const MAX_TROUBLES = 100;
 
 export interface ReportParts {
   readonly context: PassContext;
@@ -54,8 +55,8 @@ export class Report {
   readonly #milestones: Milestones;
   /** The newest revision that changed a key which a template may read, until it is settled. */
   #unsettled: number | undefined;
-  /** The error of each group's last reload; '' if it succeeded. */
-  readonly #reloadErrors = new WeakMap<ReloadGroup, string>();
+  /** Why each group's last reload has failed, if it has. */
+  readonly #reloadErrors = new WeakMap<ReloadGroup, Reason | undefined>();
 
   constructor(parts: ReportParts) {
     this.#parts = parts;
@@ -124,15 +125,19 @@ export class Report {
     const { log, clock } = ports;
     const stuck = files.find(({ isFirst, result }) => isFirst && waitsForChange(result.target));
     // The reload was cut off in an earlier process.
-    if (reloaded === undefined && stuck !== undefined)
-      log.warn({ dest: stuck.result.target.resource.dest }, CUT_OFF_TWICE);
+    if (reloaded === undefined && stuck !== undefined) {
+      const { dest } = stuck.result.target.resource;
+      log.warn({ dest }, describeReason(CUT_OFF_TWICE, dest));
+    }
     this.#warnOfLoop(group);
-    const failure = reloaded?.ok === false ? reloaded : undefined;
-    for (const file of files) this.#file(file, failure?.error ?? '');
+    for (const file of files) this.#file(file, reloaded?.failure);
     if (caughtUp.length > 0) {
       const dests = new Set(caughtUp.map(({ resource }) => resource.dest));
-      this.#outcomes.reloaded(dests, clock.monotonicMs(), (dest) =>
-        failure?.dests.includes(dest) === true ? failure.error : (pauses.reason(dest) ?? ''),
+      this.#outcomes.reloaded(
+        dests,
+        clock.monotonicMs(),
+        (dest) =>
+          (reloaded?.dests.includes(dest) === true ? reloaded.failure : undefined) ?? pauses.reason(dest),
       );
     }
     if (reloaded !== undefined) {
@@ -145,17 +150,20 @@ export class Report {
 
   #logReload(
     group: ReloadGroup,
-    { command, dests, ok, error, isCutOff, durationMs, service }: Reloaded,
+    { command, dests, failure, isCutOff, durationMs, service }: Reloaded,
     reloadInMs: number | undefined,
     isRetry: boolean,
   ): void {
     const { log } = this.#parts.context.ports;
     const ms = Math.round(durationMs);
-    const isKnown = isRetry && this.#reloadErrors.get(group) === error;
-    this.#reloadErrors.set(group, error);
-    if (!ok) {
+    const isKnown = isRetry && isDeepStrictEqual(this.#reloadErrors.get(group), failure);
+    this.#reloadErrors.set(group, failure);
+    if (failure !== undefined) {
       const level = isKnown ? 'debug' : isCutOff ? 'warn' : 'error';
-      log[level]({ command, dests, ms, retryInMs: rounded(reloadInMs) }, error);
+      log[level](
+        { command, dests, ms, retryInMs: rounded(reloadInMs) },
+        describeReason(failure, dests[0] ?? ''),
+      );
     } else if (service === undefined) log.info({ command, dests, ms }, 'reloaded');
     // Anything else that a service did has been logged as a warning.
     else if (service.status === 'active')
@@ -165,13 +173,14 @@ export class Report {
   #warnOfLoop({ pacing, members }: ReloadGroup): void {
     const warning = pacing.takeWarning();
     const [target] = members;
-    if (warning === '' || target === undefined) return;
+    if (warning === undefined || target === undefined) return;
     const { name, dest, reloadCmd } = target.resource;
-    this.#parts.context.ports.log.warn({ dest, resource: name, command: reloadCmd }, warning);
-    this.#parts.reporter.emit({ type: 'warning', resource: name, dest, message: warning });
+    const message = describeReason(warning, dest);
+    this.#parts.context.ports.log.warn({ dest, resource: name, command: reloadCmd }, message);
+    this.#parts.reporter.emit({ type: 'warning', resource: name, dest, message });
   }
 
-  #file({ result, isFirst, isNews, retryInMs, waits }: SettledFile, reloadError: string): void {
+  #file({ result, isFirst, isNews, retryInMs, waits }: SettledFile, reloadFailure: Reason | undefined): void {
     const { emit } = this.#parts.reporter;
     const { log, clock } = this.#parts.context.ports;
     const { target, due, status, reason, revision, swappedAtMs } = result;
@@ -191,22 +200,30 @@ export class Report {
       cause ?? blamed,
     );
     if (status === 'stopped') return;
+    const message = reason === undefined ? '' : describeReason(reason, dest);
     if (hasFailed) {
       // Every change that doesn't reach the file is logged, even if the last one failed for the same reason.
       const level = isNews || due.cause !== undefined ? 'error' : 'debug';
       const fields = { revision, because: target.history.because(due), retryInMs: rounded(retryInMs) };
-      log[level]({ dest, resource: name, ...fields }, reason);
-      if (isNews) emit({ type: 'failed', resource: name, dest, revision, error: reason, retryInMs });
+      log[level]({ dest, resource: name, ...fields }, message);
+      if (isNews) emit({ type: 'failed', resource: name, dest, revision, error: message, retryInMs });
     } else if (status === 'held' && isNews) {
-      log.warn({ dest, resource: name, because: target.history.because(due) }, reason);
-      emit({ type: 'held', resource: name, dest, reason });
+      log.warn({ dest, resource: name, because: target.history.because(due) }, message);
+      emit({ type: 'held', resource: name, dest, reason: message });
     } else if (status === 'written') this.#milestones.wrote();
     else if (status === 'in sync' && (isFirst || isNews))
       emit({ type: 'in sync', resource: name, dest, revision });
     if (due.range === undefined) return;
-    const trouble = waitsForChange(target) ? CUT_OFF_TWICE : reloadError;
-    const error = status === 'held' ? heldBecause(reason) : reason || trouble;
-    this.#outcomes.record({ dest, range: due.range, revision, swappedAtMs, endedAtMs, error, waits });
+    const failure = reason ?? (waitsForChange(target) ? CUT_OFF_TWICE : reloadFailure);
+    this.#outcomes.record({
+      dest,
+      range: due.range,
+      revision,
+      swappedAtMs,
+      endedAtMs,
+      reason: failure,
+      waits,
+    });
   }
 
   status(): Omit<RenderStatusResponse, 'sensitiveSubtrees'> {
@@ -252,71 +269,50 @@ export class Report {
     });
   }
 
-  /** See Renderer.wait. Adds other problems: as errors if they may affect `key`, otherwise as warnings. */
+  /** See Renderer.wait. */
   async wait(revision: number, timeoutMs: number, key: string): Promise<RenderWaitResponse> {
-    const response = await this.#outcomes.wait(revision, timeoutMs, this.#settledTo());
-    const errors = [...response.errors];
-    const warnings: string[] = [];
-    for (const error of this.#parts.adoption.errors) {
-      if (!mayRead(error, key)) warnings.push(error.message);
-      else if (!errors.some((known) => known.includes(error.message))) errors.push(error.message);
+    const { adoption, targets, context } = this.#parts;
+    const outcome = await this.#outcomes.wait(revision, timeoutMs, this.#settledTo());
+    const written = new Set(outcome.files.map(({ dest }) => dest));
+    const notices: Problem[] = [];
+    for (const target of targets) {
+      const { dest, subtrees } = target.resource;
+      const reason = problemOf(target);
+      if (reason !== undefined) notices.push({ dest, reason });
+      if (key === '' || inSubtrees(subtrees, key))
+        for (const warning of target.warnings)
+          if (warning.code === 'KeysSkipped') notices.push({ dest, warning });
+      if (!written.has(dest)) continue;
+      // The services of the samples aren't expected to be running.
+      const unconfirmed = context.pass.skipsUnavailable ? undefined : serviceWarning(target);
+      for (const warning of [checkWarning(target, context.pass.syncOnly), unconfirmed])
+        if (warning !== undefined) notices.push({ dest, warning });
     }
-    for (const warning of this.#parts.adoption.warnings)
-      if (mayRead(warning, key)) warnings.push(warning.message);
-    const told = [...errors, ...warnings];
-    const troubles = this.#troubles(response.errors).filter(
-      (trouble) => !told.some((known) => trouble.includes(known)),
-    );
+    const ofConfig = ({ message }: ConfigError): Problem => ({
+      dest: '',
+      reason: { code: 'ConfigInvalid', detail: message },
+    });
+    const { problems, ...progress } = outcome;
     return {
-      ...response,
-      errors,
-      problems: [],
-      notices: [],
-      moreNotices: 0,
-      warnings: [...warnings, ...troubles, ...this.#skippedKeys(key), ...this.#unconfirmed(response)],
+      ...progress,
+      ...encodeProblems(
+        [...problems, ...adoption.errors.filter((error) => mayRead(error, key)).map(ofConfig)],
+        [
+          ...adoption.errors.filter((error) => !mayRead(error, key)).map(ofConfig),
+          ...adoption.warnings
+            .filter((warning) => mayRead(warning, key))
+            .map(
+              ({ message }): Problem => ({ dest: '', warning: { code: 'ConfigIgnored', detail: message } }),
+            ),
+          ...notices,
+        ],
+      ),
     };
   }
 
   /** Answers all waiting callers, since there will be no more outcomes. */
   close(): void {
     this.#outcomes.close();
-  }
-
-  /** Files that were written, but weren't checked or aren't known to be in use, one line for each such fact. */
-  #unconfirmed({ files }: RevisionOutcome): string[] {
-    const { syncOnly, skipsUnavailable } = this.#parts.context.pass;
-    const written = new Set(files.map(({ dest }) => dest));
-    return [...this.#parts.targets]
-      .filter((target) => written.has(target.resource.dest))
-      .flatMap((target) =>
-        // The services of the samples aren't expected to be running.
-        [checkWarning(target, syncOnly), skipsUnavailable ? '' : serviceWarning(target)]
-          .filter((warning) => warning !== '')
-          .map((warning) => `${target.resource.dest}: ${warning}`),
-      )
-      .slice(0, MAX_TROUBLES);
-  }
-
-  /** The warnings of the templates that may read `key`, one line for each file; '' stands for any key. */
-  #skippedKeys(key: string): string[] {
-    return [...this.#parts.targets]
-      .filter((target) => target.warningOn('skipped keys') !== '')
-      .filter(({ resource }) => key === '' || inSubtrees(resource.subtrees, key))
-      .slice(0, MAX_TROUBLES)
-      .map((target) => `${target.resource.dest}: ${target.warningOn('skipped keys')}`);
-  }
-
-  /** Files that don't match the keys, one line each, without the lines in `told`. */
-  #troubles(told: readonly string[]): string[] {
-    const known = new Set(told);
-    const lines = [...this.#parts.targets]
-      .filter(({ phase }) => phase === 'held' || phase === 'failed')
-      .map(({ resource, phase, lastError }) => {
-        return `${resource.dest}: ${phase === 'held' ? heldBecause(lastError) : lastError}`;
-      })
-      .filter((line) => !known.has(line));
-    const more = lines.length - MAX_TROUBLES;
-    return more <= 0 ? lines : [...lines.slice(0, MAX_TROUBLES), `and ${more} more`];
   }
 }
 

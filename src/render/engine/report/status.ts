@@ -1,12 +1,19 @@
 import type { Clock } from '../../../lib/io/index.js';
-import { type CommandStatus, type ResourceStatus, ServiceStatus } from '../../../proto/generated/render.js';
+import {
+  type ResourceStatus,
+  type RunningCommand,
+  RunningCommand_Kind,
+} from '../../../proto/generated/render.js';
 import { type ConfigError, concerns } from '../config/config-errors.js';
-import { withOutput } from '../pass/command.js';
+import type { Reason, Warning } from '../core/reasons.js';
+import { serviceWarning } from '../pass/activate/refusals.js';
 import type { Agenda } from '../schedule/agenda.js';
 import { CUT_OFF_TWICE, waitsForChange } from '../schedule/owed-reload.js';
 import type { ReloadGroup } from '../schedule/reload-group.js';
-import type { CommandRecord, SrvRecord } from '../target/record.js';
+import { encodeStatus } from '../status/encode.js';
+import { describeReason } from '../status/messages.js';
 import type { Target } from '../target/target.js';
+import { encodeCommand, encodeService } from './records.js';
 
 interface Around {
   readonly revision: number;
@@ -22,33 +29,33 @@ interface Around {
 export function statusOf(target: Target, around: Around): ResourceStatus {
   const { resource, state } = target;
   const pending = pendingOf(target, around);
-  const current = stateOf(target, pending);
-  const settled = target.phase === 'in_sync' && target.unsettledFrom === undefined;
-  const matched = current === 'pending' ? target.matchedRevision : 0;
+  const current = legacyState(target, pending);
+  const reason = reasonOf(target, around);
+  const warnings = warningsOf(target, around);
+  const { dest } = resource;
+  const lastError = target.reason ?? reloadFailure(target);
+  const settled = target.phase === 'UpToDate' && target.unsettledFrom === undefined;
+  const matched = target.phase === 'UpToDate' || target.phase === 'Pending' ? target.matchedRevision : 0;
   const rendered = target.appliedRevision || (state.applied?.revision ?? 0);
+  // Nothing that it reads has changed since its render, so the file matches the newest revision.
+  const appliedRevision = settled ? around.revision : Math.max(rendered, matched);
   return {
     name: resource.name,
     src: resource.src,
     dest: resource.dest,
     state: current,
-    waiting: current === 'pending' ? waitingOf(target, around) : '',
-    // Nothing that it reads has changed since its render, so the file matches the newest revision.
-    appliedRevision: settled ? around.revision : Math.max(rendered, matched),
+    waiting: current === 'pending' ? describeReason(waitingOf(target, around), dest) : '',
+    appliedRevision,
     wantedRevision: around.revision,
-    check: commandStatus(state.check),
-    reload: commandStatus(state.lastReload),
-    lastError: target.lastError === '' ? reloadError(target) : target.lastError,
+    check: state.check && encodeCommand(state.check),
+    reload: state.lastReload && encodeCommand(state.lastReload),
+    lastError: lastError === undefined ? '' : describeReason(lastError, dest),
     pending,
     renders: target.renders,
     swaps: target.swaps,
     drifts: target.drifts,
-    warning: [
-      target.warning,
-      reloadWarning(target, around.group),
-      checkWarning(target, around.syncOnly),
-      serviceWarning(target),
-    ]
-      .filter((one) => one !== '')
+    warning: [...warnings, ...(reason?.code === 'RolloutWait' ? [reason] : [])]
+      .map((one) => `${one.code === 'ReloadLoop' ? `${dest}: ` : ''}${describeReason(one, dest)}`)
       .join('; '),
     reloads: target.reloads,
     failedReloads: target.failedReloads,
@@ -58,32 +65,85 @@ export function statusOf(target: Target, around: Around): ResourceStatus {
     renderMs: target.renderMs,
     configError: around.configErrors.find((error) => concerns(error, resource))?.message ?? '',
     subtrees: [...resource.subtrees],
-    service: serviceStatus(state.service),
+    service: state.service && encodeService(state.service),
     sensitive: around.sensitive,
-    status: undefined,
-    running: undefined,
+    status: encodeStatus({ reason, warnings, appliedRevision, retryAt: retryAt(target, around) }, dest),
+    running: runningCommand(target, around.clock),
     reloadDue: state.reload === 'pending',
     lines: target.lines,
-    cause: current === 'failed' || current === 'held' ? target.history.blamed : undefined,
+    cause: target.reason !== undefined && target.waitsFor === undefined ? target.history.blamed : undefined,
   };
 }
 
-function serviceStatus(record: SrvRecord | undefined): ServiceStatus | undefined {
-  if (record === undefined) return undefined;
-  const { restored, ...outcome } = record;
-  const before = restored && { ...outcome, ...restored, steps: [...restored.steps], restored: undefined };
-  return ServiceStatus.fromPartial({ ...outcome, steps: [...outcome.steps], restored: before });
+/** Why a file has failed, or is blocked or paused; undefined if it is none of these. */
+export function problemOf(target: Target): Reason | undefined {
+  return target.waitsFor === undefined ? (target.reason ?? reloadFailure(target)) : undefined;
 }
 
-function stateOf({ phase }: Target, pending: string): string {
-  return phase === 'postponed' || (phase === 'in_sync' && pending !== '') ? 'pending' : phase;
+function reasonOf(target: Target, around: Around): Reason | undefined {
+  const isPending =
+    target.waitsFor !== undefined ||
+    target.unsettledFrom !== undefined ||
+    target.command !== undefined ||
+    target.state.reload === 'pending';
+  return problemOf(target) ?? (isPending ? waitingOf(target, around) : undefined);
 }
 
-function waitingOf(target: Target, { group, agenda }: Around): string {
-  if (target.waitsFor !== '') return target.waitsFor;
-  if (agenda.isDebouncing(group.atomic ? group : target)) return 'waits until its keys are quiet (wait)';
+function waitingOf(target: Target, { group, agenda }: Around): Reason {
+  if (target.waitsFor !== undefined && target.waitsFor.code !== 'Applying') return target.waitsFor;
+  if (agenda.isDebouncing(group.atomic ? group : target)) return { code: 'Debouncing' };
   const isPutOff = target.state.reload === 'pending' && agenda.inMs(group) !== undefined;
-  return isPutOff ? group.pacing.reason : 'is being rendered, checked or reloaded';
+  return isPutOff ? group.pacing.reason : { code: 'Applying' };
+}
+
+/** Why the file in place isn't loaded, if that has been tried. This is known across restarts. */
+function reloadFailure(target: Target): Reason | undefined {
+  const { reload, lastReload, swap, cutOff } = target.state;
+  if (waitsForChange(target)) return target.command === undefined ? CUT_OFF_TWICE : undefined;
+  if (reload !== 'pending' || lastReload?.ok !== false || swap !== undefined) return undefined;
+  const { exit, command, detail, output } = lastReload;
+  // A reload that was interrupted once is simply repeated.
+  if (cutOff !== undefined && exit?.type !== 'exited') return undefined;
+  return exit === undefined
+    ? { code: 'ServiceFailed', service: command, detail, output }
+    : { code: 'ReloadFailed', exit, output, rolledBack: false };
+}
+
+function warningsOf(target: Target, { group, syncOnly }: Around): Warning[] {
+  return [
+    ...target.warnings,
+    // Only for files that wait for the reload.
+    target.state.reload === 'pending' ? group.pacing.warning : undefined,
+    checkWarning(target, syncOnly),
+    serviceWarning(target),
+  ].filter((warning) => warning !== undefined);
+}
+
+/** Says that a file is written without the check that its resource asks for. */
+export function checkWarning(
+  { resource: { checkCmd, verifyCmd }, state: { check } }: Target,
+  syncOnly: boolean,
+): Warning | undefined {
+  if (syncOnly && (checkCmd ?? verifyCmd) !== undefined) return { code: 'CheckSkipped' };
+  const skipped = checkCmd === undefined ? undefined : check?.skipped;
+  return skipped && { code: 'CheckSkipped', program: skipped.program };
+}
+
+function retryAt(target: Target, { group, agenda, clock }: Around): number | undefined {
+  const inMs = agenda.inMs(target) ?? (target.state.reload === 'pending' ? agenda.inMs(group) : undefined);
+  return inMs === undefined ? undefined : clock.wallMs() + inMs;
+}
+
+function runningCommand({ command, resource }: Target, clock: Clock): RunningCommand | undefined {
+  if (command === undefined) return undefined;
+  const { CHECK, VERIFY, RELOAD, SERVICE } = RunningCommand_Kind;
+  const kinds = { check: CHECK, verify: VERIFY, reload: resource.service === undefined ? RELOAD : SERVICE };
+  return { kind: kinds[command.kind], durationMs: clock.monotonicMs() - command.sinceMs };
+}
+
+function legacyState({ phase }: Target, pending: string): string {
+  if (phase === 'UpToDate') return pending === '' ? 'in_sync' : 'pending';
+  return phase === 'Pending' ? 'pending' : phase === 'Failed' ? 'failed' : 'held';
 }
 
 /** A command that has been running for this long may hang. */
@@ -92,7 +152,7 @@ const LONG_COMMAND_MS = 2_000;
 /** Describes what is still to be done. */
 function pendingOf(target: Target, { group, agenda, clock }: Around): string {
   const parts: string[] = [];
-  const waitMs = target.phase === 'postponed' ? agenda.inMs(target) : undefined;
+  const waitMs = target.phase === 'Pending' ? agenda.inMs(target) : undefined;
   if (waitMs !== undefined) return `write in ${seconds(waitMs)}`;
   if (!target.tried || target.unsettledFrom !== undefined) parts.push('render');
   const { command } = target;
@@ -113,40 +173,4 @@ function pendingOf(target: Target, { group, agenda, clock }: Around): string {
 
 function seconds(ms: number): string {
   return `${Math.ceil(ms / 1000)}s`;
-}
-
-/** Only for files that wait for the reload. */
-function reloadWarning({ state, resource }: Target, { pacing }: ReloadGroup): string {
-  return state.reload === 'pending' && pacing.warning !== '' ? `${resource.dest}: ${pacing.warning}` : '';
-}
-
-/** Says that a file is written without the check that its resource asks for; '' if it isn't. */
-export function checkWarning(
-  { resource: { checkCmd, verifyCmd }, state: { check } }: Target,
-  syncOnly: boolean,
-): string {
-  if (syncOnly && (checkCmd ?? verifyCmd) !== undefined) return 'check skipped: --sync-only runs no commands';
-  return checkCmd !== undefined && check?.skipped === true ? `check ${check.outcome}` : '';
-}
-
-/** What the last change leaves open, although the file is in place. */
-export function serviceWarning({ state: { service } }: Target): string {
-  if (service === undefined) return '';
-  const { status, reason } = service.restored ?? service;
-  if (status === 'stopped') return `${service.name}: ${reason}. It reads the file when it starts`;
-  return status === 'unverified' ? `${service.name}: ${reason}` : '';
-}
-
-function reloadError(target: Target): string {
-  const { state } = target;
-  if (waitsForChange(target)) return CUT_OFF_TWICE;
-  return state.reload === 'pending' && state.lastReload?.ok === false
-    ? `reload failed: ${withOutput(state.lastReload)}`
-    : '';
-}
-
-export function commandStatus(record: CommandRecord | undefined): CommandStatus | undefined {
-  if (record === undefined) return undefined;
-  const { at, ok, outcome, durationMs, command, revision } = record;
-  return { at, ok, outcome, durationMs, command, revision, exit: undefined, skipped: false };
 }

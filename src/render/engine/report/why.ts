@@ -7,14 +7,13 @@ import type {
   RenderWhyResponse,
   ResourceStatus,
 } from '../../../proto/generated/render.js';
-import { RenderPass } from '../../../proto/generated/render.js';
 import type { Dependencies, Lookup, RenderContext } from '../../template/index.js';
 import { MirrorView } from '../keys/view.js';
 import type { PassContext } from '../pass/context.js';
 import { environmentOf } from '../pass/draft.js';
 import type { Target } from '../target/target.js';
 import { unifiedDiff } from './diff.js';
-import { commandStatus } from './status.js';
+import { encodeCommand, encodePass } from './records.js';
 
 /** Maximum number of entries per list, whatever the request says. */
 const MAX_LISTED = 10_000;
@@ -49,9 +48,9 @@ export async function why(
     ...looked,
     others: othersOf(target, budget, context.ports.env),
     cause: history.cause,
-    caused: caused && RenderPass.fromPartial(caused),
-    passes: passes.map((pass) => RenderPass.fromPartial(pass)),
-    verify: commandStatus(state.verify),
+    caused: caused && encodePass(caused, resource.dest),
+    passes: passes.map((pass) => encodePass(pass, resource.dest)),
+    verify: state.verify && encodeCommand(state.verify),
     diff: lastDiff(target),
     diffIsPrivate: target.isPrivate,
     sensitive: status.sensitive || target.excerpt?.isSensitive === true,

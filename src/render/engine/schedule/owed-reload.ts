@@ -1,5 +1,6 @@
 import { commandText } from '../../../lib/subprocess/index.js';
 import type { Resource } from '../../confdir/index.js';
+import type { Reason } from '../core/reasons.js';
 import type { Target } from '../target/target.js';
 import type { Pauses } from './pauses.js';
 
@@ -33,6 +34,5 @@ export function waitsForChange({ state, resource }: Target): boolean {
   return cutOff.times > 1 && cutOff.command === reloaderOf(resource);
 }
 
-/** Explains to the operator why a reload waits for a change. */
-export const CUT_OFF_TWICE =
-  'confetd has stopped twice during this reload: does the command restart confetd? It runs again when the file or the command changes';
+/** The reason of a file that {@link waitsForChange}. */
+export const CUT_OFF_TWICE: Reason = { code: 'ReloadInterrupted', isRepeated: true };

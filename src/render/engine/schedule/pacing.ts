@@ -1,5 +1,6 @@
 import { backoffMs } from '../../../lib/index.js';
 import type { Clock, Random } from '../../../lib/io/index.js';
+import type { PendingReason, ReloadLoop } from '../core/reasons.js';
 import type { Due } from '../target/due.js';
 import type { Target } from '../target/target.js';
 import { isReloadDue } from './owed-reload.js';
@@ -56,11 +57,11 @@ export class Pacing {
   /** How often in a row the service has refused files that no others can replace, and the end of its rest. */
   #refusals = 0;
   #restEndsAtMs = 0;
-  #warning = '';
+  #warning: ReloadLoop | undefined;
   #isNews = false;
 
-  /** A file of the group was swapped, or is about to be. `reload` names what may trigger itself. */
-  swapped({ changedFromMs, committedAtMs, first }: Due, reload = 'reload_cmd'): void {
+  /** A file of the group was swapped, or is about to be. `service` is undefined for a reload command. */
+  swapped({ changedFromMs, committedAtMs, first }: Due, service?: string): void {
     const isOwn =
       changedFromMs !== undefined &&
       committedAtMs !== undefined &&
@@ -69,24 +70,23 @@ export class Pacing {
     this.#hasOwn ||= isOwn;
     this.#hasOther ||= !isOwn;
     if (isOwn) this.#keys = first;
-    if (!this.#isOwn || this.#loops < MAX_LOOPS || this.#warning !== '') return;
-    this.#warning = `${reload} seems to trigger itself, and is slowed down: each time it runs, ${this.#keys.join(', ')} changes, which the file is made from`;
+    if (!this.#isOwn || this.#loops < MAX_LOOPS || this.#warning !== undefined) return;
+    this.#warning = { code: 'ReloadLoop', service, keys: this.#keys };
     this.#isNews = true;
   }
 
-  /** A warning for the operator; '' if there is none. */
-  get warning(): string {
+  get warning(): ReloadLoop | undefined {
     return this.#warning;
   }
 
   /** Why a reload is postponed. */
-  get reason(): string {
-    return this.#warning || 'waits for min_reload_interval';
+  get reason(): PendingReason {
+    return this.#warning ?? { code: 'RateLimited' };
   }
 
-  /** Returns the warning once, then ''. */
-  takeWarning(): string {
-    const warning = this.#isNews ? this.#warning : '';
+  /** Returns the warning only once. */
+  takeWarning(): ReloadLoop | undefined {
+    const warning = this.#isNews ? this.#warning : undefined;
     this.#isNews = false;
     return warning;
   }
@@ -131,7 +131,7 @@ export class Pacing {
   ran(beganAtMs: number, endedAtMs: number): void {
     if (this.#isOwn) this.#loops++;
     else this.#loops = this.#hasOwn ? Math.floor(this.#loops / 2) : 0;
-    if (!this.#hasOwn) this.#warning = '';
+    if (!this.#hasOwn) this.#warning = undefined;
     this.#hasOwn = false;
     this.#hasOther = false;
     this.#beganAtMs = beganAtMs;

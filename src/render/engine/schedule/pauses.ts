@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { messageOf } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
+import type { GuardReason } from '../core/reasons.js';
 import type { StateDirectory } from '../target/state-directory.js';
 
 /** Name of the file in the state directory. */
@@ -47,13 +48,12 @@ export class Pauses {
   }
 
   /** Why a destination is left alone; undefined if it isn't paused. */
-  reason(dest: string): string | undefined {
+  reason(dest: string): GuardReason | undefined {
     const nowMs = this.#options.clock.wallMs();
     for (const paused of [dest, ALL]) {
       const until = this.#until.get(paused);
       if (until === undefined || (until !== 0 && until <= nowMs)) continue;
-      const end = until === 0 ? '' : ` until ${new Date(until).toISOString()}`;
-      return `paused${end}: confetctl render resume${paused === ALL ? '' : ` ${paused}`} ends it`;
+      return { code: 'Paused', until: until === 0 ? undefined : until, all: paused === ALL };
     }
     return undefined;
   }

@@ -178,7 +178,9 @@ export class Targets {
     return this.groups
       .map(({ members }) => [...members])
       .filter((members) => members.some(({ resource }) => resource.rollout?.name === rollout))
-      .flatMap((members) => members.filter(({ phase }) => phase === 'postponed' || phase === 'held'));
+      .flatMap((members) =>
+        members.filter(({ phase }) => phase === 'Pending' || phase === 'Blocked' || phase === 'Paused'),
+      );
   }
 
   /**
@@ -232,6 +234,6 @@ export async function editedTargets(
 }
 
 function isSettled({ phase, unsettledFrom, fileVersion }: Target): boolean {
-  const isAtRest = phase === 'in_sync' || phase === 'held';
+  const isAtRest = phase === 'UpToDate' || phase === 'Blocked' || phase === 'Paused';
   return isAtRest && unsettledFrom === undefined && fileVersion !== undefined;
 }

@@ -64,9 +64,15 @@ export class Sensitivity {
     return this.hasSensitiveOutput(resources) ? this.#redactor(resources[0]?.dest ?? '') : unchanged;
   }
 
-  /** For an error in making the text of a file. Of a sensitive file's error, only the code and the summary remain. */
+  /**
+   * For an error in making the text of a file, which is a `template` error unless it has another code. Of a sensitive
+   * file's error, only the code and the summary remain.
+   */
   redactError(resource: Resource, error: unknown): unknown {
-    if (!this.isSensitive(resource)) return error;
+    if (!this.isSensitive(resource))
+      return error instanceof ConfetdError
+        ? error
+        : new ConfetdError('template', messageOf(error), { cause: error });
     const summary = (error instanceof ConfetdError ? error.summary : undefined) ?? resource.src;
     return new ConfetdError(
       codeOf(error) ?? 'template',

@@ -79,6 +79,7 @@ const CODES: Readonly<Record<(Reason | Warning)['code'], api.Reason_Code>> = {
   SourceBehind: api.Reason_Code.SOURCE_BEHIND,
   SourceChanged: api.Reason_Code.SOURCE_CHANGED,
   KeysMissing: api.Reason_Code.KEYS_MISSING,
+  NotPruned: api.Reason_Code.NOT_PRUNED,
   GroupBlocked: api.Reason_Code.GROUP_BLOCKED,
   RolloutHalted: api.Reason_Code.ROLLOUT_HALTED,
 
@@ -102,5 +103,7 @@ const CODES: Readonly<Record<(Reason | Warning)['code'], api.Reason_Code>> = {
   CheckSkipped: api.Reason_Code.CHECK_SKIPPED,
   ConfigIgnored: api.Reason_Code.CONFIG_IGNORED,
   KeysSkipped: api.Reason_Code.KEYS_SKIPPED,
+  KeysDeleted: api.Reason_Code.KEYS_DELETED,
+  OtherWriter: api.Reason_Code.OTHER_WRITER,
   Nondeterministic: api.Reason_Code.NONDETERMINISTIC,
 };

@@ -34,6 +34,8 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
     case 'SourceChanged':
     case 'KeysMissing':
       return reason.detail;
+    case 'NotPruned':
+      return `no longer wanted, but stays: ${reason.detail}`;
 
     case 'GroupBlocked':
       return `its group waits for ${reason.by}: ${describeReason(reason.cause, reason.by)}`;
@@ -79,14 +81,17 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
       return `${reason.service} refused its files: ${serviceText(reason)}`;
 
     case 'Unverified':
-      return `${reason.service}: ${reason.detail}`;
+      return `unverified: ${reason.service}: ${reason.detail}`;
     case 'NotRunning':
       return `${reason.service}: ${reason.detail}. It reads the file when it starts`;
     case 'CheckSkipped':
       return `check skipped: ${reason.program === undefined ? '--sync-only runs no commands' : `${reason.program} is not installed`}`;
     case 'ConfigIgnored':
     case 'KeysSkipped':
+    case 'KeysDeleted':
       return reason.detail;
+    case 'OtherWriter':
+      return `something else keeps changing ${dest}, and confetd keeps repairing it: is it written by another confetd or by a configuration management tool?`;
     case 'Nondeterministic': {
       const cause =
         reason.lookups === undefined
@@ -95,6 +100,11 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
       return `${reason.src} renders differently each time, because ${cause}`;
     }
   }
+}
+
+/** Why a command's failure was ignored: its `program` isn't installed, or else it has no service to reload. */
+export function describeSkip(exit: Exit, program: string): string {
+  return program === '' ? `${describeExit(exit)}: is the service running?` : `${program} is not installed`;
 }
 
 const NOT_RESTORED = "The previous one can't be restored: the log says why. This is tried again";

@@ -1,5 +1,6 @@
-import { TRIGGER_TEXT, withoutVolatile } from '../../../lib/text/index.js';
-import type { ChangedKey, RenderCause, RenderPass } from '../../../proto/generated/render.js';
+import { authorText, TRIGGER_TEXT, withoutVolatile } from '../../../lib/text/index.js';
+import type { ChangedKey, RenderCause } from '../../../proto/generated/render.js';
+import type { Reason } from '../core/reasons.js';
 import type { Due, Trigger } from './due.js';
 
 /** The outcome of a pass for one target. */
@@ -15,9 +16,19 @@ export type PassOutcome =
   | 'stopped';
 
 /** One pass and its outcome for one target. */
-export interface Pass extends Readonly<Omit<RenderPass, 'startedBy' | 'state' | 'problem' | 'written'>> {
+export interface Pass {
+  /** When it ended, in Unix milliseconds. */
+  readonly at: number;
+  readonly durationMs: number;
   readonly trigger: Trigger;
+  /** Of the keys that the file was rendered from; 0 if it wasn't rendered. */
+  readonly revision: number;
   readonly outcome: PassOutcome;
+  readonly reason: Reason | undefined;
+  /** Passes in a row with the same result, of which this is the last. */
+  readonly times: number;
+  /** The newest of the changes that caused it. */
+  readonly cause: ChangedKey | undefined;
 }
 
 const MAX_PASSES = 5;
@@ -72,7 +83,7 @@ function isRepetition(last: Pass, next: Omit<Pass, 'times' | 'cause'>): boolean 
     last.trigger === next.trigger &&
     next.outcome !== 'written' &&
     last.outcome === next.outcome &&
-    withoutVolatile(last.reason) === withoutVolatile(next.reason)
+    withoutVolatile(JSON.stringify([last.reason])) === withoutVolatile(JSON.stringify([next.reason]))
   );
 }
 
@@ -84,7 +95,9 @@ function hasFailed({ outcome }: Pass): boolean {
   return outcome === 'failed' || outcome === 'refused';
 }
 
-function changeText({ key, deleted, author, changedAt }: ChangedKey): string {
-  const by = author === '' ? '' : ` by ${author} at ${new Date(changedAt).toISOString()}`;
-  return `${deleted ? 'delete' : 'put'} ${key}${by}`;
+function changeText({ key, deleted, changedBy, changedAt }: ChangedKey): string {
+  const change = `${deleted ? 'delete' : 'put'} ${key}`;
+  if (changedBy === undefined) return change;
+  const expiry = changedBy.isInternal && deleted ? ' (lease ended)' : '';
+  return `${change} by ${authorText(changedBy)}${expiry} at ${new Date(changedAt).toISOString()}`;
 }

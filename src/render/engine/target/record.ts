@@ -1,13 +1,27 @@
 import * as v from 'valibot';
+import type { Exit } from '../../../lib/subprocess/index.js';
 import type { ServiceStep } from '../../service/index.js';
 import { type Fields, flag, list, number, object, text, word } from './json.js';
 
-/** The result of a command's last run. */
+const exit: v.GenericSchema<unknown, Exit> = v.variant('type', [
+  v.object({ type: v.literal('exited'), code: number }),
+  v.object({ type: v.literal('killed'), signal: text }),
+  v.object({ type: v.literal('timedOut'), timeoutMs: number }),
+  v.object({ type: v.literal('cancelled') }),
+  v.object({ type: v.picklist(['notFound', 'notExecutable', 'tooLarge']), program: text }),
+  v.object({ type: v.literal('notStarted'), program: text, error: text }),
+]);
+
+/** The result of a command's last run, or of a service's last reload. */
 const COMMAND = {
   /** Unix milliseconds. */
   at: number,
   ok: flag,
-  outcome: text,
+  /** How a command ended; undefined for a service, of which `detail` says what it did. */
+  exit: v.fallback(v.optional(exit), undefined),
+  detail: text,
+  /** Set if its failure was ignored: the program that isn't installed, or '' if it failed in another way. */
+  skipped: object({ program: text }),
   /** The last lines of its output, if it failed. */
   output: text,
   durationMs: number,
@@ -125,8 +139,7 @@ const STATE = {
   cutOff: object({ command: text, times: number }),
   /** Confetd has stopped the service for a restart, and may have ended before it started it again. */
   isRestarting: flag,
-  /** `skipped`: its program isn't installed, and the file was swapped in unchecked. */
-  check: object({ ...COMMAND, skipped: flag }),
+  check: object(COMMAND),
   verify: object(COMMAND),
   lastReload: object(COMMAND),
   service: object(SERVICE),

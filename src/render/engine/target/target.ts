@@ -1,8 +1,11 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { LineCounts } from '../../../proto/generated/render.js';
 import { inSubtrees } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
 import type { Dependencies, Template } from '../../template/index.js';
 import { LookupCache } from '../../template/index.js';
+import type { Reason, Warning } from '../core/reasons.js';
+import { type State, stateOf } from '../core/status.js';
 import type { KeysChanged, Range } from '../keys/changes.js';
 import { Due, type Trigger } from './due.js';
 import type { Excerpt } from './excerpt.js';
@@ -11,10 +14,7 @@ import { Inputs } from './inputs.js';
 import type { DestinationState, Stamp } from './record.js';
 
 /** The subject of a warning. */
-export type Subject = 'owner' | 'keys' | 'backup' | 'drift' | 'rollout' | 'unsteady' | 'skipped keys';
-
-/** `postponed`: the change waits until its service may reload again. */
-export type Phase = 'pending' | 'in_sync' | 'failed' | 'held' | 'postponed';
+export type Subject = 'owner' | 'keys' | 'backup' | 'drift' | 'unsteady' | 'skipped keys';
 
 /** A destination: its resource, and its current state. */
 export class Target {
@@ -60,10 +60,10 @@ export class Target {
 
   /** At least one pass has ended. */
   tried = false;
-  phase: Phase = 'pending';
-  lastError = '';
-  /** Why its change was postponed; '' once it goes ahead. */
-  waitsFor = '';
+  /** Why the last pass that came to a result didn't bring the file up to date; undefined if it did. */
+  reason: Reason | undefined;
+  /** What the next result waits for, if the last one no longer counts. */
+  waitsFor: Reason | undefined = { code: 'Applying' };
   /** The revision of the newest applied render. */
   appliedRevision = 0;
   /** The file is known to have matched the keys up to this revision, although it was rendered earlier. */
@@ -101,7 +101,7 @@ export class Target {
    */
   unreloadedFrom: number | undefined;
 
-  readonly #warnings = new Map<Subject, string>();
+  readonly #warnings = new Map<Subject, Warning>();
   #due = new Due();
   #inPass: Due | undefined;
   #free: Promise<void> = Promise.resolve();
@@ -111,6 +111,11 @@ export class Target {
     this.state = state;
     // A swap that had begun may have completed, so the next render is compared with its text.
     this.stamp = state.swap ?? state.applied;
+  }
+
+  /** The state in which its passes have left the file. Its status also considers what is still to be done. */
+  get phase(): State {
+    return stateOf(this.waitsFor ?? this.reason);
   }
 
   /** The first revision whose effect isn't settled yet; undefined if all are. */
@@ -129,7 +134,7 @@ export class Target {
     const names: string[] = [];
     for (const name of keys.names ?? []) if (this.#touchedBy(name)) names.push(name);
     if (names.length === 0) return false;
-    if (this.phase === 'in_sync' && this.unsettledFrom === undefined)
+    if (this.phase === 'UpToDate' && this.unsettledFrom === undefined)
       this.matchedRevision = keys.range.from - 1;
     this.#due.change(keys, names);
     return true;
@@ -177,26 +182,23 @@ export class Target {
     return (
       this.resource.absent &&
       this.tried &&
-      this.phase === 'in_sync' &&
+      this.phase === 'UpToDate' &&
       swap === undefined &&
       reload === 'none'
     );
   }
 
   /** Problems that don't prevent the file from being rendered. */
-  get warning(): string {
-    return [...this.#warnings.values()].filter((warning) => warning !== '').join('; ');
+  get warnings(): readonly Warning[] {
+    return [...this.#warnings.values()];
   }
 
-  warningOn(subject: Subject): string {
-    return this.#warnings.get(subject) ?? '';
-  }
-
-  /** Sets the warning on a subject; '' clears it. Returns whether it changed. */
-  warn(subject: Subject, warning: string): boolean {
-    const isNews = this.#warnings.get(subject) !== warning;
-    this.#warnings.set(subject, warning);
-    return isNews;
+  /** Sets the warning on a subject, or clears it. Returns whether it changed. */
+  warn(subject: Subject, warning: Warning | undefined): boolean {
+    const isChanged = !isDeepStrictEqual(this.#warnings.get(subject), warning);
+    if (warning === undefined) this.#warnings.delete(subject);
+    else this.#warnings.set(subject, warning);
+    return isChanged;
   }
 
   /**

@@ -1,4 +1,4 @@
-import { formatSeconds, messageOf } from '../../../lib/index.js';
+import { formatSeconds, messageOf, systemCode } from '../../../lib/index.js';
 import { type Clock, sleep, unlessAborted, withDeadline } from '../../../lib/io/index.js';
 import type { Address } from '../addresses.js';
 import type { Host, ProcessInfo } from '../host.js';
@@ -77,6 +77,14 @@ export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSig
   return { status: 'rejected', reason: timeoutReason, output, main: monitor.main };
 }
 
+/** Describes an error in observing a service. A lack of permission is the usual one, if confetd doesn't run as root. */
+export function describeObservationError(error: unknown): string {
+  const code = systemCode(error);
+  return code === 'EPERM' || code === 'EACCES'
+    ? `confetd has no permission to observe it (${messageOf(error)}): run confetd as root or as the user of the service`
+    : messageOf(error);
+}
+
 /** Polls until the result is final, the service has exited or the deadline has passed. */
 async function pollUntilFinal(
   task: ProofTask,
@@ -89,7 +97,7 @@ async function pollUntilFinal(
   while (!deadline.aborted && !monitor.hasExited) {
     if (await monitor.check()) {
       const polled = poll(monitor.main, deadline).catch(
-        (error): PollResult => ({ state: 'unverified', reason: messageOf(error) }),
+        (error): PollResult => ({ state: 'unverified', reason: describeObservationError(error) }),
       );
       last = (await unlessAborted(polled, deadline)) ?? last;
       if (last.state === 'active') last = await requireListeners(last, task, monitor.main);

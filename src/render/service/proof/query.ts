@@ -1,5 +1,5 @@
 import { messageOf } from '../../../lib/index.js';
-import { commandTitle } from '../../../lib/subprocess/index.js';
+import { commandTitle, describeExit } from '../../../lib/subprocess/index.js';
 import { truncated } from '../../../lib/text/index.js';
 import type { Host } from '../host.js';
 import type { Proof, ProofQuery } from '../types.js';
@@ -71,8 +71,8 @@ async function sendQuery(
     return response.text;
   }
   if ('socket' in query) return host.sockets.request(query.socket, `${query.send}\n`, signal);
-  const { ok, outcome, output } = await host.run(query.command, { timeoutMs, signal });
-  if (!ok && output === '') throw new Error(outcome);
+  const { ok, exit, output } = await host.run(query.command, { timeoutMs, signal });
+  if (!ok && output === '') throw new Error(describeExit(exit));
   return output;
 }
 

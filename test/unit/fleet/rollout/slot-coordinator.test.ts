@@ -56,7 +56,7 @@ test('an operator can pause, resume and open a rollout', async () => {
   await set('paused');
   expect(await acquire('b')).toMatchObject({
     status: 'blocked',
-    reason: expect.stringContaining('rollout resume web'),
+    reason: { code: 'RolloutHalted', rollout: 'web' },
   });
   // A newer change doesn't end the pause.
   expect(await acquire('b', 7)).toMatchObject({ status: 'blocked' });
@@ -130,8 +130,12 @@ describe('a slot is only granted for the keys of the rollout’s revision', () =
     expect(await acquire({ watchedSince: 12, observedRevision: 12 })).toMatchObject({ status: 'pending' });
     const blocked = {
       status: 'blocked',
-      reason:
-        'the rollout was halted: its revision 9 was compacted before a had changed, so it can only continue with the newest keys; `confetctl rollout resume web` continues it',
+      reason: {
+        code: 'RolloutHalted',
+        host: '',
+        detail:
+          'its revision 9 was compacted before a had changed, so it can only continue with the newest keys',
+      },
     };
     expect(await acquire({ watchedSince: 12, observedRevision: 12 })).toMatchObject(blocked);
     expect(await clock.until(start('b', 2).acquire(REQUEST))).toMatchObject(blocked);
@@ -271,7 +275,7 @@ describe('the release of a slot', () => {
     await clock.until(start('a', 2).release('web', 'rejected'));
     expect(await acquire(start('b', 3), 5)).toMatchObject({
       status: 'blocked',
-      reason: expect.stringContaining('the rollout was halted at a; '),
+      reason: { code: 'RolloutHalted', host: 'a', detail: '' },
     });
   });
 

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { closeSync, openSync, readdirSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
+import { describeExit } from '../../../../src/lib/subprocess/exit.js';
 import { commandRunner } from '../../../../src/lib/subprocess/run.js';
 
 const run = commandRunner(new NodeClock());
@@ -32,7 +33,7 @@ it('a command fails without free descriptors, leaks none, and works again when t
   for (const free of [0, 1, 2, 3, 16]) {
     const held = exhaust(free);
     try {
-      outcomes.push((await echo()).outcome);
+      outcomes.push(describeExit((await echo()).exit));
     } finally {
       for (const descriptor of held) closeSync(descriptor);
     }

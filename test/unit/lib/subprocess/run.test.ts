@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
+import { describeExit } from '../../../../src/lib/subprocess/exit.js';
 import { commandRunner } from '../../../../src/lib/subprocess/run.js';
 
 const run = commandRunner(new NodeClock());
@@ -40,13 +41,12 @@ describe('a command', () => {
   it('runs a string in /bin/sh and a list without a shell', async () => {
     expect(await run('echo $((1 + 2)) && exit 3', { timeoutMs: 5000 })).toMatchObject({
       ok: false,
-      outcome: 'exit 3',
-      exitCode: 3,
+      exit: { type: 'exited', code: 3 },
       output: '3\n',
     });
     expect(await run(['echo', '$((1 + 2))', 'a  b'], { timeoutMs: 5000 })).toMatchObject({
       ok: true,
-      outcome: 'exit 0',
+      exit: { type: 'exited', code: 0 },
       output: '$((1 + 2)) a  b\n',
     });
   });
@@ -68,7 +68,7 @@ describe('a command', () => {
     const input = 'x'.repeat(4 << 20);
     expect(await run('exit 0', { timeoutMs: 5000, input })).toMatchObject({ ok: true });
     expect(await run('exec <&-; sleep 0.05; exit 4', { timeoutMs: 5000, input })).toMatchObject({
-      outcome: 'exit 4',
+      exit: { type: 'exited', code: 4 },
     });
   });
 
@@ -80,10 +80,10 @@ describe('a command', () => {
   });
 
   it('may open its outputs by name, as nginx does in a container', async () => {
-    const { outcome, output } = await run('echo out > /dev/stdout; echo err > /dev/stderr', {
+    const { exit, output } = await run('echo out > /dev/stdout; echo err > /dev/stderr', {
       timeoutMs: 5000,
     });
-    expect([outcome, output]).toEqual(['exit 0', 'out\nerr\n']);
+    expect([describeExit(exit), output]).toEqual(['exit 0', 'out\nerr\n']);
   });
 
   it('gets its pipe without a temporary directory or other programs', async () => {
@@ -134,19 +134,22 @@ describe('a command', () => {
   it('says in words why it could not run', async () => {
     const file = join(directory, 'plain');
     await writeFile(file, 'text');
-    const outcome = async (...words: string[]) => (await run(words, { timeoutMs: 5000 })).outcome;
+    const outcome = async (...words: string[]) => describeExit((await run(words, { timeoutMs: 5000 })).exit);
     expect(await outcome('no-such-program')).toBe('not found: no-such-program');
     expect(await outcome(file)).toBe(`not executable: ${file}`);
     expect(await outcome('echo', 'a\0b')).toMatch(/^can't run/);
     expect(await outcome('echo', 'x'.repeat(4 << 20))).toMatch(/too many bytes|can't run/);
-    expect((await run('kill -9 $$', { timeoutMs: 5000 })).outcome).toBe('killed by SIGKILL');
+    expect((await run('kill -9 $$', { timeoutMs: 5000 })).exit).toEqual({
+      type: 'killed',
+      signal: 'SIGKILL',
+    });
   });
 });
 
 describe('a timeout', () => {
   it('ends the whole process group', async () => {
     const result = await run('sleep 300 & echo $!; sleep 301 & echo $!; wait', { timeoutMs: 150 });
-    expect(result).toMatchObject({ ok: false, outcome: 'timed out after 150ms', exitCode: undefined });
+    expect(result).toMatchObject({ ok: false, exit: { type: 'timedOut', timeoutMs: 150 } });
     const children = result.output.trim().split('\n').map(Number);
     expect(children).toHaveLength(2);
     for (const pid of children) expect(await gone(pid)).toBe(true);
@@ -155,7 +158,7 @@ describe('a timeout', () => {
   it('kills what ignores SIGTERM, after the grace, also where the leader has gone', async () => {
     const script = 'sh -c \'trap "" TERM; echo $$; while :; do sleep 0.05; done\' & wait';
     const result = await run(script, { timeoutMs: 150, killGraceMs: 200 });
-    expect(result.outcome).toBe('timed out after 150ms');
+    expect(describeExit(result.exit)).toBe('timed out after 150ms');
     expect(result.durationMs).toBeGreaterThan(340);
     expect(await gone(Number(result.output.trim()))).toBe(true);
   });
@@ -165,7 +168,7 @@ describe('a timeout', () => {
     const result = await run(script, { timeoutMs: 150 });
     expect(result).toMatchObject({
       ok: false,
-      outcome: 'timed out after 150ms',
+      exit: { type: 'timedOut', timeoutMs: 150 },
       output: expect.stringMatching(/^up\n(?:Terminated\n)?bye\n$/),
     });
   });
@@ -213,10 +216,10 @@ describe('a cancelled run', () => {
     await expect.poll(() => existsSync(began)).toBe(true);
     controller.abort();
     const result = await running;
-    expect(result.outcome).toBe('cancelled');
+    expect(describeExit(result.exit)).toBe('cancelled');
     expect(await gone(Number(result.output.trim()))).toBe(true);
     expect(await run('echo x', { timeoutMs: 1000, signal: controller.signal })).toMatchObject({
-      outcome: 'cancelled',
+      exit: { type: 'cancelled' },
       output: '',
     });
   });

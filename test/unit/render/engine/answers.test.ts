@@ -8,6 +8,9 @@ describe('answers', () => {
     rig.source.put({ '/a': '2' }, rig.clock.monotonicMs() - 5);
     expect(await waiting).toEqual({
       files: [{ dest: '/out/x', revision: 2, latencyMs: 5 }],
+      problems: [],
+      notices: [],
+      moreNotices: 0,
       latencyMs: 5,
       timedOut: false,
       errors: [],
@@ -22,6 +25,9 @@ describe('answers', () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     await rig.put({ '/other': '1' });
     expect(await rig.renderer.wait(2, 1000)).toEqual({
+      problems: [],
+      notices: [],
+      moreNotices: 0,
       files: [],
       latencyMs: 0,
       timedOut: false,

@@ -92,7 +92,7 @@ describe('a reload that the end of confetd cuts off', () => {
     for (let start = 0; start < 4; start++) {
       const rig = new Rig(files === undefined ? { source } : { source, files: files.reboot('all') });
       rig.template('x', '$/a');
-      rig.outcome = 'killed by SIGTERM';
+      rig.exit = { type: 'killed', signal: 'SIGTERM' };
       const started = rig.start(resource('x', { reloadCmd: 'systemctl restart confetd' }));
       for (let turn = 0; turn < 100; turn++) await rig.clock.yield();
       await rig.renderer.shutdown();

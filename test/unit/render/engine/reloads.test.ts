@@ -260,7 +260,7 @@ describe('check, verify and reload', () => {
     rig.onRun = async (command, options) => {
       const result = await run(command, { ...options, timeoutMs: 30_000 });
       output += result.output;
-      return result.exitCode ?? 1;
+      return result.exit.type === 'exited' ? result.exit.code : 1;
     };
     const reloadCmd = 'echo "$(printenv CONFETD_DEST || echo none) $CONFETD_COUNT $(sort -u | wc -l)"';
     await rig.start(...names.map((name) => resource(name, { srcPath: '/c/templates/x.hbs', reloadCmd })));

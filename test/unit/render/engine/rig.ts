@@ -1,6 +1,7 @@
 import type { Clock, Timer } from '../../../../src/lib/io/clock.js';
 import type { Log } from '../../../../src/lib/io/log.js';
 import { Prng } from '../../../../src/lib/prng.js';
+import type { Exit } from '../../../../src/lib/subprocess/index.js';
 import type { CommandOptions, CommandResult, CommandSpec } from '../../../../src/lib/subprocess/types.js';
 import type {
   Change,
@@ -224,7 +225,7 @@ export class Rig {
   /** What a command prints. */
   output: (command: string) => string = () => '';
   /** How all commands end; undefined: with the exit code of `onRun`. */
-  outcome: string | undefined;
+  exit: Exit | undefined;
   resolve: (lookup: Lookup) => Promise<LookupResults[Lookup['type']]> = () => Promise.resolve([]);
   readonly service: SimulatedService;
   readonly ports: RenderPorts;
@@ -324,12 +325,13 @@ export class Rig {
     this.ran.push({ spec, options });
     const exitCode = await this.onRun(String(spec), options);
     await this.files.step('ran', String(spec));
-    const outcome = options.signal?.aborted === true ? 'cancelled' : (this.outcome ?? `exit ${exitCode}`);
-    const ended = outcome.startsWith('exit') ? exitCode : undefined;
+    const exit: Exit =
+      options.signal?.aborted === true
+        ? { type: 'cancelled' }
+        : (this.exit ?? { type: 'exited', code: exitCode });
     return {
-      ok: outcome === 'exit 0',
-      outcome,
-      exitCode: ended,
+      ok: exit.type === 'exited' && exit.code === 0,
+      exit,
       output: this.output(String(spec)),
       durationMs: 1,
     };

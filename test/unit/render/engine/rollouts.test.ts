@@ -54,7 +54,11 @@ it('a change that is undone while its host waits leaves no warning', async () =>
 it('a file that was held says that it waits for its turn, and no longer when it has it', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
-  slots.answer = { status: 'blocked', reason: 'the rollout was halted at m1', retryMs: 1_000 };
+  slots.answer = {
+    status: 'blocked',
+    reason: { code: 'RolloutHalted', rollout: 'web', host: 'm1', detail: '' },
+    retryMs: 1_000,
+  };
   await rig.put({ '/a': '2' });
   slots.answer = WAIT;
   await rig.advance(1_000);

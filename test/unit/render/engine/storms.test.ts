@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Prng } from '../../../../src/lib/prng.js';
+import { Reason_Code } from '../../../../src/proto/generated/render.js';
 import { defaultWait } from '../../../../src/render/confdir/reloading.js';
 import { Rig, resource, sourceOf } from './rig.js';
 
@@ -203,7 +204,9 @@ describe('min_reload_interval', () => {
     const waiting = rig.renderer.wait(await rig.put({ '/a': '2' }), 30_000);
     await rig.renderer.pause('/out/a', 0);
     await rig.advance(1000);
-    expect((await waiting).errors.join()).toMatch(/^\/out\/a: paused: confetctl render resume/);
+    expect((await waiting).problems).toMatchObject([
+      { dest: '/out/a', reason: { code: Reason_Code.PAUSED } },
+    ]);
     expect(rig.commands).toEqual(['reload']);
   });
 

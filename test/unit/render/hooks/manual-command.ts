@@ -1,4 +1,5 @@
 import { expect } from 'vitest';
+import type { Exit } from '../../../../src/lib/subprocess/exit.js';
 import type { CommandOptions, RunCommand } from '../../../../src/lib/subprocess/types.js';
 
 /** A command that exits when the test says so. Fails the test if two runs overlap. */
@@ -9,12 +10,12 @@ export class ManualCommand {
     expect(this.#end).toBeUndefined();
     this.started.push(options);
     return new Promise((resolve) => {
-      const end = (ok: boolean, outcome = ok ? 'exit 0' : 'exit 1'): void => {
+      const end = (ok: boolean, exit: Exit = { type: 'exited', code: ok ? 0 : 1 }): void => {
         this.#end = undefined;
         options.signal?.removeEventListener('abort', cancelled);
-        resolve({ ok, outcome, exitCode: ok ? 0 : 1, output: '', durationMs: 1 });
+        resolve({ ok, exit, output: '', durationMs: 1 });
       };
-      const cancelled = (): void => end(false, 'cancelled');
+      const cancelled = (): void => end(false, { type: 'cancelled' });
       this.#end = end;
       options.signal?.addEventListener('abort', cancelled);
     });

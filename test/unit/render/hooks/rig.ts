@@ -186,5 +186,5 @@ export class Host {
 }
 
 function commandResult(ok: boolean, output: string) {
-  return { ok, outcome: ok ? 'exit 0' : 'exit 1', exitCode: ok ? 0 : 1, output, durationMs: 100 };
+  return { ok, exit: { type: 'exited', code: ok ? 0 : 1 } as const, output, durationMs: 100 };
 }

@@ -56,7 +56,7 @@ describe('HookRunner', () => {
     await runs.end(false);
     expect(runs.keys(1)).toEqual(['/b']);
     await runs.end();
-    expect(results.map(({ outcome }) => outcome)).toEqual(['exit 1', 'exit 0']);
+    expect(results.map(({ exit }) => exit)).toMatchObject([{ code: 1 }, { code: 0 }]);
   });
 
   it('warns when events are coalesced, and signals backpressure', async () => {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import type { Activity } from '../../../../src/render/engine/pass/facts.js';
+import { describeReason } from '../../../../src/render/engine/status/messages.js';
 import { compareRevisions, compareWithDisk } from '../../../../src/render/preview/compare.js';
 import { Previewer, type PreviewFile } from '../../../../src/render/preview/previewer.js';
 import { readOnly } from '../../../../src/render/preview/read-only-files.js';
@@ -30,11 +31,11 @@ async function preview(
 }
 
 const texts = (files: readonly PreviewFile[]): unknown[] =>
-  files.map(({ resource: { dest }, content, blockedReason, error }) => [
+  files.map(({ resource: { dest }, content, blocked, failure }) => [
     dest,
     content?.toString(),
-    blockedReason,
-    error,
+    blocked === undefined ? '' : describeReason(blocked, dest),
+    failure === undefined ? '' : describeReason(failure, dest),
   ]);
 
 const FOR_EACH = {
@@ -136,7 +137,7 @@ describe('a preview', () => {
     const { files } = await preview(rig, [declared], { stateDirectory: '/state' });
     const differences = files.map((file) => compareWithDisk(file, { context: 3 }));
     expect(differences).toMatchObject([
-      { dest: '/out/x', status: 'held', reason: expect.stringMatching(/^paused until/) },
+      { dest: '/out/x', status: 'held', problem: { reason: { code: 'Paused', until: expect.any(Number) } } },
       {
         dest: '/out/y',
         status: 'would be removed',
@@ -185,7 +186,7 @@ describe('compareWithDisk', () => {
   it('fails if the directory is missing, like the engine', async () => {
     expect(await compare(createRig(), { dest: '/none/x' })).toMatchObject({
       status: 'failed',
-      reason: expect.stringContaining('the directory /none of dest /none/x doesn'),
+      problem: { reason: { detail: expect.stringContaining('the directory /none of dest /none/x doesn') } },
     });
   });
 });
@@ -230,7 +231,10 @@ describe('compareRevisions', () => {
     expect(compareRevisions(empty, undefined, [], options)).toMatchObject({ status: 'would be removed' });
     expect(compareRevisions(failed, empty, [], options)).toMatchObject({
       status: 'failed',
-      reason: expect.stringMatching(/^at revision 1: .*key does not exist: \/a$/),
+      problem: {
+        revision: 1,
+        reason: { code: 'TemplateFailed', detail: expect.stringMatching(/key does not exist: \/a$/) },
+      },
     });
   });
 });

@@ -17,7 +17,7 @@ test('all parts must succeed, and those that fail are reported', async () => {
     text: 'http://web/: status 302; [::1]:80: accepts connections; ask web: exit 0',
     output: 'fine\n',
   });
-  host.commands.set('ask web', () => ({ ok: false, outcome: 'exit 2', output: 'no\n' }));
+  host.commands.set('ask web', () => ({ ok: false, exit: { type: 'exited', code: 2 }, output: 'no\n' }));
   expect(await run(host, { http: 'http://web/', tcp: ':81', command: 'ask web' })).toEqual({
     ok: false,
     text: ':81: ECONNREFUSED: refused by the test; ask web: exit 2',

@@ -110,7 +110,7 @@ describe('a change of a running service', () => {
     });
     host.commands.set('ask web', async () => {
       await sleep(host.clock, 2_000);
-      return { ok: web.loaded !== 'empty', outcome: 'exit 1' };
+      return { ok: web.loaded !== 'empty', exit: { type: 'exited', code: 1 } };
     });
     expect(await apply('empty')).toMatchObject({
       status: 'rejected',
@@ -118,13 +118,13 @@ describe('a change of a running service', () => {
     });
   });
 
-  test('isn’t blamed for a probe that failed before', async () => {
+  test('is unverified, but not rejected, if the probe failed before', async () => {
     setSpec({
       ...webSpec,
       probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 2_000 },
     });
     expect(await apply('second')).toMatchObject({
-      status: 'active',
+      status: 'unverified',
       reason: expect.stringMatching(/^2 new workers after .* s, but the probe fails as it did before: http:/),
     });
   });
@@ -176,7 +176,11 @@ describe('a reload command', () => {
   });
 
   test('rejects a change by its exit code', async () => {
-    host.commands.set('web reload', () => ({ ok: false, outcome: 'exit 1', output: 'line 3: what?\n' }));
+    host.commands.set('web reload', () => ({
+      ok: false,
+      exit: { type: 'exited', code: 1 },
+      output: 'line 3: what?\n',
+    }));
     expect(await apply('second')).toMatchObject({
       status: 'rejected',
       reason: 'web reload: exit 1',
@@ -191,7 +195,7 @@ describe('a reload command', () => {
     host.commands.set('web reload', () => new Promise(() => {}));
     expect(await apply('second')).toMatchObject({
       status: 'rejected',
-      reason: 'web reload: timed out after 10000ms',
+      reason: 'web reload: timed out after 10s',
     });
   });
 
@@ -259,7 +263,7 @@ describe('a unit without a process', () => {
     expect(await apply('second')).toMatchObject({ status: 'active', reason: 'rules.service is active' });
     host.commands.set('systemctl reload rules.service', () => {
       state = 'failed';
-      return { ok: false, outcome: 'exit 1' };
+      return { ok: false, exit: { type: 'exited', code: 1 } };
     });
     expect(await apply('third')).toMatchObject({
       status: 'rejected',

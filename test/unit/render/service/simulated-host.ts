@@ -87,24 +87,23 @@ export class SimulatedHost implements Host {
     const handler = this.commands.get(command);
     const result = (more: Partial<CommandResult>): CommandResult => ({
       ok: true,
-      outcome: 'exit 0',
-      exitCode: 0,
+      exit: { type: 'exited', code: 0 },
       output: '',
       durationMs: 1,
       ...more,
     });
-    const failed = (outcome: string): CommandResult => result({ ok: false, outcome, exitCode: undefined });
+    const failed = (exit: CommandResult['exit']): CommandResult => result({ ok: false, exit });
     if (handler === undefined)
-      return Promise.resolve({ ...failed(`not found: ${command.split(' ')[0]}`), isUnavailable: true });
+      return Promise.resolve(failed({ type: 'notFound', program: command.split(' ')[0] ?? '' }));
     return new Promise((resolve) => {
-      const cancel = (): void => end(failed('cancelled'));
+      const cancel = (): void => end(failed({ type: 'cancelled' }));
       const end = (outcome: CommandResult): void => {
         signal?.removeEventListener('abort', cancel);
         resolve(outcome);
       };
       signal?.addEventListener('abort', cancel);
       void Promise.resolve(handler()).then((more) => end(result(more)));
-      this.clock.schedule(timeoutMs, () => end(failed(`timed out after ${timeoutMs}ms`)));
+      this.clock.schedule(timeoutMs, () => end(failed({ type: 'timedOut', timeoutMs })));
     });
   };
 

@@ -3,6 +3,7 @@ import { ConfetdError } from '../../../../src/lib/errors.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { DeleteRangeRequest, PutRequest } from '../../../../src/proto/generated/etcd_rpc.js';
 import {
+  Reason_Code,
   RenderPreviewResponse,
   RenderStatusResponse,
   RenderWaitResponse,
@@ -34,8 +35,15 @@ const render: RenderControl = {
     });
   },
   async wait() {
-    const errors = ['/etc/web: exit 1', '/etc/db: exit 1', 'db.toml:1: wrong'];
-    return RenderWaitResponse.fromPartial({ files: [{ dest: '/etc/db' }, { dest: '/etc/web' }], errors });
+    const failed = { code: Reason_Code.CHECK_FAILED, message: 'exit 1', output: 'secret' };
+    const problems = [
+      { dest: '/etc/web', reason: failed },
+      { dest: '/etc/db', reason: failed },
+      // A line of conf.d that looks like a problem of a file isn't one.
+      { dest: '', reason: { code: Reason_Code.CONFIG_INVALID, message: '/etc/web: wrong' } },
+    ];
+    const files = [{ dest: '/etc/db' }, { dest: '/etc/web' }];
+    return RenderWaitResponse.fromPartial({ files, problems, notices: problems });
   },
   async why(dest) {
     const subtrees = FILES[dest as keyof typeof FILES];
@@ -90,6 +98,12 @@ describe('in a cluster with users', () => {
       await methods.wait({ revision: 1, timeoutMs: 1, key: Buffer.alloc(0), reveal: false }, as('web')),
     ).toMatchObject({
       files: [{ dest: '/etc/db' }, { dest: '/etc/web' }],
+      problems: [
+        { dest: '/etc/web', reason: { output: 'secret' } },
+        { dest: '/etc/db', reason: { code: Reason_Code.UNSPECIFIED, output: '' } },
+        { dest: '', reason: { code: Reason_Code.UNSPECIFIED } },
+      ],
+      notices: [{ dest: '/etc/web' }],
       errors: [
         '/etc/web: exit 1',
         '/etc/db: there is an error, which this user may not see',
@@ -191,8 +205,8 @@ test('a daemon that logs in to its store shows its files only to root and its ow
   await expect(why({ dest: '/etc/db', resource: '', limit: 1, reveal: false }, remote)).rejects.toThrow(
     DENIED,
   );
-  const { errors } = await wait({ revision: 1, timeoutMs: 1, key: Buffer.alloc(0), reveal: false }, remote);
-  expect(errors.join()).not.toContain('exit 1');
+  const waited = await wait({ revision: 1, timeoutMs: 1, key: Buffer.alloc(0), reveal: false }, remote);
+  expect(JSON.stringify(waited)).not.toMatch(/exit 1|secret|wrong/);
   const local = (account: number | undefined) => ({
     ...ANONYMOUS_CALLER,
     address: '127.0.0.1',

@@ -47,7 +47,7 @@ async function waitForTurn(
   context: PassContext,
 ): Promise<number> {
   if (proposals.length === 0) return 0;
-  for (const { due } of proposals) pacing.swapped(due, `the reload of ${spec.name}`);
+  for (const { due } of proposals) pacing.swapped(due, spec.name);
   const changed = proposals.map(({ target }) => target);
   const { postponedMs, restMs } = pacing.turnToSwap(changed, members, context);
   if (postponedMs + restMs === 0) return 0;
@@ -77,7 +77,7 @@ export async function avoidObstacles(
       const found = own.size === 0 ? obstacle : own.get(one);
       if (!isStaged(one) || found === undefined) return one;
       const redact = sensitivity.outputRedactor([one.target.resource]);
-      return withdraw(one, 'failed', `${spec.name} can't use the new file: ${redact(found)}`);
+      return withdraw(one, 'failed', { code: 'ServiceConflict', service: spec.name, detail: redact(found) });
     }),
   );
 }

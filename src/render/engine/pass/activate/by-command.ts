@@ -27,10 +27,10 @@ export async function reloadByCommand(
   const reloaded = postponedMs === 0 ? await reload(members, context) : undefined;
   for (const target of owed)
     if (reloaded !== undefined || target.state.reload === 'none') unsaved.add(target);
-  if (reloaded?.ok === false && !reloaded.isCutOff) {
+  if (reloaded?.failure?.code === 'ReloadFailed') {
     const back = new Set(await rollBack(reloaded, before, previousFiles, context));
     if (back.size > 0) await reload([...back], context);
-    results = undone(results, back, `${reloaded.error}; the previous file was restored`, context);
+    results = undone(results, back, { ...reloaded.failure, rolledBack: true }, context);
   }
   results = await clearRecords(results, unsaved, context);
   if (reloaded !== undefined) pacing.ran(reloaded.beganAtMs, clock.monotonicMs());

@@ -2,6 +2,7 @@ import { sleep } from '../../../../lib/io/index.js';
 import type { FileChange } from '../../../service/index.js';
 import { isReloadDue, isReloadPending, waitsForChange } from '../../schedule/owed-reload.js';
 import type { Work } from '../../schedule/reload-group.js';
+import { describeReason } from '../../status/messages.js';
 import type { Target } from '../../target/target.js';
 import { fileNow } from '../compare.js';
 import type { PassContext } from '../context.js';
@@ -10,7 +11,14 @@ import { adopt, clearRecords } from '../replace/swap-record.js';
 import { takenContent } from '../replace/taken.js';
 import { NO_RELOAD, type PassResult, type Result, undone } from '../result.js';
 import type { Reader } from './reader.js';
-import { isRefusedInPlace, isRestored, recordRefusal, refusalReason, serviceWords } from './refusals.js';
+import {
+  activationWarning,
+  isRefusedInPlace,
+  isRestored,
+  recordRefusal,
+  refusalReason,
+  responseOf,
+} from './refusals.js';
 import { CUT_OFF, recordRepetition } from './reload.js';
 import { giveUp, type Told, tell } from './tell.js';
 
@@ -92,8 +100,12 @@ async function attempt(change: Change, context: PassContext): Promise<Settled> {
   if (told.result.status === 'rejected' && swapped.length > 0) {
     if (!told.result.notified) {
       // Nothing is known about the new files, so they are tried again like after any other failure.
-      await restoreAll(swapped, previousFiles, context);
-      const reason = `${reader.spec.name} doesn't know of the new file yet, and the previous one was restored: ${serviceWords(told.result)}`;
+      const rolledBack = (await restoreAll(swapped, previousFiles, context)).length === swapped.length;
+      const reason = {
+        code: 'ServiceUnreachable',
+        ...responseOf(reader.spec.name, told.result),
+        rolledBack,
+      } as const;
       return { results: undone(results, new Set(swapped), reason, context), first: told, last: undefined };
     }
     recordRefusal(swapped, !atomic && !isHopeless, context);
@@ -107,16 +119,19 @@ async function attempt(change: Change, context: PassContext): Promise<Settled> {
 function keep(due: readonly Target[], results: readonly Result[], told: Told, context: PassContext): void {
   for (const target of due) {
     target.state.reload = 'none';
-    if (isRestored(target) && target.phase === 'failed') target.lastError = refusalReason(target);
+    if (isRestored(target) && target.phase === 'Failed') target.reason = refusalReason(target);
   }
   for (const target of adopt(due).keys()) {
     target.state.refused = undefined;
     target.triesRefused = 'no';
   }
   const { command: service, dests } = told.reloaded;
-  const { status, reason } = told.result;
-  if (status !== 'active' && !context.pass.skipsUnavailable)
-    context.ports.log.warn({ service, dests, status }, `${service}: ${reason}`);
+  const warning = activationWarning(service, told.result);
+  if (warning !== undefined && !context.pass.skipsUnavailable)
+    context.ports.log.warn(
+      { service, dests, status: told.result.status },
+      describeReason(warning, dests[0] ?? ''),
+    );
   for (const { target, swapped } of results) {
     if (swapped === undefined) continue;
     target.taken = swapped.after;

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import type { Reason, Warning } from '../../core/reasons.js';
 import { refusalRestMs } from '../../schedule/pacing.js';
 import type { ReloadGroup } from '../../schedule/reload-group.js';
 import type { Refusal, ServiceOutcome } from '../../target/record.js';
@@ -39,21 +40,37 @@ export function isRefusedInPlace(target: Target, context: PassContext): boolean 
   return swap !== undefined && isRefused(target, swap.sha256, context);
 }
 
-/** Why the new file isn't in use, and what to do about it. */
-export function refusalReason({ state: { service, swap }, resource }: Target): string {
-  const advice = `It is tried again after a change, or with confetctl render retry ${resource.dest}`;
-  if (service === undefined) return `its service has refused the new file\n${advice}`;
-  const { name, restored } = service;
-  if (swap !== undefined)
-    return `${name} refused the new file: ${serviceWords(service)}\nThe previous one can't be restored: the log says why. This is tried again`;
-  return restored?.status === 'rejected'
-    ? `${name} refused the new file: ${serviceWords(service)}\nIt refuses the previous one as well, which was restored: ${serviceWords(restored)}\n${advice}`
-    : `${name} refused the new file, and the previous one was restored: ${serviceWords(service)}\n${advice}`;
+/** Why the new file isn't in use. */
+export function refusalReason({ state: { service, swap }, resource }: Target): Reason {
+  // The record of the service is missing only if the saved state was damaged.
+  const name = service?.name ?? resource.service?.name ?? '';
+  const restored = swap === undefined ? service?.restored : undefined;
+  return {
+    code: 'ServiceRejected',
+    ...responseOf(name, service ?? { reason: 'its reason was not saved', output: '' }),
+    rolledBack: swap === undefined,
+    cause:
+      restored?.status === 'rejected' ? { code: 'ServiceFailed', ...responseOf(name, restored) } : undefined,
+  };
 }
 
-/** The reason for what a service did, followed by its own last lines. */
-export function serviceWords({ reason, output }: Pick<ServiceOutcome, 'reason' | 'output'>): string {
-  return output === '' ? reason : `${reason}\n${output}`;
+/** The fields with which a reason says what a service did. */
+export function responseOf(service: string, { reason, output }: Pick<ServiceOutcome, 'reason' | 'output'>) {
+  return { service, detail: reason, output };
+}
+
+/** What the last change of a file leaves open, although the file is in place. */
+export function serviceWarning({ state: { service } }: Target): Warning | undefined {
+  return service && activationWarning(service.name, service.restored ?? service);
+}
+
+/** Undefined if the service has loaded its files, or has rejected them. */
+export function activationWarning(
+  service: string,
+  { status, reason: detail }: Pick<ServiceOutcome, 'status' | 'reason'>,
+): Warning | undefined {
+  if (status === 'stopped') return { code: 'NotRunning', service, detail };
+  return status === 'unverified' ? { code: 'Unverified', service, detail } : undefined;
 }
 
 /** Whether the service has refused these contents, and nothing has changed since that could help. */
@@ -80,7 +97,7 @@ export function retryRefused(group: ReloadGroup, written: ReadonlySet<Target>, {
   if (written.size === 0) return;
   for (const target of group.involved) {
     const { refused } = target.state;
-    if (refused === undefined || target.phase !== 'failed' || written.has(target)) continue;
+    if (refused === undefined || target.phase !== 'Failed' || written.has(target)) continue;
     if (target.triesRefused === 'no') target.triesRefused = 'after rest';
     if (restMs(refused, ports.clock.wallMs()) === 0) group.add(target);
   }

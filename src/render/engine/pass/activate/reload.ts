@@ -1,23 +1,27 @@
+import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../../../lib/index.js';
 import { sleep } from '../../../../lib/io/index.js';
 import type { CommandResult } from '../../../../lib/subprocess/index.js';
-import { commandText } from '../../../../lib/subprocess/index.js';
+import { commandText, describeExit } from '../../../../lib/subprocess/index.js';
+import type { Reason } from '../../core/reasons.js';
 import { CUT_OFF_TWICE, isReloadDue, isReloadPending, waitsForChange } from '../../schedule/owed-reload.js';
+import { describeSkip } from '../../status/messages.js';
 import type { CommandRecord, DestinationState } from '../../target/record.js';
 import type { Target } from '../../target/target.js';
-import { lastLines, missingProgram, runCommand, withOutput } from '../command.js';
+import { lastLines, missingProgram, runCommand } from '../command.js';
 import type { PassContext } from '../context.js';
 import type { ReloadOutcome } from '../facts.js';
 
 export interface Reloaded extends ReloadOutcome {
-  readonly error: string;
+  /** Undefined if it succeeded. */
+  readonly failure: Reason | undefined;
   /** The command was cut off because confetd stops. */
   readonly isCutOff: boolean;
   /** Clock.monotonicMs() */
   readonly beganAtMs: number;
 }
 
-export const CUT_OFF = 'the reload was cut off because confetd stops: it is repeated at the next start';
+export const CUT_OFF: Reason = { code: 'ReloadInterrupted', isRepeated: false };
 
 /**
  * Time to wait after the command was killed: whatever killed it may be about to stop confetd too, as systemd does
@@ -49,12 +53,12 @@ export async function reload(
   const { clock } = context.ports;
   const beganAtMs = clock.monotonicMs();
   const { result, record } = await runCommand(command, timeoutMs, subject, context);
-  if (result.outcome.startsWith('killed by')) await sleep(clock, STOP_FOLLOWS_MS, context.stopping);
+  if (result.exit.type === 'killed') await sleep(clock, STOP_FOLLOWS_MS, context.stopping);
   if (!result.ok && context.pass.skipsUnavailable && !context.stopping.aborted) {
     skip(due, result, record, context);
     return undefined;
   }
-  const isCutOff = result.exitCode === undefined && context.stopping.aborted;
+  const isCutOff = result.exit.type !== 'exited' && context.stopping.aborted;
   for (const target of due) {
     const { state } = target;
     state.lastReload = record;
@@ -65,10 +69,11 @@ export async function reload(
     } else target.failedReloads++;
   }
   const cutOff = due.every(waitsForChange) ? CUT_OFF_TWICE : CUT_OFF;
-  const reason = isCutOff ? cutOff : `reload failed: ${withOutput(result)}`;
-  const { ok, outcome, durationMs } = result;
-  const ended = { dests, command: commandText(command), ok, outcome, durationMs };
-  return { ...ended, output: lastLines(result.output), error: ok ? '' : reason, isCutOff, beganAtMs };
+  const { ok, exit, durationMs } = result;
+  const output = lastLines(result.output);
+  const reason: Reason = isCutOff ? cutOff : { code: 'ReloadFailed', exit, output, rolledBack: false };
+  const ended = { dests, command: commandText(command), ok, outcome: describeExit(exit), durationMs };
+  return { ...ended, output, failure: ok ? undefined : reason, isCutOff, beganAtMs };
 }
 
 /** Skips a failed reload: the service reads the file when it starts, and the next change tries again. */
@@ -78,13 +83,13 @@ function skip(
   record: CommandRecord,
   context: PassContext,
 ): void {
-  const program = missingProgram(result);
-  const reason =
-    program === undefined ? `${result.outcome}: is the service running?` : `${program} is not installed`;
-  const outcome = `skipped: ${reason}`;
-  const news = due.filter(({ state }) => state.lastReload?.outcome !== outcome);
+  const program = missingProgram(result) ?? '';
+  const news = due.filter(
+    ({ state: { lastReload } }) =>
+      lastReload?.skipped?.program !== program || !isDeepStrictEqual(lastReload.exit, result.exit),
+  );
   for (const { state } of due) {
-    state.lastReload = { ...record, ok: true, outcome };
+    state.lastReload = { ...record, ok: true, skipped: { program } };
     state.reload = 'none';
     state.cutOff = undefined;
   }
@@ -93,7 +98,7 @@ function skip(
       type: 'skipped',
       kind: 'reload',
       dests: news.map(({ resource }) => resource.dest),
-      reason,
+      reason: describeSkip(result.exit, program),
     });
 }
 

@@ -1,15 +1,16 @@
-import { messageOf } from '../../../../lib/index.js';
 import { unlessAborted } from '../../../../lib/io/index.js';
 import type { Rollout } from '../../../confdir/index.js';
+import { type Reason, reasonOf, type Warning } from '../../core/reasons.js';
 import type { Work } from '../../schedule/reload-group.js';
+import { describeReason } from '../../status/messages.js';
 import type { Target } from '../../target/target.js';
 import type { PassContext } from '../context.js';
 import { renderAgain } from '../draft.js';
 import { countEntries } from '../hold.js';
 import { isProposal, leave, type Proposal } from '../propose.js';
-import type { PassResult, Result } from '../result.js';
+import { isObstacle, type PassResult, type Result } from '../result.js';
 import type { Reader } from './reader.js';
-import { isRestored, refusalReason } from './refusals.js';
+import { isRestored, refusalReason, serviceWarning } from './refusals.js';
 
 /** Time until the files are replaced, apart from their checks. */
 const PREPARE_MS = 30_000;
@@ -47,7 +48,6 @@ export async function takeTurn(
     mirror,
     stopping,
   } = context;
-  for (const { target } of proposed) target.warn('rollout', '');
   const rollout = members.find(({ resource }) => resource.rollout !== undefined)?.resource.rollout;
   if (rollout === undefined || slots === undefined) return { proposed, isLate: () => false, end: () => {} };
   const proposals = proposed.filter(isProposal);
@@ -67,11 +67,8 @@ export async function takeTurn(
         ({ status, target }) => status === 'stopped' && target.state.swap !== undefined,
       );
       // At the start of confetd, a service takes its files before there are keys, so there is no result.
-      const restored = resumed.find(
-        (target) => isRestored(target) && !own.some((one) => one.target === target),
-      );
-      const failure =
-        restored === undefined ? failureIn(own) : `${restored.resource.dest}: ${refusalReason(restored)}`;
+      const unreported = resumed.filter((target) => !own.some((one) => one.target === target));
+      const failure = failureIn(own, unreported);
       if (changed.length > 0 && !isCutOff) void slots.release(rollout.name, failure);
     };
   if (changes.length === 0) return { proposed, isLate: () => false, end: endWith(resumed) };
@@ -97,9 +94,12 @@ export async function takeTurn(
       isLate: () => clock.monotonicMs() > untilMs,
       end: endWith([...resumed, ...changes.map(({ target }) => target)]),
     };
-  const { reason, retryMs: postponedMs } = admission;
+  const { retryMs: postponedMs } = admission;
   const status = admission.status === 'pending' ? 'postponed' : 'held';
-  if (status === 'postponed') for (const { target } of changes) target.warn('rollout', reason);
+  const reason: Reason =
+    admission.status === 'pending'
+      ? { code: 'RolloutWait', rollout: rollout.name, detail: admission.reason }
+      : admission.reason;
   const left = proposed.map((one) => (isProposal(one) ? leave(one, status, { reason, postponedMs }) : one));
   return { proposed: left, isLate: () => false, end: endWith(resumed) };
 }
@@ -120,7 +120,7 @@ function numbered(
       try {
         return { ...one, draft: await renderAgain(one.target, { ...one.draft.stamp, revision }, context) };
       } catch (error) {
-        return leave(one, 'failed', { reason: messageOf(error) });
+        return leave(one, 'failed', { reason: reasonOf(error) });
       }
     }),
   );
@@ -142,9 +142,22 @@ function changeMs({ spec }: Reader, { healthyForMs }: Rollout, members: readonly
   return verifyMs + 2 * takeMs + healthyForMs;
 }
 
-/** See {@link RolloutSlots.release}. A pass that was interrupted says nothing about the change. */
-function failureIn(results: readonly Result[]): string | undefined {
+/**
+ * See {@link RolloutSlots.release}. A pass that was interrupted says nothing about the change. An unverified change
+ * stays in place, but halts the rollout: nothing shows that it is safe for the other hosts.
+ */
+function failureIn(results: readonly Result[], unreported: readonly Target[]): string | undefined {
+  const text = ({ resource: { dest } }: Target, reason: Reason | Warning): string =>
+    `${dest}: ${describeReason(reason, dest)}`;
+  const restored = unreported.find(isRestored);
+  if (restored !== undefined) return text(restored, refusalReason(restored));
   const failed = results.find(({ status }) => status === 'failed' || status === 'refused');
-  if (failed !== undefined) return `${failed.target.resource.dest}: ${failed.reason}`;
-  return results.every(({ status }) => status === 'written' || status === 'in sync') ? '' : undefined;
+  if (failed?.reason !== undefined) return text(failed.target, failed.reason);
+  if (results.some(isObstacle)) return undefined;
+  for (const target of [...results.map((result) => result.target), ...unreported]) {
+    const warning = serviceWarning(target);
+    // If its swap is still recorded, confetd is stopping, and the next start runs the proof.
+    if (warning?.code === 'Unverified' && target.state.swap === undefined) return text(target, warning);
+  }
+  return '';
 }

@@ -3,7 +3,7 @@ import type { Target } from '../../target/target.js';
 import { lastLines, redactedOutput } from '../command.js';
 import type { PassContext } from '../context.js';
 import type { Reader } from './reader.js';
-import { isRestored, serviceWords } from './refusals.js';
+import { isRestored, responseOf } from './refusals.js';
 import { CUT_OFF, type Reloaded, saveBefore } from './reload.js';
 
 /** What a service has done with its files. */
@@ -89,13 +89,22 @@ function record(
         : { ...outcome, name, at, revision, restored: undefined };
     state.cutOff = isCutOff ? (state.cutOff ?? { command: name, times: 1 }) : undefined;
     if (!hasReloaded) continue;
-    const told = { at, ok, outcome: result.reason, output: ok ? '' : output, durationMs };
+    const told = {
+      at,
+      ok,
+      exit: undefined,
+      detail: result.reason,
+      skipped: undefined,
+      output: ok ? '' : output,
+      durationMs,
+    };
     state.lastReload = { ...told, command: name, revision };
     if (ok) target.reloads++;
     else target.failedReloads++;
   }
-  const error = ok ? '' : isCutOff ? CUT_OFF : `${name} refused its files: ${serviceWords(outcome)}`;
+  const rejection = { code: 'ServiceFailed', ...responseOf(name, outcome) } as const;
+  const failure = ok ? undefined : isCutOff ? CUT_OFF : rejection;
   const service = { name, status: result.status, reason: result.reason, durationMs };
   const told = { dests, command: name, ok, outcome: result.reason, output, durationMs, service };
-  return { result, reloaded: { ...told, error, isCutOff, beganAtMs }, hasReloaded };
+  return { result, reloaded: { ...told, failure, isCutOff, beganAtMs }, hasReloaded };
 }

@@ -80,12 +80,17 @@ export function checkBackups(target: Target, context: PassContext): void {
   const { pass, states } = context;
   const { dest, backup, position } = target.resource;
   if (backup === 0 || states.directory !== undefined) {
-    target.warn('backup', '');
+    target.warn('backup', undefined);
     return;
   }
   const what = `${position.file}:${position.line}: backup = ${backup} needs a state directory`;
   if (pass.strict) throw new ConfetdError('config', `${what}: start confetd with --state-dir`);
-  warnOnce(target, 'backup', `${what}: without --state-dir no backups of ${dest} are kept`, context);
+  warnOnce(
+    target,
+    'backup',
+    { code: 'ConfigIgnored', detail: `${what}: without --state-dir no backups of ${dest} are kept` },
+    context,
+  );
 }
 
 /**

@@ -1,7 +1,8 @@
 import { hash } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
-import { ConfetdError, messageOf, systemCode } from '../../../../lib/index.js';
+import { ConfetdError, systemCode } from '../../../../lib/index.js';
 import type { Resource } from '../../../confdir/index.js';
+import { type Reason, reasonOf } from '../../core/reasons.js';
 import type { StagingPlace, StaleFiles } from '../../disk/stale-files.js';
 import { type Attributes, withoutSetId } from '../../ports/files.js';
 import type { PassOutcome } from '../../target/history.js';
@@ -29,13 +30,13 @@ export function isStaged(one: Staged | Result): one is Staged {
 export function discardAll(
   prepared: readonly (Staged | Result)[],
   status: 'held' | 'postponed' | 'stopped',
-  reason: string,
+  reason?: Reason,
 ): Promise<readonly Result[]> {
   return Promise.all(prepared.map(async (one) => (isStaged(one) ? withdraw(one, status, reason) : one)));
 }
 
 /** Discards a staged file. Returns the result for it. */
-export async function withdraw(staged: Staged, status: PassOutcome, reason: string): Promise<Result> {
+export async function withdraw(staged: Staged, status: PassOutcome, reason?: Reason): Promise<Result> {
   await staged.discard();
   return leave(staged, status, { reason });
 }
@@ -48,13 +49,13 @@ export async function stage(proposal: Proposal, context: PassContext): Promise<S
   const { target, due, draft } = proposal;
   const { checkCmd, absent } = target.resource;
   const isChecked = checkCmd !== undefined && !context.pass.syncOnly && !absent;
-  target.waitsFor = '';
+  target.waitsFor &&= { code: 'Applying' };
   try {
     const made = await (isChecked ? stageThenCheck : stageAndRecord)(proposal, context);
     return { ...proposal, ...made };
   } catch (error) {
     const status = context.stopping.aborted ? 'stopped' : 'failed';
-    return resultOf(target, due, status, { reason: messageOf(error), revision: draft.revision });
+    return resultOf(target, due, status, { reason: reasonOf(error), revision: draft.revision });
   }
 }
 

@@ -1,5 +1,6 @@
 import { messageOf } from '../../../../lib/index.js';
 import type { Resource } from '../../../confdir/index.js';
+import type { Reason } from '../../core/reasons.js';
 import { reloaderOf } from '../../schedule/owed-reload.js';
 import { subtreesReadBy } from '../../target/read-names.js';
 import type { BegunSwap, DestinationState } from '../../target/record.js';
@@ -110,7 +111,7 @@ export async function clearRecords(
   targets: ReadonlySet<Target>,
   { states }: PassContext,
 ): Promise<readonly Result[]> {
-  const unsaved = new Map<Target, string>();
+  const unsaved = new Map<Target, Reason>();
   await Promise.all(
     [...targets].map(async (target) => {
       const { state, resource } = target;
@@ -118,7 +119,8 @@ export async function clearRecords(
         await states.save(state);
         if (keepsPrevious(resource) && state.swap === undefined) await states.dropPrevious(resource.dest);
       } catch (error) {
-        unsaved.set(target, `can't save the state of ${resource.dest}: ${messageOf(error)}`);
+        const detail = `can't save the state of ${resource.dest}: ${messageOf(error)}`;
+        unsaved.set(target, { code: 'StateFailed', detail });
       }
     }),
   );

@@ -1,5 +1,6 @@
 import { dirname } from 'node:path';
-import { messageOf, systemCode } from '../../../../lib/index.js';
+import { systemCode } from '../../../../lib/index.js';
+import { reasonOf } from '../../core/reasons.js';
 import type { Attributes } from '../../ports/files.js';
 import type { Target } from '../../target/target.js';
 import type { PassContext } from '../context.js';
@@ -55,7 +56,7 @@ export async function swap(staged: Staged, context: PassContext): Promise<Result
   } catch (error) {
     // A swap that stays recorded is verified, reloaded and counted as applied.
     if (!isReplaced) await staged.discard();
-    return resultOf(target, due, 'failed', { revision, reason: messageOf(error) });
+    return resultOf(target, due, 'failed', { revision, reason: reasonOf(error) });
   }
 }
 

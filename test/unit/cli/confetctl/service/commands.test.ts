@@ -102,7 +102,7 @@ describe('service try', () => {
     host.start('web');
     host.commands.set('web -t /etc/web.conf', () => ({
       ok: false,
-      outcome: 'exit 1',
+      exit: { type: 'exited', code: 1 },
       output: 'line 3: unknown\nfailed\n',
     }));
     const { exitCode, stdout, stderr } = await service('try', 'web');

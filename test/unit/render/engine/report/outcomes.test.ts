@@ -3,22 +3,23 @@ import { type Outcome, Outcomes } from '../../../../../src/render/engine/report/
 import { ManualClock } from '../rig.js';
 
 const MANY = 3_000;
+const FAILED = { code: 'TemplateFailed', detail: 'wrong' } as const;
 
 function outcomeOf(dest: string, more: Partial<Outcome> = {}): Outcome {
   const range = { from: 2, to: 2 };
-  return { dest, range, revision: 2, swappedAtMs: 1, endedAtMs: 1, error: '', waits: false, ...more };
+  return { dest, range, revision: 2, swappedAtMs: 1, endedAtMs: 1, reason: undefined, waits: false, ...more };
 }
 
 describe('the outcomes of a revision that changes more files than are remembered', () => {
   it('include the only failure', async () => {
     const outcomes = new Outcomes(new ManualClock());
-    outcomes.record(outcomeOf('/first', { error: 'check failed' }));
+    outcomes.record(outcomeOf('/first', { reason: FAILED }));
     for (let at = 0; at < MANY; at++) {
       outcomes.record(outcomeOf(`/${at}`));
       outcomes.record(outcomeOf(`/w${at}`, { waits: true }));
     }
-    const { errors, files } = await outcomes.wait(2, 1000, 2);
-    expect(errors).toEqual(['/first: check failed']);
+    const { problems, files } = await outcomes.wait(2, 1000, 2);
+    expect(problems).toEqual([{ dest: '/first', reason: FAILED }]);
     expect(files.length).toBeLessThan(MANY);
   });
 
@@ -26,15 +27,15 @@ describe('the outcomes of a revision that changes more files than are remembered
     const outcomes = new Outcomes(new ManualClock());
     outcomes.record(outcomeOf('/first', { waits: true }));
     for (let at = 0; at < MANY; at++) outcomes.record(outcomeOf(`/${at}`));
-    outcomes.reloaded(new Set(['/first']), 2, () => 'reload failed');
-    expect((await outcomes.wait(2, 1000, 2)).errors).toEqual(['/first: reload failed']);
+    outcomes.reloaded(new Set(['/first']), 2, () => FAILED);
+    expect((await outcomes.wait(2, 1000, 2)).problems).toEqual([{ dest: '/first', reason: FAILED }]);
   });
 
   it('are bounded even if all of them are failures', async () => {
     const outcomes = new Outcomes(new ManualClock());
-    for (let at = 0; at < MANY; at++) outcomes.record(outcomeOf(`/${at}`, { error: 'check failed' }));
-    const { errors } = await outcomes.wait(2, 1000, 2);
-    expect(errors.length).toBeGreaterThan(0);
-    expect(errors.length).toBeLessThan(MANY);
+    for (let at = 0; at < MANY; at++) outcomes.record(outcomeOf(`/${at}`, { reason: FAILED }));
+    const { problems } = await outcomes.wait(2, 1000, 2);
+    expect(problems.length).toBeGreaterThan(0);
+    expect(problems.length).toBeLessThan(MANY);
   });
 });

@@ -8,7 +8,14 @@ const change = (revision: number): RenderCause => ({ revision, at: 0, count: 1, 
 function blamed(...passes: readonly (readonly [outcome: PassOutcome, revision?: number])[]) {
   const history = new History();
   for (const [outcome, revision] of passes) {
-    const pass = { at: 0, durationMs: 1, trigger: 'change', revision: 1, outcome, reason: '' } as const;
+    const pass = {
+      at: 0,
+      durationMs: 1,
+      trigger: 'change',
+      revision: 1,
+      outcome,
+      reason: undefined,
+    } as const;
     history.record(pass, revision === undefined ? undefined : change(revision));
   }
   return history.blamed?.revision;
@@ -32,7 +39,7 @@ test('the first change that a held file didn’t take is named', () => {
 test('retries with the same error share one entry although nginx prints its time and process ID', () => {
   const history = new History();
   const pass = { at: 0, durationMs: 1, trigger: 'retry', revision: 1, outcome: 'failed' } as const;
-  for (const reason of ['04:36:46 [emerg] 47#47: bad', '04:37:46 [emerg] 52#52: bad'])
-    history.record({ ...pass, reason }, undefined);
-  expect(history.passes).toMatchObject([{ times: 2, reason: '04:37:46 [emerg] 52#52: bad' }]);
+  for (const detail of ['04:36:46 [emerg] 47#47: bad', '04:37:46 [emerg] 52#52: bad'])
+    history.record({ ...pass, reason: { code: 'TemplateFailed', detail } }, undefined);
+  expect(history.passes).toMatchObject([{ times: 2, reason: { detail: '04:37:46 [emerg] 52#52: bad' } }]);
 });

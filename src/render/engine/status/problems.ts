@@ -1,0 +1,76 @@
+import {
+  type RenderProblem,
+  type RenderWaitResponse,
+  Status_State,
+} from '../../../proto/generated/render.js';
+import type { Reason, Warning } from '../core/reasons.js';
+import { stateOf } from '../core/status.js';
+import { encodeReason, encodeState } from './encode.js';
+
+/** Something that a caller who waits for a change should know. `dest` is '' for conf.d and templates. */
+export type Problem =
+  | { readonly dest: string; readonly reason: Reason }
+  | { readonly dest: string; readonly warning: Warning };
+
+const MAX_NOTICES = 100;
+
+/**
+ * Encodes the `problems` that make a change fail, and the `notices` that don't. Each is reported once: an error in a
+ * template, for example, is both one of the configuration and the reason of each file that is made from it.
+ */
+export function encodeProblems(
+  problems: readonly Problem[],
+  notices: readonly Problem[],
+): Omit<RenderWaitResponse, 'files' | 'latencyMs' | 'timedOut'> {
+  const fileErrors = new Set(problems.filter(({ dest }) => dest !== '').map(errorOf));
+  const failures = problems.filter((problem) => problem.dest !== '' || !fileErrors.has(errorOf(problem)));
+  const reported = new Set(failures.map((problem) => JSON.stringify(problem)));
+  const configErrors = new Set(
+    [...failures, ...notices].filter(({ dest }) => dest === '').flatMap((one) => errorOf(one) ?? []),
+  );
+  const others = notices.filter(
+    (notice) =>
+      !reported.has(JSON.stringify(notice)) &&
+      (notice.dest === '' || !configErrors.has(errorOf(notice) ?? '')),
+  );
+  // The warnings of the change itself must not be displaced by the failures of many other files.
+  const listed =
+    others.length <= MAX_NOTICES
+      ? others
+      : others.toSorted((a, b) => rank(a) - rank(b)).slice(0, MAX_NOTICES);
+  const encoded = {
+    problems: failures.map(encodeProblem),
+    notices: listed.map(encodeProblem),
+    moreNotices: others.length - listed.length,
+  };
+  const more = encoded.moreNotices > 0 ? [`and ${encoded.moreNotices} more`] : [];
+  return {
+    ...encoded,
+    errors: encoded.problems.map(lineOf),
+    warnings: [...encoded.notices.map(lineOf), ...more],
+  };
+}
+
+function rank(problem: Problem): number {
+  if ('reason' in problem) return 2;
+  return problem.warning.code === 'Unverified' ? 0 : 1;
+}
+
+/** The error of the configuration that a problem may go back to. */
+function errorOf(problem: Problem): string | undefined {
+  if (!('reason' in problem)) return undefined;
+  const reason = problem.reason.code === 'GroupBlocked' ? problem.reason.cause : problem.reason;
+  return 'detail' in reason ? reason.detail : undefined;
+}
+
+function encodeProblem(problem: Problem): RenderProblem {
+  const { dest } = problem;
+  return 'reason' in problem
+    ? { dest, state: encodeState(stateOf(problem.reason)), reason: encodeReason(problem.reason, dest) }
+    : { dest, state: Status_State.UNSPECIFIED, reason: encodeReason(problem.warning, dest) };
+}
+
+function lineOf({ dest, state, reason }: RenderProblem): string {
+  const isHeld = state === Status_State.BLOCKED || state === Status_State.PAUSED;
+  return `${dest === '' ? '' : `${dest}: `}${isHeld ? 'held: ' : ''}${reason?.message}`;
+}

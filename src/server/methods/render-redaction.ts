@@ -1,0 +1,26 @@
+import { Reason, Reason_Code, type RenderProblem, type Status } from '../../proto/generated/render.js';
+
+// A reason may quote keys, files and the output of commands in any of its fields. So for a caller who may not see those,
+// it is replaced as a whole, and a field that is added later is hidden too.
+
+/** These have no fields, and their messages are fixed. */
+const PUBLIC_CODES: ReadonlySet<Reason_Code> = new Set([
+  Reason_Code.APPLYING,
+  Reason_Code.DEBOUNCING,
+  Reason_Code.RATE_LIMITED,
+]);
+
+/** What health checks and metrics, which need no user, may know of a file or a hook: its state and the codes. */
+export function redactStatus(status: Status, message: string): Status {
+  const redact = (reason: Reason): Reason =>
+    PUBLIC_CODES.has(reason.code) ? reason : Reason.fromPartial({ code: reason.code, message });
+  return { ...status, reason: status.reason && redact(status.reason), warnings: status.warnings.map(redact) };
+}
+
+/** The writer of a key learns which files failed to update, but not why. */
+export function redactProblem(problem: RenderProblem): RenderProblem {
+  return {
+    ...problem,
+    reason: Reason.fromPartial({ message: 'there is an error, which this user may not see' }),
+  };
+}
