@@ -19,15 +19,15 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.dest }} on {{ $labels.instance }} is not up to date'
-          description: 'The file does not match its keys, or its service was not reloaded. `confetctl render why {{ $labels.dest }}` on this host says why.'
+          description: 'The file has failed, or is blocked, paused or still pending. `confetctl render why {{ $labels.dest }}` on this host says why.'
 
-      - alert: ConfetdChangeRefused
-        expr: confetd_render_resource_refused == 1
+      - alert: ConfetdChangeRejected
+        expr: confetd_render_resource_state{reason="ServiceRejected"} == 1
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: 'The service on {{ $labels.instance }} has refused the latest {{ $labels.dest }}'
+          summary: 'The service on {{ $labels.instance }} has rejected the latest {{ $labels.dest }}'
           description: 'It runs with the previous file. `confetctl render why {{ $labels.dest }}` on this host shows what the service said and which key was changed.'
 
       - alert: ConfetdReloadFailed
@@ -38,6 +38,15 @@ groups:
         annotations:
           summary: 'Reloading the service of {{ $labels.dest }} on {{ $labels.instance }} fails'
           description: 'The file is new, but the service may still use the old one. `confetctl render why {{ $labels.dest }}` on this host shows the output of the reload command.'
+
+      - alert: ConfetdFileUnverified
+        expr: confetd_render_resource_unverified == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Nothing shows that the service on {{ $labels.instance }} has loaded {{ $labels.dest }}'
+          description: 'The file is up to date, but the service may use the old one, or be unhealthy. `confetctl render why {{ $labels.dest }}` on this host says which proof is missing.'
 
       - alert: ConfetdConfigError
         expr: confetd_render_config_errors > 0

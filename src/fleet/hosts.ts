@@ -1,6 +1,7 @@
 import { withoutVolatile } from '../lib/text/index.js';
+import { STATES, type State } from '../proto/index.js';
 import { ALIVE_PREFIX, FILES_PREFIX, HOSTS_PREFIX } from './keys.js';
-import { type HostReport, type ProblemFile, parseFiles, parseReport } from './report.js';
+import { type HostReport, type ProblemFile, parseFiles, parseReport, type ReportedReason } from './report.js';
 
 /** A host that has reported at some time. */
 export interface FleetHost {
@@ -37,31 +38,44 @@ export function parseHosts(values: ReadonlyMap<string, string>): readonly FleetH
     .sort((a, b) => collator.compare(a.name, b.name));
 }
 
-/** Whether a host has applied a given change. */
-export type Progress = 'up to date' | 'failed' | 'pending' | 'offline';
+/** A host has the states of its files, or is offline: it no longer reports. */
+export type HostState = State | 'offline';
+
+/** Returns the most severe state of a host's files. An error of its configuration or its source is a failure. */
+export function hostState({ isAlive, report }: FleetHost): HostState {
+  if (!isAlive || report === undefined) return 'offline';
+  return problemState(report, report.files) ?? (report.pending > 0 ? 'pending' : 'up_to_date');
+}
+
+function problemState({ errors }: HostReport, files: readonly ProblemFile[]): State | undefined {
+  return errors.length > 0 ? 'failed' : STATES.find((state) => files.some((file) => file.state === state));
+}
 
 /**
- * `newest` is the revision of the newest change that affects the host's files. `behind` lists the files that have
- * failed to apply their newest change.
+ * Returns a host's state with regard to a change.
+ * `newest` is the revision of the newest change that affects the host's files. `behind` lists the failed, blocked
+ * and paused files that lack their newest change.
  */
 export function hostProgress(
   { isAlive, report }: FleetHost,
   newest: number,
   behind: readonly ProblemFile[],
-): Progress {
+): HostState {
   if (!isAlive) return 'offline';
   if (report === undefined || report.revision < newest) return 'pending';
-  if (report.errors.length > 0 || behind.length > 0) return 'failed';
   // A file that was blocked and now waits for a rollout slot is older than the report's revision.
-  return report.waiting.some(({ revision }) => revision < newest) ? 'pending' : 'up to date';
+  const isPending = report.waiting.some(({ revision }) => revision < newest);
+  return problemState(report, behind) ?? (isPending ? 'pending' : 'up_to_date');
 }
 
 /** A problem of a file, or an error, that one or more hosts have in common. */
 export interface FleetProblem {
   /** Undefined if the error is that of the host's configuration or source. */
   readonly dest: string | undefined;
-  readonly state: 'failed' | 'held' | 'waiting';
-  readonly reason: string;
+  /** The name of the file's resource, as the first of `hosts` reports it. */
+  readonly name: string | undefined;
+  readonly state: Exclude<State, 'up_to_date'>;
+  readonly reason: ReportedReason;
   /** The key change that caused the problem, as the first of `hosts` reports it. */
   readonly cause: ProblemFile['cause'];
   readonly hosts: readonly string[];
@@ -70,20 +84,22 @@ export interface FleetProblem {
 }
 
 /**
- * Lists the errors and the failed, blocked and pending files of all hosts, grouping hosts that have the same problem.
+ * Lists the errors and the files of all hosts that aren't up to date, grouping hosts that have the same problem.
  */
 export function groupProblems(hosts: readonly FleetHost[]): readonly FleetProblem[] {
   const problems = new Map<string, Omit<FleetProblem, 'hosts' | 'others'> & { readonly hosts: string[] }>();
   for (const { name, report } of hosts) {
     if (report === undefined) continue;
     const hostProblems: readonly (Pick<FleetProblem, 'state' | 'reason'> & Partial<FleetProblem>)[] = [
-      ...report.errors.map((reason) => ({ state: 'failed' as const, reason })),
+      ...report.errors.map(
+        (message) => ({ state: 'failed', reason: { code: 'Unspecified', message } }) as const,
+      ),
       ...report.files,
-      ...report.waiting.map((file) => ({ ...file, state: 'waiting' as const })),
+      ...report.waiting.map((file) => ({ ...file, state: 'pending' as const })),
     ];
-    for (const { dest, state, reason, cause } of hostProblems) {
-      const key = JSON.stringify([dest, state, withoutVolatile(reason)]);
-      const problem = problems.get(key) ?? { dest, state, reason, cause, hosts: [] };
+    for (const { dest, name: resource, state, reason, cause } of hostProblems) {
+      const key = JSON.stringify([dest, reason.code, withoutVolatile(reason.message)]);
+      const problem = problems.get(key) ?? { dest, name: resource, state, reason, cause, hosts: [] };
       problem.hosts.push(name);
       problems.set(key, problem);
     }

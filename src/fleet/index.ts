@@ -19,8 +19,9 @@ export {
   type FleetHost,
   type FleetProblem,
   groupProblems,
+  type HostState,
   hostProgress,
-  type Progress,
+  hostState,
   parseHosts,
 } from './hosts.js';
 export { ALIVE_PREFIX, FILES_PREFIX, HOSTS_PREFIX } from './keys.js';
@@ -38,6 +39,8 @@ export {
   listFiles,
   type PendingFile,
   type ProblemFile,
+  type ReasonFields,
+  type ReportedReason,
   type ReportedStatus,
 } from './report.js';
 export {

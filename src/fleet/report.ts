@@ -1,15 +1,28 @@
 import * as v from 'valibot';
 import { parseJson, withoutVolatile } from '../lib/text/index.js';
-import type { RenderStatusResponse, ResourceStatus } from '../proto/generated/render.js';
+import type { Reason, RenderStatusResponse, ResourceStatus, Status } from '../proto/generated/render.js';
+import { isProblem, reasonName, reasonNames, STATES, stateName } from '../proto/index.js';
 
 /** The part of a host's status that is reported. */
 export interface ReportedStatus
   extends Pick<RenderStatusResponse, 'configErrors' | 'sourceError' | 'sensitiveSubtrees'> {
-  readonly resources: readonly Pick<
-    ResourceStatus,
-    'dest' | 'state' | 'appliedRevision' | 'lastError' | 'subtrees' | 'cause' | 'waiting'
-  >[];
+  readonly resources: readonly ReportedFile[];
 }
+
+interface ReportedFile extends Pick<ResourceStatus, 'name' | 'dest' | 'subtrees' | 'cause'> {
+  readonly status:
+    | (Pick<Status, 'state' | 'appliedRevision'> & {
+        readonly reason: ReasonFields | undefined;
+        readonly warnings: readonly ReasonFields[];
+      })
+    | undefined;
+}
+
+/** The fields of a reason that are reported. The others, such as the output of a command, are quoted in its message. */
+export type ReasonFields = Pick<
+  Reason,
+  'code' | 'message' | 'rolledBack' | 'service' | 'by' | 'rollout' | 'host' | 'all'
+>;
 
 // Reports are written by other hosts, so they are untrusted. Unknown fields are ignored: a newer version may add some.
 
@@ -19,26 +32,46 @@ const StringsSchema = list(v.string());
 const ChangeSummarySchema = v.object({
   key: v.string(),
   revision: v.number(),
-  /** Such as "alice through m1"; empty if it isn't known. */
-  author: v.string(),
+  deleted: v.boolean(),
+  /** Absent if it isn't known. */
+  author: v.optional(
+    v.object({ user: v.string(), certificate: v.string(), member: v.string(), isInternal: v.boolean() }),
+  ),
   /** Unix time in milliseconds by the clock of the member that made the change; 0 if it isn't known. */
   at: v.number(),
 });
 export type ChangeSummary = Readonly<v.InferOutput<typeof ChangeSummarySchema>>;
 
+/** See `Reason` in render.proto. Fields that don't apply are absent. */
+const ReportedReasonSchema = v.object({
+  /** A newer version may report a code that this one doesn't know. Its message can still be shown. */
+  code: v.fallback(v.picklist(reasonNames()), 'Unspecified'),
+  /** After a failure, this includes the last lines of the command or the service. */
+  message: v.string(),
+  rolledBack: v.optional(v.boolean()),
+  service: v.optional(v.string()),
+  by: v.optional(v.string()),
+  rollout: v.optional(v.string()),
+  host: v.optional(v.string()),
+  all: v.optional(v.boolean()),
+});
+export type ReportedReason = Readonly<v.InferOutput<typeof ReportedReasonSchema>>;
+
+const FileWarningSchema = v.object({ dest: v.string(), reason: ReportedReasonSchema });
+
 const PendingFileSchema = v.object({
   dest: v.string(),
+  /** The name of its resource. */
+  name: v.string(),
   /** The revision that the file on disk was rendered from; 0 if there is none. */
   revision: v.number(),
-  /** After a failure, this includes the last lines of the command or the service. */
-  reason: v.string(),
+  reason: ReportedReasonSchema,
 });
 export type PendingFile = Readonly<v.InferOutput<typeof PendingFileSchema>>;
 
 const ProblemFileSchema = v.object({
   ...PendingFileSchema.entries,
-  /** `held`: a safety check or an operator blocks the update. */
-  state: v.picklist(['failed', 'held']),
+  state: v.picklist(['failed', 'blocked', 'paused']),
   /** The newest change of a key that wasn't applied to the file, if the host knows it. */
   cause: v.optional(ChangeSummarySchema),
   /** The paths under which the file's template may read keys. */
@@ -55,34 +88,45 @@ const HostReportSchema = v.object({
   subtrees: StringsSchema,
   /** The keys that sensitive files and hooks may read, whose values the web page masks; absent if there are none. */
   sensitive: v.nullish(StringsSchema),
-  /** The failed and blocked files, truncated to MAX_FILES. `problemCount` is their total number. */
+  /** The failed, blocked and paused files in that order, truncated to MAX_FILES. `problemCount` is their total number. */
   files: list(ProblemFileSchema),
   problemCount: v.number(),
   /** The files whose change is pending, truncated if there are many. `pending` is their total number. */
   waiting: list(PendingFileSchema),
   pending: v.number(),
+  /** The first warnings of files, such as `Unverified`; absent if there are none. */
+  warnings: v.optional(list(FileWarningSchema)),
   /** The first errors of conf.d, the templates and the source of the keys. */
   errors: StringsSchema,
 });
 /** The state of a host's files, as it is stored under `hosts/NAME`. */
 export type HostReport = Readonly<v.InferOutput<typeof HostReportSchema>>;
 
-/** Bounds for the size of a report: about 60 KB in the worst case. */
+/** Bounds for the size of a report: about 90 KB in the worst case. */
 const MAX_FILES = 20;
 const MAX_ERRORS = 5;
+const MAX_WARNINGS = 5;
 const MAX_TEXT_LENGTH = 1_000;
 const MAX_SUBTREES = 50;
 const MAX_FILE_SUBTREES = 5;
 /** In characters of JSON: the pending files, enough for 200 typical ones, and the list of all files. */
-const MAX_PENDING_LENGTH = 30_000;
+const MAX_PENDING_LENGTH = 50_000;
 const MAX_FILE_LIST_LENGTH = 100_000;
 
 /** Summarizes a host's status. A report has no timestamps or countdowns, so it only changes when the status does. */
 export function buildReport(status: ReportedStatus, revision: number): HostReport {
-  const problemFiles = status.resources.filter(hasProblem);
-  const waiting = status.resources
-    .filter((resource) => resource.state === 'pending' && !hasProblem(resource))
-    .map(({ dest, appliedRevision, waiting }) => ({ dest, revision: appliedRevision, reason: waiting }));
+  const problemFiles = status.resources
+    .flatMap((file) => {
+      const state = stateName(file.status);
+      return isProblem(state) ? [{ file, state }] : [];
+    })
+    // Many paused files must not displace one that has failed.
+    .sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
+  const waiting = status.resources.filter((file) => stateName(file.status) === 'pending').map(summarizeFile);
+  const warnings = status.resources
+    .flatMap(({ dest, status }) => (status?.warnings ?? []).map((warning) => ({ dest, warning })))
+    .slice(0, MAX_WARNINGS)
+    .map(({ dest, warning }) => ({ dest, reason: summarizeReason(warning) }));
   const subtrees = [...new Set(status.resources.flatMap((resource) => resource.subtrees))].sort();
   const errors = [...status.configErrors, ...(status.sourceError === '' ? [] : [status.sourceError])];
   return {
@@ -92,17 +136,16 @@ export function buildReport(status: ReportedStatus, revision: number): HostRepor
     ...(status.sensitiveSubtrees.length > 0 && {
       sensitive: limitSubtrees(MAX_SUBTREES, status.sensitiveSubtrees),
     }),
-    files: problemFiles.slice(0, MAX_FILES).map((file) => ({
-      dest: file.dest,
-      state: file.state === 'held' ? 'held' : 'failed',
-      revision: file.appliedRevision,
-      reason: truncateMiddle(file.lastError),
+    files: problemFiles.slice(0, MAX_FILES).map(({ file, state }) => ({
+      ...summarizeFile(file),
+      state,
       ...summarizeCause(file.cause),
       subtrees: limitSubtrees(MAX_FILE_SUBTREES, file.subtrees),
     })),
     problemCount: problemFiles.length,
     waiting: limitJsonLength(MAX_PENDING_LENGTH, waiting),
     pending: waiting.length,
+    ...(warnings.length > 0 && { warnings }),
     errors: errors.slice(0, MAX_ERRORS).map(truncateMiddle),
   };
 }
@@ -111,12 +154,14 @@ export function buildReport(status: ReportedStatus, revision: number): HostRepor
  * Returns a string that is equal for equivalent reports. It omits what varies when a failure repeats, such as
  * timestamps.
  */
-export function fingerprint({ files, waiting, errors, ...rest }: HostReport): string {
+export function fingerprint({ files, waiting, warnings = [], errors, ...rest }: HostReport): string {
+  const stable = (reason: ReportedReason) => ({ ...reason, message: withoutVolatile(reason.message) });
   return JSON.stringify({
     ...rest,
-    files: files.map((file) => ({ ...file, reason: withoutVolatile(file.reason) })),
+    files: files.map((file) => ({ ...file, reason: stable(file.reason) })),
     // A file that only waits for its reload has the store's latest revision, which writing a report would raise again.
     waiting: waiting.map(({ dest, reason }) => [dest, reason]),
+    warnings: warnings.map(({ dest, reason }) => [dest, stable(reason)]),
     errors: errors.map(withoutVolatile),
   });
 }
@@ -126,11 +171,22 @@ function limitSubtrees(count: number, subtrees: readonly string[]): readonly str
   return subtrees.length > count ? [''] : subtrees;
 }
 
+function summarizeFile({ dest, name, status }: ReportedFile): PendingFile {
+  return { dest, name, revision: status?.appliedRevision ?? 0, reason: summarizeReason(status?.reason) };
+}
+
+function summarizeReason(reason: ReasonFields | undefined): ReportedReason {
+  if (reason === undefined) return { code: 'Unspecified', message: '' };
+  const { code, message, rolledBack, service, by, rollout, host, all } = reason;
+  const fields = Object.entries({ rolledBack, service, by, rollout, host, all }).filter(([, value]) => value);
+  return { code: reasonName(code), message: truncateMiddle(message), ...Object.fromEntries(fields) };
+}
+
 function summarizeCause(cause: ResourceStatus['cause']): Pick<ProblemFile, 'cause'> {
   const [newest] = cause?.keys ?? [];
   if (newest === undefined) return {};
-  const { key, revision, author, changedAt } = newest;
-  return { cause: { key: truncateMiddle(key), revision, author, at: changedAt } };
+  const { key, revision, deleted, changedBy, changedAt } = newest;
+  return { cause: { key: truncateMiddle(key), revision, deleted, author: changedBy, at: changedAt } };
 }
 
 /** The sorted paths of a host's files, truncated if there are very many. */
@@ -145,10 +201,6 @@ function limitJsonLength<Item>(maxLength: number, items: readonly Item[]): reado
     size += JSON.stringify(item).length;
     return size <= maxLength;
   });
-}
-
-function hasProblem({ state, lastError }: Pick<ResourceStatus, 'state' | 'lastError'>): boolean {
-  return state === 'failed' || state === 'held' || lastError !== '';
 }
 
 /** Keeps both ends, because the error is usually at the end of a command's output. */

@@ -15,5 +15,17 @@ export {
   writeMessagePrefix,
 } from './grpc-framing.js';
 export { createdAt, deleteOp, modifiedAt, putOp, rangeOp } from './operations.js';
+export {
+  describeTrigger,
+  isProblem,
+  type ProblemState,
+  type ReasonName,
+  reasonName,
+  reasonNames,
+  STATES,
+  type State,
+  stateName,
+  stateText,
+} from './render-status.js';
 export { varintBytes, writeVarint, writeVarint64 } from './varint.js';
 export { BinaryReader, BinaryWriter, EMPTY, WireType } from './wire.js';

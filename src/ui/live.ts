@@ -1,5 +1,6 @@
 import { type Backoff, backoffMs, isInRange, RESERVED } from '../lib/index.js';
 import type { MemberListResponse, StatusResponse } from '../proto/generated/etcd_rpc.js';
+import { stateName } from '../proto/index.js';
 import { call, GRPC_CODE, RpcError, serverTime, toNumber } from './api/gateway.js';
 import { readRange } from './api/kv.js';
 import { fetchRenderStatus } from './api/render.js';
@@ -166,7 +167,8 @@ class LiveConnection {
     while (!this.#signal.aborted) {
       await sleep(MIN_REFRESH_INTERVAL_MS, this.#signal);
       // A pending file finishes its check or reload without another key change, so it is polled at the highest rate.
-      const hasPendingFiles = localStatus.value?.resources.some(({ state }) => state === 'pending') ?? false;
+      const hasPendingFiles =
+        localStatus.value?.resources.some(({ status }) => stateName(status) === 'pending') ?? false;
       const delayMs = document.hidden ? HIDDEN_POLL_INTERVAL_MS : hasPendingFiles ? 0 : POLL_INTERVAL_MS;
       await sleep(delayMs, AbortSignal.any([this.#signal, this.#wakeUp.signal]));
       if (this.#signal.aborted) return;

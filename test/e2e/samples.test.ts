@@ -132,7 +132,7 @@ describe('the samples', () => {
   test('render status shows the files as up to date, and a restart writes nothing', async () => {
     const inSync = async (): Promise<void> => {
       const { stdout } = await daemon.confetctl('render', 'status', '-w', 'json');
-      expect(stdout.match(/"state":"in_sync"/g)).toHaveLength(2);
+      expect(stdout.match(/"state":"up_to_date"/g)).toHaveLength(2);
     };
     await inSync();
     expect((await daemon.stop()).code).toBe(0);

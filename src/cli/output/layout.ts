@@ -1,36 +1,44 @@
 // The layout of status text for people: a state indicator such as ✓, a name, and details that wrap at 80 columns.
 
+import type { State } from '../../proto/index.js';
+
 /** The width is fixed, because the text is often pasted into tickets and emails, where longer lines wrap badly. */
 const COLUMNS = 80;
 export const INDENT = '    ';
 
-/**
- * The state of a file, a host or a check, which is shown at the start of its line. `held` means blocked by a safety
- * check.
- */
-export type Indicator = 'ok' | 'failed' | 'held' | 'pending' | 'offline';
-export type Indicators = Readonly<Record<Indicator, string>>;
+/** The label at the start of a line: the state of a file, a hook or a host. All labels have the same width. */
+export type Indicators = Readonly<Record<State | 'offline', string>>;
 
-export const UNICODE_INDICATORS: Indicators = { ok: '✓', failed: '✗', held: '‖', pending: '…', offline: '?' };
+export const UNICODE_INDICATORS: Indicators = {
+  up_to_date: '✓ up to date',
+  pending: '… pending   ',
+  paused: '‖ paused    ',
+  blocked: '■ blocked   ',
+  failed: '✗ failed    ',
+  offline: '? offline   ',
+};
 export const ASCII_INDICATORS: Indicators = {
-  ok: 'ok     ',
-  failed: 'FAILED ',
-  held: 'HELD   ',
-  pending: 'pending',
-  offline: 'OFFLINE',
+  up_to_date: 'up to date',
+  pending: 'pending   ',
+  paused: 'paused    ',
+  blocked: 'BLOCKED   ',
+  failed: 'FAILED    ',
+  offline: 'OFFLINE   ',
 };
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Chooses Unicode indicators for a terminal with a UTF-8 locale, and ASCII otherwise. */
-export function chooseIndicators({
-  isTerminal,
-  env,
-}: {
+interface Terminal {
   readonly isTerminal: boolean;
   readonly env: Environment;
-}): Indicators {
-  return isTerminal && isUtf8Locale(env) ? UNICODE_INDICATORS : ASCII_INDICATORS;
+}
+
+export function chooseIndicators(terminal: Terminal): Indicators {
+  return showsUnicode(terminal) ? UNICODE_INDICATORS : ASCII_INDICATORS;
+}
+
+export function showsUnicode({ isTerminal, env }: Terminal): boolean {
+  return isTerminal && isUtf8Locale(env);
 }
 
 export function isUtf8Locale(env: Environment): boolean {

@@ -11,8 +11,12 @@ export interface NamedAuthor {
 }
 
 /** Names the author of a change, such as `alice through m1`. */
-export function authorText({ user, certificate, isInternal, member }: NamedAuthor): string {
+export function authorText(author: NamedAuthor): string {
+  return author.isInternal ? authorName(author) : `${authorName(author)} through ${author.member}`;
+}
+
+/** Names the author without the member that a client has used, such as `alice`. */
+export function authorName({ user, certificate, isInternal, member }: NamedAuthor): string {
   if (isInternal) return `${member} itself`;
-  const client = user !== '' ? user : certificate !== '' ? `certificate ${certificate}` : 'anonymous';
-  return `${client} through ${member}`;
+  return user !== '' ? user : certificate !== '' ? `certificate ${certificate}` : 'anonymous';
 }

@@ -1,12 +1,13 @@
 import { printable } from '../../lib/text/index.js';
 import type { RenderStatusResponse, ResourceStatus } from '../../proto/generated/render.js';
+import { reasonName, stateName } from '../../proto/index.js';
 import { type Reply, text } from './response.js';
 
 /** Maximum number of lines in a response; the remaining ones are only counted. */
 const MAX_LINES = 1_000;
 
 /**
- * `/readyz/render`: status 200 if every file matches its keys, has passed its checks and its service was reloaded, the
+ * `/readyz/render`: status 200 if every file is up to date, the
  * key source is reachable, and conf.d and the templates have no errors. Otherwise 503 with a line for each file that
  * isn't ready (path, state and reason, separated by tabs), for a lost source and for each error. `?dest=PATH` checks
  * only one file and its configuration, with status 404 if no resource has this destination; `?verbose` lists all files.
@@ -34,7 +35,7 @@ function evaluate(
   if (typeof status === 'string') return { status: 503, lines: [tsvField(status)] };
   const { resources, filesKnown, configErrors } = status;
   const selected = dest === null ? resources : resources.filter((resource) => resource.dest === dest);
-  const notReady = selected.filter(({ state }) => state !== 'in_sync');
+  const notReady = selected.filter((resource) => stateName(resource.status) !== 'up_to_date');
   const shown = (verbose ? selected : notReady).map(formatResource);
   const relevantErrors = dest === null ? configErrors : selected.map(({ configError }) => configError);
   const errors = relevantErrors
@@ -60,9 +61,10 @@ function sourceErrorSuffix({ sourceError }: RenderStatusResponse): string {
   return sourceError === '' ? '' : `: ${tsvField(sourceError)}`;
 }
 
-function formatResource({ dest, state, lastError, pending }: ResourceStatus): string {
-  const reason = lastError === '' ? pending : lastError;
-  return [tsvField(dest), state, ...(reason === '' ? [] : [tsvField(reason)])].join('\t');
+/** Health checks are public, so this has only the code of the reason: its message may quote keys and files. */
+function formatResource({ dest, status }: ResourceStatus): string {
+  const reason = status?.reason === undefined ? [] : [reasonName(status.reason.code)];
+  return [tsvField(dest), stateName(status), ...reason].join('\t');
 }
 
 function truncate(lines: readonly string[]): readonly string[] {

@@ -1,11 +1,10 @@
 import { Counter, Gauge, type Registry } from 'prom-client';
 import type { Clock } from '../../lib/io/index.js';
-import type { RenderStatusResponse, ResourceStatus } from '../../proto/generated/render.js';
+import { Reason_Code, type RenderStatusResponse, type ResourceStatus } from '../../proto/generated/render.js';
+import { reasonName, STATES, stateName } from '../../proto/index.js';
 import type { RenderControl } from '../methods/render-control.js';
 import { StatusPoller } from '../methods/render-status.js';
 import { registerHistogram, registerSeries } from './series.js';
-
-const STATES = ['in_sync', 'pending', 'failed', 'held'];
 
 /**
  * Registers metrics of the renderer and its source (the backend that the keys come from). They are requested from the
@@ -40,6 +39,7 @@ export function registerRenderMetrics(registry: Registry, render: RenderControl,
     return status.configErrors.length;
   });
   registerResourceMetrics(registry, poller);
+  registerStates(registry, poller);
   registerDurations(registry, poller);
   const byState = {
     name: 'confetd_render_resources',
@@ -49,7 +49,7 @@ export function registerRenderMetrics(registry: Registry, render: RenderControl,
   registerSeries(registry, Gauge, byState, async () => {
     const { resources } = await poller.get();
     return STATES.map((state) => [
-      resources.filter((resource) => resource.state === state).length,
+      resources.filter(({ status }) => stateName(status) === state).length,
       { state },
     ]);
   });
@@ -77,18 +77,13 @@ function registerResourceMetrics(registry: Registry, poller: StatusPoller): void
     );
   const gauge = (name: string, help: string, read: Read) => register(Gauge, name, help, read);
   const counter = (name: string, help: string, read: Read) => register(Counter, `${name}_total`, help, read);
-  gauge(
-    'ready',
-    'Whether the file matches its keys, passed its checks and was reloaded (1 or 0).',
-    ({ state }) => (state === 'in_sync' ? 1 : 0),
+  gauge('ready', 'Whether the file is up to date (1 or 0).', ({ status }) =>
+    stateName(status) === 'up_to_date' ? 1 : 0,
   );
   gauge(
     'applied_revision',
     'Revision that the file was rendered from.',
-    ({ appliedRevision }) => appliedRevision,
-  );
-  gauge('pending', 'Whether a render, a reload or a retry is pending (1 or 0).', ({ pending }) =>
-    pending === '' ? 0 : 1,
+    ({ status }) => status?.appliedRevision ?? 0,
   );
   gauge(
     'last_success_timestamp_seconds',
@@ -104,9 +99,9 @@ function registerResourceMetrics(registry: Registry, poller: StatusPoller): void
     reload === undefined || reload.at === 0 || reload.ok ? 1 : 0,
   );
   gauge(
-    'refused',
-    'Whether the service rejected the latest change of the file and still uses the previous version (1 or 0).',
-    ({ service }) => (service?.status === 'rejected' ? 1 : 0),
+    'unverified',
+    'Whether the file is in place without proof that its service has loaded it (1 or 0).',
+    ({ status }) => (status?.warnings.some(({ code }) => code === Reason_Code.UNVERIFIED) ? 1 : 0),
   );
   counter('renders', 'Number of times that the template was rendered.', ({ renders }) => renders);
   counter(
@@ -127,6 +122,21 @@ function registerResourceMetrics(registry: Registry, poller: StatusPoller): void
   );
   counter('reloads', 'Number of successful reloads.', ({ reloads }) => reloads);
   counter('failed_reloads', 'Number of failed reloads.', ({ failedReloads }) => failedReloads);
+}
+
+/** Registers the state of each file. A series exists only while its labels apply. */
+function registerStates(registry: Registry, poller: StatusPoller): void {
+  const metric = {
+    name: 'confetd_render_resource_state',
+    help: 'The state of the file, and the reason if it is not up to date (always 1).',
+    labelNames: ['resource', 'dest', 'state', 'reason'],
+  };
+  registerSeries(registry, Gauge, metric, async () =>
+    (await poller.get()).resources.slice(0, MAX_SERIES).map(({ name, dest, status }) => {
+      const reason = status?.reason === undefined ? '' : reasonName(status.reason.code);
+      return [1, { resource: name, dest, state: stateName(status), reason }];
+    }),
+  );
 }
 
 /** Registers histograms over all files together: a series for each bucket and file would be too many. */

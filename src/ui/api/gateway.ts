@@ -91,3 +91,11 @@ export async function call<Response>(
 
 /** Converts an integer of the gateway's JSON, which is a string, or omitted if it is 0. */
 export const toNumber = (text: string | undefined): number => Number(text ?? 0);
+
+/** Converts a value of an enum in the gateway's JSON, which is its name. An omitted or unknown one is `UNSPECIFIED`. */
+export function toEnum<Value extends number>(
+  values: { readonly UNSPECIFIED: Value },
+  name: string | undefined,
+): Value {
+  return Object.entries(values).find(([other]) => other === name)?.[1] ?? values.UNSPECIFIED;
+}

@@ -1,5 +1,5 @@
 import type { ByteString, KeyRange } from '../../lib/index.js';
-import { authorText } from '../../lib/text/index.js';
+import type { NamedAuthor } from '../../lib/text/index.js';
 import type { ChangeOrigin, ChangesResponse, KeyChange } from '../../proto/generated/history.js';
 import { fromBase64 } from '../model/bytes.js';
 import { call, type GatewayJson, toNumber } from './gateway.js';
@@ -16,7 +16,8 @@ export interface Change {
   readonly previous: ByteString | undefined;
   /** Unix time in milliseconds by the clock of the member that made the change; undefined if it isn't known. */
   readonly at: number | undefined;
-  readonly author: string;
+  /** Undefined if it isn't known. */
+  readonly author: NamedAuthor | undefined;
 }
 
 /** One page of the history of a key range. `cursor` fetches the next, older page; it is undefined on the last page. */
@@ -68,12 +69,11 @@ function toChange({
     value: value === undefined ? undefined : fromBase64(value),
     previous: previous_value === undefined ? undefined : fromBase64(previous_value),
     at: origin?.time_ms === undefined ? undefined : toNumber(origin.time_ms),
-    author: formatAuthor(origin),
+    author: origin && toAuthor(origin),
   };
 }
 
-function formatAuthor(origin: GatewayJson<ChangeOrigin> | undefined): string {
-  if (origin === undefined) return '';
+function toAuthor(origin: GatewayJson<ChangeOrigin>): NamedAuthor {
   const { user = '', certificate = '', member_name, by_member: isInternal = false } = origin;
-  return authorText({ user, certificate, isInternal, member: member_name ?? 'a former member' });
+  return { user, certificate, isInternal, member: member_name ?? 'a former member' };
 }

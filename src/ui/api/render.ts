@@ -1,14 +1,18 @@
-import type { ReportedStatus } from '../../fleet/index.js';
-import type {
-  ChangedKey,
-  PreviewedFile as PreviewedFileMessage,
-  RenderPass,
-  RenderPreviewResponse,
-  RenderStatusResponse,
-  RenderWhyResponse,
+import type { ReasonFields, ReportedStatus } from '../../fleet/index.js';
+import {
+  type ChangedKey,
+  type PreviewedFile as PreviewedFileMessage,
+  type Reason,
+  Reason_Code,
+  type RenderPass,
+  type RenderPreviewResponse,
+  type RenderStatusResponse,
+  type RenderWhyResponse,
+  Status_State,
 } from '../../proto/generated/render.js';
+import { type State, stateName } from '../../proto/index.js';
 import { toBase64 } from '../model/bytes.js';
-import { call, type GatewayJson, toNumber } from './gateway.js';
+import { call, type GatewayJson, toEnum, toNumber } from './gateway.js';
 import type { KeyWrite } from './kv.js';
 
 /** The status of the renderer on the host that serves this page. */
@@ -28,10 +32,13 @@ export async function fetchRenderStatus(): Promise<LocalStatus> {
     sensitiveSubtrees: [...(status.sensitive_subtrees ?? [])],
     resources: (status.resources ?? []).map((resource) => ({
       dest: resource.dest ?? '',
-      state: resource.state ?? '',
-      appliedRevision: toNumber(resource.applied_revision),
-      lastError: resource.last_error ?? '',
-      waiting: resource.waiting ?? '',
+      name: resource.name ?? '',
+      status: {
+        state: toEnum(Status_State, resource.status?.state),
+        appliedRevision: toNumber(resource.status?.applied_revision),
+        reason: resource.status?.reason && toReason(resource.status.reason),
+        warnings: (resource.status?.warnings ?? []).map(toReason),
+      },
       subtrees: [...(resource.subtrees ?? [])],
       cause: resource.cause && {
         revision: toNumber(resource.cause.revision),
@@ -43,19 +50,43 @@ export async function fetchRenderStatus(): Promise<LocalStatus> {
   };
 }
 
+/** Returns the state of a file, or that in which an attempt has left it. */
+export function toState(status: { readonly state?: string | undefined } | undefined): State {
+  return stateName({ state: toEnum(Status_State, status?.state) });
+}
+
+function toReason(reason: GatewayJson<Reason>): ReasonFields {
+  const {
+    code,
+    message = '',
+    rolled_back: rolledBack = false,
+    service = '',
+    by = '',
+    rollout = '',
+    host = '',
+    all = false,
+  } = reason;
+  return { code: toEnum(Reason_Code, code), message, rolledBack, service, by, rollout, host, all };
+}
+
 export function toChangedKey({
   key,
   revision,
   deleted,
-  author,
+  changed_by: author,
   changed_at,
 }: GatewayJson<ChangedKey>): ChangedKey {
   return {
     key: key ?? '',
     revision: toNumber(revision),
     deleted: deleted === true,
-    author: author ?? '',
-    changedBy: undefined,
+    author: '',
+    changedBy: author && {
+      user: author.user ?? '',
+      certificate: author.certificate ?? '',
+      member: author.member ?? '',
+      isInternal: author.is_internal === true,
+    },
     changedAt: toNumber(changed_at),
   };
 }
@@ -74,7 +105,7 @@ export function fetchFileDetails(dest: string, limit = MAX_LISTED): Promise<File
   return call<RenderWhyResponse>('/render/why', { dest, limit });
 }
 
-/** The renderer's methods that can fix a file that isn't in sync. */
+/** The renderer's methods that can fix a file that isn't up to date. */
 export type FileAction = 'retry' | 'accept' | 'resume';
 
 const POLL_INTERVAL_MS = 700;
@@ -94,7 +125,7 @@ export async function runFileAction(
   for (let poll = 1; poll <= MAX_POLLS; poll++) {
     const { passes = [], status } = await fetchFileDetails(dest, 0);
     const [latest] = passes;
-    if (latest !== undefined && latest.at !== previous?.at && !status?.pending?.startsWith('render'))
+    if (latest !== undefined && latest.at !== previous?.at && status?.status?.reason?.code !== 'APPLYING')
       return latest;
     await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
   }

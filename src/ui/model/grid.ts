@@ -78,7 +78,7 @@ export function gridRows(
   columns: readonly Column[],
   showsAll: boolean,
 ): readonly Row[] {
-  // Hosts that have the same files, all of them in sync, share their cells.
+  // Hosts that have the same files, all of them up to date, share their cells.
   const sharedCells = new Map<readonly string[], Row['cells']>();
   const rows = views.map((view) => {
     const { host, badges } = view;
@@ -90,7 +90,7 @@ export function gridRows(
   const rowsBySignature = new Map<string, Row>();
   for (const row of rows) {
     const hasNoProblems = row.cells.every(
-      (cell) => cell === undefined || cell.badge === 'ok' || cell.badge === 'pending',
+      (cell) => cell === undefined || cell.badge === 'up_to_date' || cell.badge === 'pending',
     );
     const signature =
       hasNoProblems && row.badge !== 'offline'
@@ -108,7 +108,9 @@ export function gridRows(
 }
 
 function severityRank({ badge, cells }: Row): number {
-  return BADGES_BY_SEVERITY.indexOf(mostSevere([badge ?? 'ok', ...cells.map((cell) => cell?.badge ?? 'ok')]));
+  return BADGES_BY_SEVERITY.indexOf(
+    mostSevere([badge ?? 'up_to_date', ...cells.map((cell) => cell?.badge ?? 'up_to_date')]),
+  );
 }
 
 function hostCells({ host, badges }: HostView, columns: readonly Column[]): Row['cells'] {
@@ -116,7 +118,7 @@ function hostCells({ host, badges }: HostView, columns: readonly Column[]): Row[
   return columns.map(({ files }): Cell | undefined => {
     const present = files.filter((file) => hostFiles.has(file));
     if (present.length === 0) return undefined;
-    const fileBadges = present.map((file) => badges.get(file) ?? 'ok');
+    const fileBadges = present.map((file) => badges.get(file) ?? 'up_to_date');
     const badge = mostSevere(fileBadges);
     return { badge, count: fileBadges.filter((other) => other === badge).length, files: present };
   });
@@ -124,7 +126,7 @@ function hostCells({ host, badges }: HostView, columns: readonly Column[]): Row[
 
 /** Counts the files of all hosts by their badge. */
 export function countBadges(views: readonly HostView[]): Readonly<Record<Badge, number>> {
-  const counts = { ok: 0, pending: 0, failed: 0, edited: 0, held: 0, offline: 0 };
+  const counts = { up_to_date: 0, pending: 0, failed: 0, blocked: 0, paused: 0, offline: 0 };
   for (const { host, badges } of views) {
     const total = host.report?.total ?? 0;
     if (!host.isAlive) {
@@ -135,7 +137,7 @@ export function countBadges(views: readonly HostView[]): Readonly<Record<Badge, 
     // A report lists a limited number of pending files, but counts all of them.
     const { problemCount = 0, pending = 0, waiting = [] } = host.report ?? {};
     counts.pending += pending - waiting.length;
-    counts.ok += total - problemCount - pending;
+    counts.up_to_date += total - problemCount - pending;
   }
   return counts;
 }

@@ -2,7 +2,7 @@ import { buildReport, type FleetHost, listFiles } from '../../fleet/index.js';
 import { inKeyRanges } from '../../render/backends/index.js';
 import type { Change } from '../api/history.js';
 import type { LocalStatus } from '../api/render.js';
-import { type Badge, fileBadge } from './badges.js';
+import type { Badge } from './badges.js';
 import { decodeUtf8 } from './bytes.js';
 
 /** A host's report, prepared for display. */
@@ -10,7 +10,7 @@ export interface HostView {
   readonly host: FleetHost;
   /** Whether some of the host's files have a pending change. */
   readonly isBehind: boolean;
-  /** The state of each file that isn't in sync. */
+  /** The state of each file that isn't up to date. */
   readonly badges: ReadonlyMap<string, Badge>;
 }
 
@@ -21,7 +21,7 @@ export function toHostView(host: FleetHost): HostView {
     isBehind: host.isAlive && waiting.length > 0,
     badges: new Map([
       ...waiting.map(({ dest }) => [dest, 'pending'] as const),
-      ...files.map((file) => [file.dest, fileBadge(file)] as const),
+      ...files.map((file) => [file.dest, file.state] as const),
     ]),
   };
 }
@@ -49,7 +49,7 @@ export function displayedRevision(
   changes: readonly Change[],
 ): number {
   const { revision: reportedRevision = 0, subtrees = [], files = [], waiting = [] } = report ?? {};
-  // A file that is failed, blocked or pending is at an older revision than the host's other files.
+  // A file that is not up to date is at an older revision than the host's other files.
   const revision = Math.min(
     reportedRevision,
     ...[...files, ...waiting].map((file) => file.revision || reportedRevision),

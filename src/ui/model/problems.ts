@@ -1,6 +1,11 @@
-import { type ChangeSummary, type FleetProblem, groupProblems } from '../../fleet/index.js';
+import {
+  type ChangeSummary,
+  type FleetProblem,
+  groupProblems,
+  type ReportedReason,
+} from '../../fleet/index.js';
 import { withoutVolatile } from '../../lib/text/index.js';
-import { type Badge, fileBadge } from './badges.js';
+import type { Badge } from './badges.js';
 import type { HostView } from './host.js';
 import { capitalize, formatList } from './text.js';
 
@@ -10,14 +15,12 @@ export interface Problem {
   /** The paths of the affected files; empty for an error in the configuration or the backend. */
   readonly dests: readonly string[];
   readonly hosts: readonly string[];
-  /** The step that failed, such as "Config check failed: exit 1"; may be empty. */
-  readonly step: string;
-  readonly output: string;
+  readonly reason: ReportedReason;
   readonly cause: ChangeSummary | undefined;
   /** Other hosts that have the same files and have applied the change. */
   readonly updatedHosts: readonly string[];
   /** Other hosts that keep the previous version of the same files. */
-  readonly heldHosts: readonly string[];
+  readonly blockedHosts: readonly string[];
 }
 
 /** Groups the errors of all hosts into problems. Failures come first, then the problems that affect most hosts. */
@@ -26,11 +29,11 @@ export function findProblems(views: readonly HostView[]): readonly Problem[] {
   for (const reported of groupProblems(views.map(({ host }) => host))) {
     // Checks of several files often fail for the same reason, and only the output names the file.
     const { dest, state, reason } = reported;
-    if (state === 'waiting') continue;
+    if (state === 'pending') continue;
     const groupKey = JSON.stringify([
       dest === undefined,
-      state,
-      withoutVolatile(dest === undefined ? reason : reason.replaceAll(dest, '')),
+      reason.code,
+      withoutVolatile(dest === undefined ? reason.message : reason.message.replaceAll(dest, '')),
     ]);
     const group = groups.get(groupKey) ?? [];
     group.push(reported);
@@ -44,7 +47,9 @@ export function findProblems(views: readonly HostView[]): readonly Problem[] {
     );
 }
 
-const HELD_BY_ROLLOUT = /^the rollout (?:was halted|is paused)/;
+function isStoppedByRollout({ code }: ReportedReason): boolean {
+  return code === 'RolloutHalted' || code === 'RolloutPaused';
+}
 
 /**
  * Omits a problem of files that a rollout blocks if the failure that halted the rollout is in the list too. The advice
@@ -52,8 +57,8 @@ const HELD_BY_ROLLOUT = /^the rollout (?:was halted|is paused)/;
  */
 export function withoutHaltedRollouts(problems: readonly Problem[]): readonly Problem[] {
   return problems.filter(
-    ({ output, dests }) =>
-      !HELD_BY_ROLLOUT.test(output) ||
+    ({ reason, dests }) =>
+      !isStoppedByRollout(reason) ||
       !problems.some(
         (other) => other.badge === 'failed' && dests.every((dest) => other.dests.includes(dest)),
       ),
@@ -73,34 +78,33 @@ function toProblem(group: readonly FleetProblem[], views: readonly HostView[]): 
   const cause = group.find((reported) => reported.cause !== undefined)?.cause;
   const hasReachedCause = ({ host }: HostView) => (host.report?.revision ?? 0) >= (cause?.revision ?? 0);
   const updatedHosts = hostNames(hostsWithFile.filter((view) => !hasProblem(view) && hasReachedCause(view)));
-  const heldHosts = hostNames(
-    hostsWithFile.filter(({ badges }) => dests.some((dest) => badges.get(dest) === 'held')),
+  const blockedHosts = hostNames(
+    hostsWithFile.filter(({ badges }) =>
+      dests.some((dest) => badges.get(dest) === 'blocked' || badges.get(dest) === 'paused'),
+    ),
   );
-  const [, step = '', output = first.reason] =
-    /^([^\n]*?failed: [^:\n]+): ([\s\S]*)$/.exec(first.reason) ?? [];
-  return { badge: fileBadge(first), dests, hosts, step, output, cause, updatedHosts, heldHosts };
+  return { badge: first.state, dests, hosts, reason: first.reason, cause, updatedHosts, blockedHosts };
 }
 
 /** Suggests a next step, based on the hosts' reports. */
 export function problemAdvice(problem: Problem): string {
-  const { badge, dests, hosts, updatedHosts, heldHosts, step, output } = problem;
+  const { badge, dests, hosts, updatedHosts, blockedHosts, reason } = problem;
   const hostList = formatList(hosts);
   if (dests.length === 0)
     return `Correct the configuration on ${hostList}. Until then, the last valid version stays in use.`;
-  if (badge === 'edited')
+  if (reason.code === 'Modified')
     return 'confetd does not overwrite manual edits of this file. To keep the edit, change the keys or the template.';
-  if (HELD_BY_ROLLOUT.test(output))
+  if (isStoppedByRollout(reason))
     return `${hostList} ${hosts.length === 1 ? 'keeps' : 'keep'} the previous file. Undo or correct the change, or resume the rollout.`;
-  if (badge === 'held') return `Run confetctl render status on ${hostList} to see how to release the file.`;
+  if (badge !== 'failed') return `Run confetctl render status on ${hostList} to see how to release the file.`;
   const checkHosts = `check what is different on ${hostList}`;
-  if (updatedHosts.length > 0 && heldHosts.length > 0)
-    return `${formatList(updatedHosts)} ${updatedHosts.length === 1 ? 'has' : 'have'} the new file; ${formatList([...hosts, ...heldHosts])} have the previous one. ${capitalize(checkHosts)}, or undo the change.`;
-  const retryNote = step.startsWith('Config check')
-    ? 'The file on disk is unchanged, and confetd retries every minute. '
-    : '';
+  if (updatedHosts.length > 0 && blockedHosts.length > 0)
+    return `${formatList(updatedHosts)} ${updatedHosts.length === 1 ? 'has' : 'have'} the new file; ${formatList([...hosts, ...blockedHosts])} have the previous one. ${capitalize(checkHosts)}, or undo the change.`;
+  const retryNote =
+    reason.code === 'CheckFailed' ? 'The file on disk is unchanged, and confetd retries every minute. ' : '';
   if (updatedHosts.length > 0)
     return `${retryNote}${updatedHosts.length} other ${updatedHosts.length === 1 ? 'host has' : 'hosts have'} applied this change, so ${checkHosts}.`;
-  if (heldHosts.length > 0)
+  if (blockedHosts.length > 0)
     return 'No host has the new file. Fix the error in the output, or undo the change.';
   if (hosts.length > 1) return `${retryNote}No host has applied this change, so fix it or undo it.`;
   return `${retryNote}Fix the error in the output, or undo the change.`;
@@ -118,7 +122,7 @@ export function summarizeFleet(
   const offline = views.filter(({ host }) => !host.isAlive).map(({ host }) => host.name);
   const shown = withoutHaltedRollouts(problems);
   const parts: string[] = [];
-  for (const badgeKind of ['failed', 'edited', 'held'] as const) {
+  for (const badgeKind of ['failed', 'blocked', 'paused'] as const) {
     const matching = shown.filter(({ badge }) => badge === badgeKind);
     const files = new Set(matching.flatMap(({ dests }) => dests)).size;
     if (files === 0) continue;
@@ -132,7 +136,9 @@ export function summarizeFleet(
   const configErrors = problems.filter(({ dests }) => dests.length === 0);
   if (configErrors.length > 0) parts.push(`the configuration has an error on ${describeHosts(configErrors)}`);
   if (offline.length > 0)
-    parts.push(offline.length === 1 ? `host ${offline[0]} is silent` : `${offline.length} hosts are silent`);
+    parts.push(
+      offline.length === 1 ? `host ${offline[0]} is offline` : `${offline.length} hosts are offline`,
+    );
   if (parts.length > 0) return capitalize(parts.join(', '));
   const files = views.reduce((sum, { host }) => sum + (host.report?.total ?? 0), 0);
   if (files === 0) return 'No files yet';
@@ -140,14 +146,12 @@ export function summarizeFleet(
   const count = files === 1 ? 'The file is' : `All ${files.toLocaleString('en')} files are`;
   return isRollingOut || views.some(({ isBehind }) => isBehind)
     ? `A change is being applied on ${hostList}`
-    : `${count} in sync on ${hostList}`;
+    : `${count} up to date on ${hostList}`;
 }
 
-/** Returns the predicate of a sentence about `files` files in this state, such as "were edited by hand". */
+/** Returns the predicate of a sentence about `files` files in this state, such as "are blocked". */
 export function statePredicate(badge: Badge, files: number): string {
-  if (badge === 'edited') return files === 1 ? 'was edited by hand' : 'were edited by hand';
-  if (badge === 'held') return files === 1 ? 'is held' : 'are held';
-  return 'failed';
+  return badge === 'failed' ? badge : `${files === 1 ? 'is' : 'are'} ${badge}`;
 }
 
 function describeHosts(problems: readonly Problem[]): string {

@@ -1,8 +1,8 @@
 import { shellOperand } from '../../lib/text/index.js';
 import type { FileAction } from '../api/render.js';
-import type { Badge } from './badges.js';
+import type { Problem } from './problems.js';
 
-/** The action that can fix a file that isn't in sync, offered as a button or as a command. */
+/** The action that can fix a file that isn't up to date, offered as a button or as a command. */
 export interface Remediation {
   readonly action: FileAction;
   readonly label: string;
@@ -10,18 +10,24 @@ export interface Remediation {
   readonly appliesToAll: boolean;
 }
 
-/**
- * Returns undefined if only a change to the host or the keys helps. A blocked (`held`) file's reason names the command
- * that unblocks it.
- */
-export function findRemediation(badge: Badge, reason: string): Remediation | undefined {
+/** Returns undefined if only a change to the host, the keys or a rollout helps. */
+export function findRemediation({
+  badge,
+  reason,
+}: Pick<Problem, 'badge' | 'reason'>): Remediation | undefined {
   if (badge === 'failed') return { action: 'retry', label: 'Try again', appliesToAll: false };
-  if (badge === 'edited') return { action: 'accept', label: 'Restore the file', appliesToAll: false };
-  const [, command, appliesToAll] = /confetctl render (accept|resume)( ends it)?/.exec(reason) ?? [];
-  if (command === 'accept') return { action: 'accept', label: 'Write anyway', appliesToAll: false };
-  if (command === 'resume')
-    return { action: 'resume', label: 'Resume', appliesToAll: appliesToAll !== undefined };
-  return undefined;
+  switch (reason.code) {
+    case 'Modified':
+      return { action: 'accept', label: 'Restore the file', appliesToAll: false };
+    case 'SourceBehind':
+    case 'SourceChanged':
+    case 'KeysMissing':
+      return { action: 'accept', label: 'Write anyway', appliesToAll: false };
+    case 'Paused':
+      return { action: 'resume', label: 'Resume', appliesToAll: reason.all === true };
+    default:
+      return undefined;
+  }
 }
 
 /** With more commands, the list would hide the rest of the page. */

@@ -18,14 +18,13 @@ export function activeRollouts(
   views: readonly HostView[],
 ): readonly RolloutProgress[] {
   return rollouts.flatMap((rollout) => {
-    const { state, revision, slotHolders } = rollout;
+    const { name, state, revision, slotHolders } = rollout;
     const alive = views.filter(({ host }) => host.isAlive);
     // A host reports the rollout's revision even while the rollout blocks its files, so the files are checked too.
-    const isHeldByRollout = (file: PendingFile) =>
-      file.revision < revision && file.reason.includes('the rollout ');
+    const awaitsRollout = (file: PendingFile) => file.revision < revision && file.reason.rollout === name;
     const lagging = alive.filter(
       ({ host: { report } }) =>
-        !report || report.revision < revision || [...report.waiting, ...report.files].some(isHeldByRollout),
+        !report || report.revision < revision || [...report.waiting, ...report.files].some(awaitsRollout),
     );
     const isInProgress = slotHolders.length > 0 || lagging.some(({ isBehind }) => isBehind);
     if (state === 'open' || (state === 'running' && !isInProgress)) return [];

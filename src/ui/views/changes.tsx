@@ -126,7 +126,7 @@ function ChangeRow({ change, list, showsKeys, children }: ChangeRowProps) {
           )}
           <ValueChange change={change} />
         </td>
-        <td class="meta">{kind === 'lease ended' ? kind : <Author name={author} />}</td>
+        <td class="meta">{kind === 'lease ended' ? kind : author && <Author author={author} />}</td>
         {showsKeys ? (
           <td>{propagation && <PropagationSummary {...propagation} isReplaced={isReplaced} />}</td>
         ) : (

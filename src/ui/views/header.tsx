@@ -1,8 +1,9 @@
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
+import { stateText } from '../../proto/index.js';
 import { signOut } from '../api/session.js';
 import { reconnect } from '../live.js';
-import { BADGE_LABELS, type Badge } from '../model/badges.js';
+import type { Badge } from '../model/badges.js';
 import { clockTime } from '../model/time.js';
 import { route } from '../route.js';
 import { cluster, connection, hosts, problems, session } from '../state.js';
@@ -129,12 +130,12 @@ function ConnectionLost() {
 }
 
 const BADGE_DESCRIPTIONS: readonly (readonly [Badge, string])[] = [
-  ['ok', 'The file matches its keys'],
+  ['up_to_date', 'The file matches its keys'],
   ['pending', 'A new version is waiting for a rollout slot, a check or a reload'],
   ['failed', 'The new version could not be applied'],
-  ['edited', 'The file was modified on the host'],
+  ['blocked', 'A safety check keeps the old file'],
+  ['paused', 'An operator has stopped updates'],
   ['offline', 'The host has stopped reporting, so the state of its files is unknown'],
-  ['held', 'A safety check or an operator is keeping the file unchanged'],
 ];
 
 function Help() {
@@ -178,7 +179,7 @@ function Help() {
           <span>Show this help</span>
           {BADGE_DESCRIPTIONS.map(([badge, description]) => (
             <>
-              <StatusBadge badge={badge}>{BADGE_LABELS[badge]}</StatusBadge>
+              <StatusBadge badge={badge}>{stateText(badge)}</StatusBadge>
               <span>{description}</span>
             </>
           ))}

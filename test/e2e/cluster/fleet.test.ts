@@ -38,12 +38,12 @@ test(
   'any host can report which revision every host has applied',
   async () => {
     await eventually(
-      async () => expect((await ctl('fleet', 'status')).stdout.match(/^ok .* m\d/gm)).toHaveLength(3),
+      async () => expect((await ctl('fleet', 'status')).stdout.match(/^up to date m\d/gm)).toHaveLength(3),
       { timeoutMs: 30_000, what: () => cluster.output },
     );
     expect(await ctl('put', '--wait', '--fleet', '/web', '1')).toMatchObject({
       exitCode: 0,
-      stdout: 'OK\nm1  applied\nm2  applied\nm3  applied\n',
+      stdout: 'OK\nm1  up to date\nm2  up to date\nm3  up to date\n',
     });
     // Unrelated keys and the reports themselves affect no file.
     await ctl('put', '/other', '1');
@@ -52,7 +52,7 @@ test(
     const rejected = await ctl('put', '--wait', '--fleet', '/web', 'odd');
     expect(rejected).toMatchObject({
       exitCode: 1,
-      stdout: expect.stringMatching(/^OK\nm1 {2}applied\nm2 {2}applied\nm3 {2}failed: \S+\/web\.conf\n$/),
+      stdout: expect.stringMatching(/^OK\nm1 {2}up to date\nm2 {2}up to date\nm3 {2}failed: \S+\/web\.conf\n$/),
       stderr: expect.stringContaining("1 of 3 hosts hasn't applied revision"),
     });
     const why = (await ctl('fleet', 'why')).stdout;
@@ -67,7 +67,7 @@ test(
   'an offline host stays in the list until it is removed',
   async () => {
     await cluster.member('m2').stop();
-    expect((await ctl('fleet', 'status')).stdout).toMatch(/^OFFLINE m2 {2}not running, or cut off/m);
+    expect((await ctl('fleet', 'status')).stdout).toMatch(/^OFFLINE +m2 {2}not running, or cut off/m);
     expect(await ctl('fleet', 'wait', '--timeout', '0s')).toMatchObject({ exitCode: 1 });
     expect(await ctl('fleet', 'forget', 'm1')).toMatchObject({ exitCode: 1 });
     expect(await ctl('fleet', 'forget', 'm2')).toMatchObject({ exitCode: 0 });

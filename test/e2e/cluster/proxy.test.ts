@@ -138,7 +138,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
       put.push('last');
       expect(readFileSync(out, 'utf8')).toContain('last');
       const status = await confetctl(['--endpoints', `127.0.0.1:${port}`, 'render', 'status']);
-      expect(status.stdout).toMatch(/^ok /m);
+      expect(status.stdout).toMatch(/^up to date /m);
       expect([await (await get('/readyz/render')).text(), (await get('/livez')).status]).toEqual([
         'ok\n',
         200,

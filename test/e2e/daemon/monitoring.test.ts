@@ -141,7 +141,10 @@ pid_file = "${directory}/pid"
           Object.fromEntries(samplesOf(now, name).map(({ labels, value }) => [labels.resource, value]));
         expect(values('confetd_render_resource_ready')).toEqual({ reload: 0, service: 0 });
         expect(values('confetd_render_resource_last_reload_ok')).toMatchObject({ reload: 0 });
-        expect(values('confetd_render_resource_refused')).toEqual({ reload: 0, service: 1 });
+        expect(samplesOf(now, 'confetd_render_resource_state').map(({ labels }) => labels)).toMatchObject([
+          { resource: 'reload', state: 'failed', reason: 'ReloadFailed' },
+          { resource: 'service', state: 'failed', reason: 'ServiceRejected' },
+        ]);
         expect(samplesOf(now, 'confetd_render_config_errors')[0]?.value).toBe(1);
       },
       { timeoutMs: 60_000, what: () => daemon.process.output },

@@ -112,10 +112,10 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     expect((await c.run('systemctl restart confetd')).stderr).toContain('masked');
     expect(await c.sh('systemctl show --value --property MainPID confetd')).toBe('0\n');
 
-    await expect.poll(() => c.sh('confetctl fleet status')).toMatch(/^ok +c /m);
+    await expect.poll(() => c.sh('confetctl fleet status')).toMatch(/^up to date +c /m);
     const output = await c.sh(operations.block('ask the renderer').replace('/web/', '/second/'));
-    expect(output).toMatch(/^c +applied/m);
-    expect(output).toMatch(/^ok +\/etc\/nginx\/nginx\.conf/m);
+    expect(output).toMatch(/^c +up to date/m);
+    expect(output).toMatch(/^up to date +\/etc\/nginx\/nginx\.conf/m);
     await expectServed(c, 'second');
   });
 

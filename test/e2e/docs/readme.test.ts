@@ -135,7 +135,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('with a real nginx and HAProxy', () 
       await waitForFile(join(directory, 'out', name), (text) => !text.includes(here('127.0.0.1:8002')));
     await eventually(async () =>
       expect((await shell('npx confetctl render status')).stdout).toMatch(
-        /^ok +out\/nginx\.conf +rev \d+, loaded by nginx$/m,
+        /^up to date +out\/nginx\.conf +rev \d+, loaded by nginx$/m,
       ),
     );
     type('kill %1; wait; exit\n');

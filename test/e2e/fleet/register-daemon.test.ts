@@ -42,7 +42,7 @@ test('a member registers its services, also with authentication, and follows cha
     expect(await daemon.confetctl(...args)).toMatchObject({ code: 0 });
   await eventually(async () => expect(await get('/services/web/a')).toBe(`127.0.0.1:${port}\n`), waitOptions);
   const { stdout } = await daemon.confetctl(...user, 'render', 'status');
-  expect(stdout).toContain('ok      /services/web/a  registered\n');
+  expect(stdout).toContain('up to date /services/web/a  registered\n');
 
   await daemon.confetctl(...user, 'del', '/services/web/a');
   await eventually(async () => expect(await get('/services/web/a')).toBe(`127.0.0.1:${port}\n`), waitOptions);

@@ -30,18 +30,30 @@ test('a host that lost its data directory blocks its files, reports that everywh
   expect(file()).toBe(SERVER);
   const { stdout: status } = await daemon.confetctl('render', 'status', '-w', 'json');
   expect(JSON.parse(status).resources).toMatchObject([
-    { state: 'held', last_error: expect.stringContaining(`confetctl render accept ${directory}/s.conf`) },
+    {
+      state: 'blocked',
+      reason: {
+        code: 'KeysMissing',
+        message: expect.stringContaining(`confetctl render accept ${directory}/s.conf`),
+      },
+    },
   ]);
   const ready = await fetch(`${daemon.url}/readyz/render`);
   expect([ready.status, await ready.text()]).toEqual([
     503,
-    expect.stringContaining('\theld\tsee confetctl render status'),
+    expect.stringContaining('\tblocked\tKeysMissing'),
   ]);
 
   const near = await daemon.confetctl('put', '--wait', '/s/a/note', 'x');
-  expect(near).toMatchObject({ code: 1, stderr: expect.stringContaining('s.conf: held: none of the keys') });
+  expect(near).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('s.conf: blocked: none of the keys'),
+  });
   const far = await daemon.confetctl('put', '--wait', '/other', 'x');
-  expect(far).toMatchObject({ code: 0, stderr: expect.stringMatching(/^warning: .*s\.conf: held: none of/) });
+  expect(far).toMatchObject({
+    code: 0,
+    stderr: expect.stringMatching(/^warning: .*s\.conf: blocked: none of/),
+  });
   expect(file()).toBe(SERVER);
 
   expect((await daemon.confetctl('put', '--wait', '/s/a', '10.0.0.2:80')).code).toBe(0);

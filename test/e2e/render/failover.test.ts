@@ -160,7 +160,7 @@ min_reload_interval = "0s"
     });
     expect(lost.source_error).not.toBe('');
     expect(Date.now() - Date.parse(lost.source_since)).toBeLessThan(10_000);
-    expect(lost.resources).toMatchObject([{ state: 'in_sync', swaps: values.length }]);
+    expect(lost.resources).toMatchObject([{ state: 'up_to_date', swaps: values.length }]);
     expect(readFileSync(join(directory, 'app.out'), 'utf8')).toBe(`${values.at(-1)}\n`);
     for (const member of cluster.members) member.start();
     await cluster.healthy();

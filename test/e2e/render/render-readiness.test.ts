@@ -34,18 +34,15 @@ test('/readyz/render and /metrics reflect the state of the files, while /readyz 
   await eventually(async () => expect(await get(`${daemon.url}/readyz/render`)).toEqual([200, 'ok\n']));
   await daemon.confetctl('put', '--wait', '/b', 'bad');
   const [code, body] = await get(`${daemon.url}/readyz/render`);
-  expect([code, body]).toEqual([
-    503,
-    expect.stringContaining(`${directory}/b.out\tfailed\tsee confetctl render status`),
-  ]);
+  expect([code, body]).toEqual([503, expect.stringContaining(`${directory}/b.out\tfailed\tCheckFailed`)]);
   expect(body.trimEnd().split('\n').length).toBe(1);
   expect(await get(`${daemon.url}/readyz`)).toEqual([200, 'ok\n']);
   expect(await get(`${daemon.url}/readyz/render?dest=${directory}/a.out`)).toEqual([200, 'ok\n']);
-  expect((await get(`${daemon.url}/readyz/render?verbose`))[1]).toContain(`${directory}/a.out\tin_sync\n`);
+  expect((await get(`${daemon.url}/readyz/render?verbose`))[1]).toContain(`${directory}/a.out\tup_to_date\n`);
   const [, metrics] = await get(`${daemon.url}/metrics`);
-  const b = `{resource="b",dest="${directory}/b.out"}`;
+  const b = `{resource="b",dest="${directory}/b.out",state="failed",reason="CheckFailed"}`;
   expect(metrics).toMatch(/^confetd_render_resource_failures_total\{resource="b",dest="[^"]*"\} [1-9]/m);
-  expect(metrics).toContain(`confetd_render_resource_pending${b} 1\n`);
+  expect(metrics).toContain(`confetd_render_resource_state${b} 1\n`);
   expect(metrics).toMatch(/^confetd_render_command_duration_seconds_count\{command="check"\} [2-9]/m);
   expect(metrics).toMatch(/^# TYPE confetd_render_duration_seconds histogram$/m);
   await daemon.confetctl('put', '--wait', '/b', 'good again');

@@ -36,7 +36,7 @@ describe('confetctl render why', () => {
     // min_reload_interval may delay the reload.
     expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
     const { stdout } = await daemon.confetctl('render', 'why', dest);
-    expect(stdout).toContain(`${dest}: in sync at revision 5\n`);
+    expect(stdout).toContain(`${dest}: up to date at revision 5\n`);
     expect(stdout).toContain(`  resource    web (${directory}/conf.d/web.toml:1)\n`);
     expect(stdout).toContain(`  template    ${directory}/templates/web.conf.hbs\n`);
     expect(stdout).toContain(`              ${directory}/templates/parts/servers.hbs\n`);
@@ -60,10 +60,10 @@ describe('confetctl render why', () => {
     expect(json).toMatchObject({
       dest,
       resource: 'web',
-      state: 'in_sync',
+      state: 'up_to_date',
       keys: { count: 2, list: [{ key: '/prod/web/port', exists: true, revision: 2 }] },
       cause: { revision: 5, count: 1, keys: [{ key: '/prod/web/servers/a', revision: 5, type: 'delete' }] },
-      caused: { trigger: 'change', outcome: 'written', revision: 5 },
+      caused: { trigger: 'change', state: 'up_to_date', written: true, revision: 5 },
       newest: { key: '/prod/web/servers/b', revision: 4 },
     });
 

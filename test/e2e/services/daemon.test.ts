@@ -92,7 +92,10 @@ probe = { http = "http://127.0.0.1:${port}/", timeout = "1s" }
       expect(file.state).toBe('failed');
       return file;
     });
-    expect(status).toMatchObject({ swaps: 0, last_error: expect.stringContaining('confetctl render retry') });
+    expect(status).toMatchObject({
+      swaps: 0,
+      reason: { code: 'ServiceRejected', message: expect.stringContaining('confetctl render retry') },
+    });
     const retry = await daemon.confetctl('render', 'retry', join(directory, 'nginx.conf'));
     expect(retry).toMatchObject({ code: 0, stdout: expect.stringContaining('is tried again') });
     expect((await daemon.confetctl('render', 'wait')).code).toBe(1);

@@ -192,7 +192,7 @@ service = { name = "haproxy", config = "${directory}/haproxy.cfg", pid_file = "$
             const words = ['--endpoints', member.endpoint, 'render', 'status'];
             const { confetctl } = await import('../../support/confetctl.js');
             const { stdout } = await confetctl(words);
-            expect(stdout.match(/^ok .* loaded by (?:nginx|haproxy)$/gm) ?? stdout).toHaveLength(2);
+            expect(stdout.match(/^up to date .* loaded by (?:nginx|haproxy)$/gm) ?? stdout).toHaveLength(2);
           },
           { timeoutMs: 30_000, what: () => member.process?.output.slice(-3_000) ?? '' },
         );

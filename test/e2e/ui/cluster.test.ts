@@ -35,7 +35,7 @@ describe.skipIf(CHROMIUM === undefined)('a cluster', () => {
     async () => {
       const { endpoint } = cluster.member('m1');
       await using first = await openPage(`http://${endpoint}/ui`);
-      await first.page.getByRole('heading', { name: 'All 3 files are in sync on 3 hosts' }).waitFor();
+      await first.page.getByRole('heading', { name: 'All 3 files are up to date on 3 hosts' }).waitFor();
       expect(await confetctl(['--endpoints', endpoint, 'put', '/web', 'odd'])).toMatchObject({ exitCode: 0 });
       await first.page.getByRole('heading', { name: '1 file failed on m3' }).waitFor();
       const problem = await first.page.getByRole('article').textContent();

@@ -79,7 +79,7 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
   test('files of the serving host are explained, retried, restored and resumed on the page', async () => {
     await using opened = await openSignedIn(daemon, 'root', 'secret');
     const { page } = opened;
-    await page.getByRole('heading', { name: 'All 4 files are in sync on 2 hosts' }).waitFor();
+    await page.getByRole('heading', { name: 'All 4 files are up to date on 2 hosts' }).waitFor();
     expect(await asRoot('put', '/web', '<i>odd</i>')).toMatchObject({ code: 0 });
     await page.getByRole('heading', { name: '2 files failed on 2 hosts' }).waitFor();
 
@@ -116,26 +116,26 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
       .waitFor();
     writeFileSync(join(directory, 'solved'), '');
     await page.getByRole('button', { name: 'Try again' }).click();
-    await page.getByRole('heading', { name: 'In sync' }).waitFor();
+    await page.getByRole('heading', { name: 'Up to date' }).waitFor();
     expect(readFileSync(file, 'utf8')).toBe('# Web\nvalue <i>odd</i>\n');
 
     const note = join(directory, 'note.conf');
     writeFileSync(note, 'mine\n');
     await page.goto(`${daemon.url}/ui#file=${serving}${note}`);
     // The host checks for drift every few seconds.
-    await page.getByRole('heading', { name: 'Edited by hand' }).waitFor();
+    await page.getByRole('heading', { name: 'Blocked' }).waitFor();
     await page.getByRole('link', { name: 'Hosts' }).first().click();
     const edit = page.getByLabel('Manual edit');
     await edit.waitFor();
     expect(await edit.locator('del, ins').allTextContents()).toEqual(['note 1', 'mine']);
     await page.goBack();
     await page.getByRole('button', { name: 'Restore the file' }).click();
-    await page.getByRole('heading', { name: 'In sync' }).waitFor();
+    await page.getByRole('heading', { name: 'Up to date' }).waitFor();
     expect(readFileSync(note, 'utf8')).toBe('note 1\n');
 
     expect(await asRoot('render', 'pause', note)).toMatchObject({ code: 0 });
     await page.getByRole('button', { name: 'Resume' }).click();
-    await page.getByRole('heading', { name: 'In sync' }).waitFor();
+    await page.getByRole('heading', { name: 'Up to date' }).waitFor();
   }, 120_000);
 
   test('a file of another host has its reported state, and commands that work when pasted there', async () => {
@@ -162,7 +162,7 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
 
     writeFileSync(join(otherDirectory, 'solved'), '');
     expect(await paste(retry)).toMatchObject({ code: 0 });
-    await page.getByRole('heading', { name: 'In sync' }).waitFor();
+    await page.getByRole('heading', { name: 'Up to date' }).waitFor();
     expect(readFileSync(file, 'utf8')).toBe('# Web\nvalue odd again\n');
     expect(existsSync(join(otherDirectory, 'marker'))).toBe(false);
     // The serving host would describe its own file of that name.

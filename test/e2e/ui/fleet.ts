@@ -8,7 +8,8 @@ export interface ReportedHost {
   readonly revision?: number;
   readonly problemFiles?: readonly ProblemFile[];
   readonly waiting?: readonly PendingFile[];
-  readonly isSilent?: boolean;
+  readonly warnings?: HostReport['warnings'];
+  readonly isOffline?: boolean;
   /** The keys that its files may use. */
   readonly subtrees?: readonly string[];
   /** The keys that its sensitive files may use. */
@@ -27,7 +28,8 @@ export async function writeReports(
     revision = 1,
     problemFiles = [],
     waiting = [],
-    isSilent = false,
+    warnings = [],
+    isOffline = false,
     subtrees = ['/web'],
     sensitive = [],
   } of hosts) {
@@ -40,12 +42,13 @@ export async function writeReports(
       problemCount: problemFiles.length,
       waiting,
       pending: waiting.length,
+      warnings,
       errors: [],
     };
     await put(daemon, FILES_PREFIX + name, JSON.stringify(files), token);
     await put(daemon, ALIVE_PREFIX + name, '1', token);
     const alive = Buffer.from(ALIVE_PREFIX + name).toString('base64');
-    if (isSilent) await callGateway(daemon, 'kv/deleterange', { key: alive }, token);
+    if (isOffline) await callGateway(daemon, 'kv/deleterange', { key: alive }, token);
     await put(daemon, HOSTS_PREFIX + name, JSON.stringify(content), token);
   }
 }

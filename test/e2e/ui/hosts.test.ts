@@ -1,6 +1,7 @@
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
+import { reportedFile } from '../../support/file-status.js';
 import { CHROMIUM, openPage, POLL_OPTIONS, useBrowser } from './browser.js';
 import { put, writeReports } from './fleet.js';
 
@@ -32,7 +33,7 @@ describe.skipIf(CHROMIUM === undefined)('the page of a single member', () => {
   test('shows a rejected change with its cause, and the recovery, without a reload', async () => {
     await using opened = await openPage(`${daemon.url}/ui`);
     const { page } = opened;
-    await page.getByRole('heading', { name: 'The file is in sync on default' }).waitFor();
+    await page.getByRole('heading', { name: 'The file is up to date on default' }).waitFor();
     await put(daemon, '/web', 'odd');
     await page.getByRole('heading', { name: '1 file failed on default' }).waitFor();
     expect(await page.title()).toBe('1 file failed on default · confetd');
@@ -48,7 +49,7 @@ describe.skipIf(CHROMIUM === undefined)('the page of a single member', () => {
     await expect.poll(() => problem.getByRole('link', { name: '/note' }).count(), POLL_OPTIONS).toBe(0);
     expect(await problem.getByRole('heading').textContent()).toMatch(/after a change of \/web$/);
     await put(daemon, '/web', 'even');
-    await page.getByRole('heading', { name: 'The file is in sync on default' }).waitFor();
+    await page.getByRole('heading', { name: 'The file is up to date on default' }).waitFor();
   });
 
   test('shows the diff of each change, and loads older changes', async () => {
@@ -79,10 +80,10 @@ describe.skipIf(CHROMIUM === undefined)('the page of a single member', () => {
   test('keeps its content while the connection is lost, and reconnects when the daemon is back', async () => {
     await using opened = await openPage(`${daemon.url}/ui`);
     const { page } = opened;
-    await page.getByRole('heading', { name: 'in sync' }).waitFor();
+    await page.getByRole('heading', { name: 'up to date' }).waitFor();
     await daemon.stop();
     await page.getByRole('alert').filter({ hasText: 'No connection to default since' }).waitFor();
-    await page.getByRole('heading', { name: 'in sync' }).waitFor();
+    await page.getByRole('heading', { name: 'up to date' }).waitFor();
     await daemon.restart();
     await page.getByRole('button', { name: 'Retry now' }).click();
     await page.getByRole('alert').waitFor({ state: 'detached' });
@@ -124,7 +125,7 @@ describe.skipIf(CHROMIUM === undefined)('the page of a single member', () => {
 
   test('is shown at / to browsers only', async () => {
     await using opened = await openPage(daemon.url);
-    await opened.page.getByRole('heading', { name: 'in sync' }).waitFor();
+    await opened.page.getByRole('heading', { name: 'up to date' }).waitFor();
     expect((await fetch(daemon.url)).status).toBe(404);
     expect((await fetch(daemon.url, { method: 'POST', headers: { accept: 'text/html' } })).status).toBe(404);
   });
@@ -142,15 +143,15 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     '/etc/haproxy/haproxy.cfg',
     ...Array.from({ length: 198 }, (_, index) => `/etc/nginx/sites/${index}.conf`),
   ];
-  const cause = { key: '/web/cert', revision: 1, author: 'alice through m1', at: Date.now() - 120_000 };
-  const failedFiles = ['/etc/nginx/sites/7.conf', '/etc/nginx/sites/8.conf'].map((dest) => ({
-    dest,
-    state: 'failed' as const,
-    revision: 1,
-    reason: `Config check failed: exit 1: ${dest}: ${CERTIFICATE}`,
-    subtrees: ['/web'],
-    cause,
-  }));
+  const author = { user: 'alice', certificate: '', member: 'm1', isInternal: false };
+  const cause = { key: '/web/cert', revision: 1, deleted: false, author, at: Date.now() - 120_000 };
+  const failedFiles = ['/etc/nginx/sites/7.conf', '/etc/nginx/sites/8.conf'].map((dest) =>
+    reportedFile(dest, 'failed', 'CheckFailed', `Config check failed: exit 1: ${dest}: ${CERTIFICATE}`, {
+      revision: 1,
+      subtrees: ['/web'],
+      cause,
+    }),
+  );
 
   test('with 200 files each fit on the page, and identical problems are grouped', async () => {
     await using opened = await openPage(`${daemon.url}/ui`);
@@ -160,20 +161,20 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
       name: `web${index}`,
       files,
       problemFiles: index === 3 || index === 4 ? failedFiles : [],
-      isSilent: index === 5,
+      isOffline: index === 5,
     }));
     await writeReports(daemon, hosts);
-    await page.getByRole('heading', { name: '2 files failed on 2 hosts, host web5 is silent' }).waitFor();
+    await page.getByRole('heading', { name: '2 files failed on 2 hosts, host web5 is offline' }).waitFor();
     // The reports arrive one after another.
     await page.getByText('47 other hosts have applied this change').waitFor();
-    const [problem, silent] = await page.getByRole('article').allTextContents();
+    const [problem, offline] = await page.getByRole('article').allTextContents();
     expect(problem).toMatch(/^2 files failed on web3 and web4 \d+ min ago, after alice changed \/web\/cert/);
     expect(problem).toContain(CERTIFICATE);
     expect(problem).toContain(
       '47 other hosts have applied this change, so check what is different on web3 and web4.',
     );
-    expect(silent).toContain('web5 has stopped reporting');
-    await page.getByText(/^web5 has stopped reporting (just now|\d+ (s|min) ago)$/).waitFor();
+    expect(offline).toContain('web5 is offline');
+    await page.getByText(/^web5 is offline (just now|\d+ (s|min) ago)$/).waitFor();
 
     const rows = page.getByRole('row');
     await expect.poll(() => rows.filter({ hasText: '47 hosts identical' }).count(), POLL_OPTIONS).toBe(1);
@@ -206,7 +207,7 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     await page.getByText('The report of web3 doesn’t say what state this file is in.').waitFor();
   });
 
-  test('can be reached by the arrow keys, while Tab stops only at files that aren’t in sync', async () => {
+  test('can be reached by the arrow keys, while Tab stops only at files that aren’t up to date', async () => {
     await using opened = await openPage(`${daemon.url}/ui`);
     const { page } = opened;
     await page.locator('.grid a.failed').first().focus();
@@ -216,18 +217,20 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     expect(await focused()).not.toBe(first);
     await page.keyboard.press('ArrowUp');
     await page.keyboard.press('ArrowLeft');
-    expect(await page.evaluate('document.activeElement.className')).toBe('badge ok');
-    await expect.poll(() => page.locator('.grid a.badge.ok[tabindex="0"]').count(), POLL_OPTIONS).toBe(0);
+    expect(await page.evaluate('document.activeElement.className')).toBe('badge up_to_date');
+    await expect
+      .poll(() => page.locator('.grid a.badge.up_to_date[tabindex="0"]').count(), POLL_OPTIONS)
+      .toBe(0);
   });
 
-  test('fit on a phone, where a host lists only the files that aren’t in sync', async () => {
+  test('fit on a phone, where a host lists only the files that aren’t up to date', async () => {
     await using opened = await openPage(`${daemon.url}/ui`, { viewport: { width: 380, height: 800 } });
     const { page } = opened;
     await page.getByRole('heading', { name: '2 files failed on 2 hosts' }).waitFor();
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(380);
     const row = page.locator('.grid tbody tr').filter({ hasText: 'web3' });
     expect(await row.locator('a.badge:visible').allTextContents()).toEqual(['sites/ 2 failed']);
-    await row.getByRole('button', { name: '198 in sync' }).click();
+    await row.getByRole('button', { name: '198 up to date' }).click();
     expect(await row.locator('a.badge:visible').count()).toBe(3);
   });
 
@@ -240,16 +243,35 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     await rows.filter({ hasText: /new, refused.*superseded/ }).waitFor();
   });
 
-  test('show the files that they report as waiting, and why', async () => {
+  test('show the files that they report as pending, and why', async () => {
     const reason = 'waits for a slot in the rollout of nginx';
     await writeReports(daemon, [
-      { name: 'web9', files, waiting: [{ dest: '/etc/nginx/nginx.conf', revision: 1, reason }] },
+      {
+        name: 'web9',
+        files,
+        waiting: [
+          {
+            dest: '/etc/nginx/nginx.conf',
+            name: 'nginx',
+            revision: 1,
+            reason: { code: 'RolloutWait', message: reason },
+          },
+        ],
+      },
     ]);
     await using opened = await openPage(`${daemon.url}/ui`);
     const { page } = opened;
-    await page.getByText('1 waiting', { exact: true }).waitFor();
-    await page.getByRole('link', { name: 'nginx.conf waiting' }).click();
+    await page.getByText('1 pending', { exact: true }).waitFor();
+    await page.getByRole('link', { name: 'nginx.conf pending' }).click();
     await page.getByText(reason).waitFor();
+  });
+
+  test('show the warnings of their files', async () => {
+    const [dest = ''] = files;
+    const warnings = [{ dest, reason: { code: 'Unverified', message: 'nginx gives no proof' } }] as const;
+    await writeReports(daemon, [{ name: 'web9', files, warnings }]);
+    await using opened = await openPage(`${daemon.url}/ui#file=web9${dest}`);
+    await opened.page.getByText('Warning: nginx gives no proof').waitFor();
   });
 
   test('10,000 changes a minute don’t freeze the page', async () => {

@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { Daemon, scratch } from '../../support/daemon.js';
+import { reportedFile } from '../../support/file-status.js';
 import { CHROMIUM, openPage, useBrowser } from './browser.js';
 import { callGateway, put, writeReports } from './fleet.js';
 
@@ -34,15 +35,13 @@ test.skipIf(CHROMIUM === undefined)(
       await put(daemon, key, value, token);
     // The first revision is 1, and each put has added one.
     const revision = 5;
-    const cause = { key: '/web/certificate', revision, author: 'alice through web1', at: Date.now() };
-    const failedFile = {
-      dest: FILES[0],
-      state: 'failed',
+    const author = { user: 'alice', certificate: '', member: 'web1', isInternal: false };
+    const cause = { key: '/web/certificate', revision, deleted: false, author, at: Date.now() };
+    const failedFile = reportedFile(FILES[0], 'failed', 'CheckFailed', REASON, {
       revision: revision - 1,
-      reason: REASON,
       subtrees: ['/web'],
       cause,
-    } as const;
+    });
     await writeReports(
       daemon,
       HOSTS.map((name) => ({

@@ -2,6 +2,7 @@ import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { RESERVED_DIRECTORY } from '../../../src/lib/keyspace.js';
 import { Daemon, scratch } from '../../support/daemon.js';
+import { reportedFile } from '../../support/file-status.js';
 import { CHROMIUM, openSignedIn, POLL_OPTIONS, useBrowser } from './browser.js';
 import { callGateway, put, writeReports } from './fleet.js';
 
@@ -61,20 +62,17 @@ describe.skipIf(CHROMIUM === undefined)('a page that is open for a week', () => 
       token,
     );
     await put(daemon, '/web/step', `value ${step}.`, token);
-    const failed = {
-      dest: '/a',
-      state: 'failed',
+    const failed = reportedFile('/a', 'failed', 'CheckFailed', `broken in step ${step}.`, {
       revision: 1,
-      reason: `broken in step ${step}.`,
       subtrees: ['/web'],
-    } as const;
+    });
     const hosts = [0, 1].map((index) => ({
       name: `web${index}`,
       files: ['/a', '/b'],
       problemFiles: index === step % 2 ? [failed] : [],
     }));
     await writeReports(daemon, hosts, token);
-    return failed.reason;
+    return failed.reason.message;
   }
 
   test('stays connected and correct, and doesn’t leak memory', async () => {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { groupProblems, hostProgress, parseHosts } from '../../../src/fleet/hosts.js';
+import { reportedFile } from '../../support/file-status.js';
 
 const pairs = (values: Readonly<Record<string, string>>) => new Map(Object.entries(values));
 
@@ -31,31 +32,30 @@ test('a host without its alive key is offline, and keeps its last report', () =>
   const [alive, offline] = hosts;
   if (alive === undefined || offline === undefined) throw new Error('two hosts');
   expect(alive.files).toEqual(['/a', '/b']);
-  expect([hostProgress(alive, 7, []), hostProgress(alive, 8, [])]).toEqual(['up to date', 'pending']);
+  expect([hostProgress(alive, 7, []), hostProgress(alive, 8, [])]).toEqual(['up_to_date', 'pending']);
   expect([hostProgress(offline, 5, []), hostProgress(offline, 6, [])]).toEqual(['offline', 'offline']);
 });
 
 test('hosts with the same problem are grouped', () => {
-  const broken = { dest: '/a', state: 'failed', revision: 3, reason: 'broken', subtrees: [''] };
+  const broken = reportedFile('/a', 'failed', 'CheckFailed', 'broken');
   const hosts = parseHosts(
     pairs({
       ...Object.fromEntries(['1', '2', '3'].map((name) => [`/_confetd/alive/${name}`, 'a'])),
       '/_confetd/hosts/1': reportWith(7, [broken]),
       '/_confetd/hosts/2': reportWith(7),
-      '/_confetd/hosts/3': reportWith(7, [broken, { ...broken, dest: '/b', state: 'held' }]),
+      '/_confetd/hosts/3': reportWith(7, [broken, { ...broken, dest: '/b', state: 'blocked' }]),
     }),
   );
   expect(groupProblems(hosts)).toEqual([
-    { dest: '/a', state: 'failed', reason: 'broken', hosts: ['1', '3'], others: 1 },
-    { dest: '/b', state: 'held', reason: 'broken', hosts: ['3'], others: 2 },
+    { dest: '/a', state: 'failed', name: 'a', reason: broken.reason, hosts: ['1', '3'], others: 1 },
+    { dest: '/b', state: 'blocked', name: 'a', reason: broken.reason, hosts: ['3'], others: 2 },
   ]);
   const progress = hosts.map((host) => hostProgress(host, 7, host.report?.files ?? []));
-  expect(progress).toEqual(['failed', 'up to date', 'failed']);
+  expect(progress).toEqual(['failed', 'up_to_date', 'failed']);
 });
 
 test('hosts have the same problem although nginx prints its time and process ID', () => {
-  const broken = (reason: string) =>
-    reportWith(7, [{ dest: '/a', state: 'failed', revision: 3, reason, subtrees: [''] }]);
+  const broken = (reason: string) => reportWith(7, [reportedFile('/a', 'failed', 'CheckFailed', reason)]);
   const first = '2026/12/24 04:36:46 [emerg] 47#47: unknown directive "foo"';
   const hosts = parseHosts(
     pairs({
@@ -63,5 +63,5 @@ test('hosts have the same problem although nginx prints its time and process ID'
       '/_confetd/hosts/2': broken('2026/12/24 04:36:47 [emerg] 812#812: unknown directive "foo"'),
     }),
   );
-  expect(groupProblems(hosts)).toMatchObject([{ reason: first, hosts: ['1', '2'] }]);
+  expect(groupProblems(hosts)).toMatchObject([{ reason: { message: first }, hosts: ['1', '2'] }]);
 });

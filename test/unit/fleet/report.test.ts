@@ -1,11 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { buildReport, fingerprint, listFiles, parseFiles, parseReport } from '../../../src/fleet/report.js';
-import { RenderStatusResponse } from '../../../src/proto/generated/render.js';
+import { Reason_Code, RenderStatusResponse } from '../../../src/proto/generated/render.js';
+import { failed, paused, pending, UNVERIFIED, upToDate } from '../../support/file-status.js';
 
 const file = (dest: string, more: object = {}) => ({
   dest,
-  state: 'in_sync',
-  appliedRevision: 7,
+  name: 'web',
+  status: upToDate({ appliedRevision: 7 }),
   subtrees: ['/web'],
   ...more,
 });
@@ -14,18 +15,34 @@ const status = (resources: readonly object[], more: object = {}) =>
   RenderStatusResponse.fromPartial({ resources: [...resources], ...more });
 
 test('a report names only the files that don’t match the keys', () => {
-  const failed = { state: 'failed', appliedRevision: 3, lastError: 'exit 1: broken' };
+  const broken = {
+    status: failed({ message: 'exit 1: broken', output: 'broken', rolledBack: true }, { appliedRevision: 3 }),
+  };
   const report = buildReport(
-    status([file('/a'), file('/b', failed), file('/c', { state: 'pending', waiting: 'waits' })]),
+    status([
+      file('/a'),
+      file('/b', broken),
+      file('/c', { status: pending('waits', { appliedRevision: 7, warnings: [UNVERIFIED] }) }),
+    ]),
     7,
   );
   expect(report).toEqual({
     revision: 7,
     total: 3,
     subtrees: ['/web'],
-    files: [{ dest: '/b', state: 'failed', revision: 3, reason: 'exit 1: broken', subtrees: ['/web'] }],
+    files: [
+      {
+        dest: '/b',
+        name: 'web',
+        state: 'failed',
+        revision: 3,
+        reason: { code: 'CheckFailed', message: 'exit 1: broken', rolledBack: true },
+        subtrees: ['/web'],
+      },
+    ],
     problemCount: 1,
-    waiting: [{ dest: '/c', revision: 7, reason: 'waits' }],
+    waiting: [{ dest: '/c', name: 'web', revision: 7, reason: { code: 'Applying', message: 'waits' } }],
+    warnings: [{ dest: '/c', reason: { code: 'Unverified', message: UNVERIFIED.message } }],
     pending: 1,
     errors: [],
   });
@@ -33,13 +50,15 @@ test('a report names only the files that don’t match the keys', () => {
 });
 
 test('a report names the change that wasn’t applied to a file', () => {
-  const keys = [{ key: '/web/b', revision: 7, author: 'alice through m1', changedAt: 5 }];
-  const failed = file('/b', { state: 'failed', lastError: 'broken', cause: { revision: 7, keys } });
-  const report = buildReport(status([failed]), 7);
+  const author = { user: 'alice', certificate: '', member: 'm1', isInternal: false };
+  const keys = [{ key: '/web/b', revision: 7, changedBy: author, changedAt: 5 }];
+  const broken = file('/b', { status: failed('broken'), cause: { revision: 7, keys } });
+  const report = buildReport(status([broken]), 7);
   expect(report.files[0]?.cause).toEqual({
     key: '/web/b',
     revision: 7,
-    author: 'alice through m1',
+    deleted: false,
+    author,
     at: 5,
   });
   expect(parseReport(JSON.stringify(report))).toEqual(report);
@@ -50,8 +69,8 @@ test.each([
   ['2026/12/24 04:36:46 [emerg] 4711#4711: unknown directive "foo" in /n.conf:2', '4711#4711', '4712#4712'],
   ['Dec 24 04:36:46 web1 named[4711]: loading configuration: failure', 'named[4711]', 'named[4712]'],
 ])('the fingerprint ignores process IDs, but not other numbers: %s', (line, id, otherId) => {
-  const fingerprintWith = (lastError: string) =>
-    fingerprint(buildReport(status([file('/a', { state: 'failed', lastError })]), 7));
+  const fingerprintWith = (message: string) =>
+    fingerprint(buildReport(status([file('/a', { status: failed(message) })]), 7));
   const failure = `exit 1: \n${line}\nin servers[3] (17): weight (98)`;
   expect(fingerprintWith(failure.replace(id, otherId))).toBe(fingerprintWith(failure));
   for (const [number, other] of [
@@ -76,25 +95,34 @@ test('a report lists 200 pending files, and only counts the rest of very many', 
     buildReport(
       status(
         Array.from({ length }, (_, index) =>
-          file(`/etc/nginx/sites-enabled/shop-${index}.example.com.conf`, { state: 'pending', waiting }),
+          file(`/etc/nginx/sites-enabled/shop-${index}.example.com.conf`, {
+            name: `sites[/sites/shop-${index}]`,
+            status: pending({ code: Reason_Code.ROLLOUT_WAIT, message: waiting, rollout: 'nginx' }),
+          }),
         ),
       ),
       7,
     );
   expect(report(200).waiting).toHaveLength(200);
   expect(report(5_000).pending).toBe(5_000);
-  expect(JSON.stringify(report(5_000)).length).toBeLessThan(31_000);
+  expect(JSON.stringify(report(5_000)).length).toBeLessThan(51_000);
+});
+
+test('a file that has failed is reported although many others are paused', () => {
+  const many = Array.from({ length: 50 }, (_, index) => file(`/${index}`, { status: paused() }));
+  const { files } = buildReport(status([...many, file('/z', { status: failed() })]), 7);
+  expect(files[0]).toMatchObject({ dest: '/z', state: 'failed' });
 });
 
 test('a report has a limited size', () => {
-  const failed = { state: 'failed', lastError: `begin ${'x'.repeat(100_000)} end` };
+  const message = `begin ${'x'.repeat(100_000)} end`;
   const resources = Array.from({ length: 2_000 }, (_, index) =>
-    file(`/${index}`, { ...failed, subtrees: [`/${index}`] }),
+    file(`/${index}`, { status: failed(message), subtrees: [`/${index}`] }),
   );
-  const report = buildReport(status(resources, { configErrors: Array(1_000).fill(failed.lastError) }), 7);
+  const report = buildReport(status(resources, { configErrors: Array(1_000).fill(message) }), 7);
   expect(JSON.stringify(report).length).toBeLessThan(30_000);
   expect(report).toMatchObject({ total: 2_000, problemCount: 2_000, subtrees: [''] });
-  expect(report.files[0]?.reason).toMatch(/^begin x+\n…\nx+ end$/);
+  expect(report.files[0]?.reason.message).toMatch(/^begin x+\n…\nx+ end$/);
 });
 
 test.each([
@@ -109,11 +137,16 @@ test.each([
 });
 
 describe('a report of another host', () => {
-  const valid = buildReport(status([file('/a', { state: 'failed', lastError: 'broken' })]), 7);
+  const valid = buildReport(status([file('/a', { status: failed('broken') })]), 7);
   const parseWith = (fields: object) => parseReport(JSON.stringify({ ...valid, ...fields }));
 
   test('may have unknown fields, and null for its sensitive keys', () => {
     expect(parseWith({ added: 1, sensitive: null })).toMatchObject(valid);
+  });
+
+  test('may have a reason that this version doesn’t know', () => {
+    const files = [{ ...valid.files[0], reason: { code: 'Novel', message: 'new' } }];
+    expect(parseWith({ files })?.files[0]?.reason).toEqual({ code: 'Unspecified', message: 'new' });
   });
 
   test.each([

@@ -5,6 +5,7 @@ import { silentLog } from '../../../src/lib/io/log.js';
 import { Prng } from '../../../src/lib/prng.js';
 import { RenderStatusResponse } from '../../../src/proto/generated/render.js';
 import { VirtualClock } from '../../sim/clock.js';
+import { failed, pending, upToDate } from '../../support/file-status.js';
 import { SimulatedStore } from './registration/fake-store.js';
 
 let clock: VirtualClock;
@@ -15,7 +16,7 @@ let warnings: string[];
 beforeEach(() => {
   clock = new VirtualClock();
   store = new SimulatedStore(clock);
-  status = RenderStatusResponse.fromPartial({ resources: [{ dest: '/a', state: 'in_sync' }] });
+  status = RenderStatusResponse.fromPartial({ resources: [{ dest: '/a', status: upToDate() }] });
   isAlone = false;
   warnings = [];
 });
@@ -64,7 +65,7 @@ test('a pending file is reported after a second, and again only if its reason ch
   await clock.advance(8_000);
   const setPending = (waiting: string, appliedRevision = 5) => {
     status = RenderStatusResponse.fromPartial({
-      resources: [{ dest: '/a', state: 'pending', waiting, appliedRevision }],
+      resources: [{ dest: '/a', status: pending(waiting, { appliedRevision }) }],
     });
   };
   const { revision } = store;
@@ -73,33 +74,35 @@ test('a pending file is reported after a second, and again only if its reason ch
   await clock.advance(900);
   expect(store.revision).toBe(revision);
   await clock.advance(600);
-  expect(reported('web1').waiting).toEqual([{ dest: '/a', revision: 5, reason: 'for quiet' }]);
+  expect(reported('web1').waiting).toMatchObject([
+    { dest: '/a', revision: 5, reason: { message: 'for quiet' } },
+  ]);
   setPending('for quiet', 6);
   await clock.advance(60_000);
   expect(store.revision).toBe(revision + 1);
   setPending('for a rollout slot');
   await clock.advance(1_500);
-  expect(reported('web1').waiting).toMatchObject([{ reason: 'for a rollout slot' }]);
+  expect(reported('web1').waiting).toMatchObject([{ reason: { message: 'for a rollout slot' } }]);
   await clock.until(reporter.close());
 });
 
 test('a repeated failure is reported once, and a different one again', async () => {
-  const failed = async (lastError: string): Promise<string> => {
-    status = RenderStatusResponse.fromPartial({ resources: [{ dest: '/a', state: 'failed', lastError }] });
+  const failWith = async (message: string): Promise<string> => {
+    status = RenderStatusResponse.fromPartial({ resources: [{ dest: '/a', status: failed(message) }] });
     reporter.changed();
     await clock.advance(7_000);
-    return reported('web1').files[0].reason;
+    return reported('web1').files[0].reason.message;
   };
   const reporter = start('web1');
   const first = '2026/12/24 12:30:01 [emerg] 4711#4711: no backend, gave up after 1.2 s at port 80';
-  expect(await failed(first)).toBe(first);
+  expect(await failWith(first)).toBe(first);
   const { revision } = store;
   expect(
-    await failed('2026/12/24 12:31:01 [emerg] 4722#4722: no backend, gave up after 1.3 s at port 80'),
+    await failWith('2026/12/24 12:31:01 [emerg] 4722#4722: no backend, gave up after 1.3 s at port 80'),
   ).toBe(first);
   expect(store.revision).toBe(revision);
   const other = '2026/12/24 12:32:01 [emerg] 4733#4733: no backend, gave up after 1.3 s at port 81';
-  expect(await failed(other)).toBe(other);
+  expect(await failWith(other)).toBe(other);
   await clock.until(reporter.close());
 });
 

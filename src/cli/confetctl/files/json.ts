@@ -1,12 +1,57 @@
 // The parts of the JSON output that `render status` and `render why` share.
 
-import type { GoJson } from '../../../lib/text/index.js';
-import type { CommandStatus, ServiceStatus } from '../../../proto/generated/render.js';
-import { snakeCase } from '../../output/json-line.js';
+import type { GoJson, GoJsonObject } from '../../../lib/text/index.js';
+import {
+  type CommandStatus,
+  Exit_Type,
+  type Reason,
+  type ServiceStatus,
+  ServiceStatus_Result,
+  ServiceStep_Kind,
+  type Status,
+} from '../../../proto/generated/render.js';
+import { reasonName, stateName } from '../../../proto/index.js';
+import { omitEmpty, snakeCase } from '../../output/json-line.js';
 
 /** Formats a time in RFC 3339; 0 means never, and becomes null. */
 export function timeJson(unixMs: number): GoJson {
   return unixMs === 0 ? null : new Date(unixMs).toISOString();
+}
+
+/** The name of a value of an enum in lower case, such as `not_running`. */
+export function enumJson(names: Readonly<Record<number, string>>, value: number): string {
+  return (names[value] ?? 'unspecified').toLowerCase();
+}
+
+/** The fields that every file and hook has. */
+export function statusJson(status: Status | undefined): GoJsonObject {
+  return {
+    state: stateName(status),
+    reason: reasonJson(status?.reason),
+    warnings: (status?.warnings ?? []).map(reasonJson),
+    applied_revision: status?.appliedRevision ?? 0,
+    retry_at: timeJson(status?.retryAt ?? 0),
+  };
+}
+
+/** Fields that don't apply to the reason's code are omitted. */
+export function reasonJson(reason: Reason | undefined): GoJson {
+  if (reason === undefined) return null;
+  const { code, message, exit, cause, until } = reason;
+  return {
+    code: reasonName(code),
+    message,
+    ...(exit && {
+      exit: {
+        type: enumJson(Exit_Type, exit.type),
+        ...omitEmpty(snakeCase(exit, 'code', 'signal', 'timeoutMs', 'program')),
+      },
+    }),
+    ...omitEmpty(snakeCase(reason, 'output', 'rolledBack', 'service', 'by', 'rollout', 'host', 'all')),
+    ...omitEmpty(snakeCase(reason, 'keys', 'count', 'minimum', 'errno')),
+    ...(until > 0 && { until: timeJson(until) }),
+    ...(cause && { cause: reasonJson(cause) }),
+  };
 }
 
 /** Returns null if the command has never run. */
@@ -24,8 +69,12 @@ export function serviceJson(status: ServiceStatus | undefined): GoJson {
   return {
     name: status.name,
     at: timeJson(status.at),
-    ...snakeCase(status, 'revision', 'status', 'reason', 'output'),
-    steps: status.steps.map((step) => snakeCase(step, 'type', 'ok', 'text', 'durationMs')),
+    result: enumJson(ServiceStatus_Result, status.result),
+    ...snakeCase(status, 'revision', 'reason', 'output'),
+    steps: status.steps.map((step) => ({
+      kind: enumJson(ServiceStep_Kind, step.kind),
+      ...snakeCase(step, 'ok', 'text', 'durationMs'),
+    })),
     restored: serviceJson(status.restored),
   };
 }

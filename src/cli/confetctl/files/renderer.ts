@@ -2,6 +2,7 @@ import type { Client } from '../../../client/index.js';
 import { type Clock, sleep } from '../../../lib/io/index.js';
 import type { GoJson } from '../../../lib/text/index.js';
 import type { RenderWaitResponse } from '../../../proto/generated/render.js';
+import { stateName } from '../../../proto/index.js';
 import { formatMilliseconds } from '../../output/time.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
 import type { Invocation } from '../command.js';
@@ -100,7 +101,7 @@ async function pollPending(
   while (!signal.aborted) {
     // The list is only displayed; errors are reported by the wait itself.
     const { resources } = await client.renderStatus().catch(() => ({ resources: [] }));
-    onPending(resources.filter(({ state }) => state === 'pending').map(({ dest }) => dest));
+    onPending(resources.filter(({ status }) => stateName(status) === 'pending').map(({ dest }) => dest));
     await sleep(clock, POLL_INTERVAL_MS, signal);
   }
 }

@@ -1,20 +1,24 @@
-import { oneLine, printableLine } from '../../../lib/text/index.js';
-import type {
-  LineCounts,
-  RegistrationStatus,
-  RenderCause,
-  RenderStatusResponse,
-  ResourceStatus,
-  ServiceStatus,
+import { authorText, oneLine, printableLine } from '../../../lib/text/index.js';
+import {
+  type ChangedKey,
+  type LineCounts,
+  Reason_Code,
+  type RegistrationStatus,
+  type RenderCause,
+  type RenderStatusResponse,
+  type ResourceStatus,
+  RunningCommand_Kind,
+  ServiceStatus_Result,
 } from '../../../proto/generated/render.js';
-import { INDENT, type Indicator, type Indicators, labeled, wrap } from '../../output/layout.js';
+import { type State, stateName } from '../../../proto/index.js';
+import { INDENT, type Indicators, labeled, wrap } from '../../output/layout.js';
 import { formatAge, formatTimestamp } from '../../output/time.js';
 import { shortenPath, shortenPathsIn } from './paths.js';
 
 /** Maximum number of changed keys that are named for a file. */
 const MAX_KEYS = 3;
 
-/** Formats the state of each file in 80 columns: one line per file, followed by the reason if the file is out of sync. */
+/** Formats the state of each file in 80 columns: one line per file, followed by the reason if the file isn't up to date. */
 export function statusText(response: RenderStatusResponse, nowMs: number, indicators: Indicators): string {
   const { resources, configErrors, warnings, registrations, source, sourceState } = response;
   const width = Math.max(0, ...resources.map(({ dest }) => shortenPath(dest).length));
@@ -38,41 +42,59 @@ function fileStatusLines(
   indicators: Indicators,
   nowMs: number,
 ): string[] {
-  const { dest, lastError, warning, cause, lines } = resource;
-  const [path, state] = [shortenPath(dest), describeState(resource)];
-  const indicator = indicators[fileIndicator(resource)];
+  const { dest, status, cause, lines } = resource;
   return [
-    ...labeled(`${indicator} ${path.padEnd(width)}`, state),
-    ...wrap(shortenPathsIn(trimCheckPrefix(lastError)), INDENT),
+    ...labeled(
+      `${indicators[stateName(status)]} ${shortenPath(dest).padEnd(width)}`,
+      describeProgress(resource, nowMs),
+    ),
+    ...wrap(shortenPathsIn(status?.reason?.message ?? ''), INDENT),
     ...wrap(cause === undefined ? '' : describeCause(cause, lines, nowMs), INDENT),
-    ...wrap(warning === '' ? '' : `warning: ${warning}`, INDENT),
+    ...(status?.warnings ?? []).flatMap(({ message }) => wrap(`warning: ${message}`, INDENT)),
   ];
 }
 
-function registrationLines({ key, state, text }: RegistrationStatus, indicators: Indicators): string[] {
-  const indicator = indicators[state === 'registered' ? 'ok' : state === 'starting' ? 'pending' : 'failed'];
-  return labeled(`${indicator} ${key}`, text);
+function registrationLines(registration: RegistrationStatus, indicators: Indicators): string[] {
+  return labeled(`${indicators[registrationState(registration)]} ${registration.key}`, registration.text);
 }
 
-function fileIndicator({ state, lastError }: ResourceStatus): Indicator {
-  if (state === 'in_sync') return 'ok';
-  if (state === 'held') return 'held';
-  return state === 'failed' || lastError !== '' ? 'failed' : 'pending';
+export function registrationState({ state }: RegistrationStatus): State {
+  return state === 'registered' ? 'up_to_date' : state === 'starting' ? 'pending' : 'failed';
 }
 
-/** Describes the state, such as `rev 3, wanted 4; retry in 1 s`. */
-function describeState(resource: ResourceStatus): string {
-  const { state, appliedRevision, wantedRevision, pending, service } = resource;
-  const steps = pending === '' ? [] : pending.split(', ');
-  const next = steps.find((step) => /^(retry|reload|write|\w+_cmd) /.test(step))?.replace(/(\d)s$/, '$1 s');
-  const isBehind = state !== 'in_sync' && appliedRevision < wantedRevision;
+/** Describes how far a file has come, such as `rev 3, wanted 4; retry in 1 s`. */
+function describeProgress(resource: ResourceStatus, nowMs: number): string {
+  const { status, wantedRevision, reloadDue, service } = resource;
+  const appliedRevision = status?.appliedRevision ?? 0;
+  const isBehind = stateName(status) !== 'up_to_date' && appliedRevision < wantedRevision;
   const parts = [
     appliedRevision === 0 ? 'not written' : `rev ${appliedRevision}`,
     ...(isBehind ? [`wanted ${wantedRevision}`] : []),
-    ...(steps.some((step) => step.startsWith('reload')) ? ['not reloaded'] : []),
-    ...(state === 'in_sync' && hasLoaded(service) ? [`loaded by ${service?.name}`] : []),
+    ...(reloadDue ? ['not reloaded'] : []),
+    ...(isLoaded(resource) ? [`loaded by ${service?.name}`] : []),
   ].join(', ');
-  return next === undefined ? parts : `${parts}; ${next}`;
+  const next = describeNextStep(resource, nowMs);
+  return next === '' ? parts : `${parts}; ${next}`;
+}
+
+/** A command that has been running for this long may hang. */
+const LONG_COMMAND_MS = 2_000;
+
+const COMMAND_NAMES: Readonly<Partial<Record<RunningCommand_Kind, string>>> = {
+  [RunningCommand_Kind.CHECK]: 'check_cmd',
+  [RunningCommand_Kind.VERIFY]: 'verify_cmd',
+  [RunningCommand_Kind.RELOAD]: 'reload_cmd',
+  [RunningCommand_Kind.SERVICE]: 'reload',
+};
+
+/** Describes a command that runs for long, or else the next attempt, such as `retry in 4 s`. Empty if there is neither. */
+export function describeNextStep({ status, running, reloadDue }: ResourceStatus, nowMs: number): string {
+  const seconds = (ms: number): string => `${Math.max(1, Math.ceil(ms / 1000))} s`;
+  if (running !== undefined && running.durationMs >= LONG_COMMAND_MS)
+    return `${COMMAND_NAMES[running.kind] ?? 'a command'} running for ${seconds(running.durationMs)}`;
+  if (status === undefined || status.retryAt === 0) return '';
+  const step = stateName(status) !== 'pending' ? 'retry' : reloadDue ? 'reload' : 'write';
+  return `${step} in ${seconds(status.retryAt - nowMs)}`;
 }
 
 /** Explains why no file is listed, or how many are hidden from this user. Empty if all files are listed. */
@@ -85,9 +107,19 @@ export function unlistedFilesNote({ resources, hidden }: RenderStatusResponse): 
   return `${files} not shown: this user may not read all keys that the templates may see`;
 }
 
-/** Whether the service has loaded the installed file, as far as confetd could verify. It may have stopped since then. */
-function hasLoaded(service: ServiceStatus | undefined): boolean {
-  return (service?.restored ?? service)?.status === 'active';
+/** Whether the service has proved that it runs with the file, and no warning casts doubt on that. */
+function isLoaded({ status, service }: ResourceStatus): boolean {
+  return (
+    stateName(status) === 'up_to_date' &&
+    (service?.restored ?? service)?.result === ServiceStatus_Result.ACTIVE &&
+    !status?.warnings.some(({ code }) => code === Reason_Code.UNVERIFIED || code === Reason_Code.NOT_RUNNING)
+  );
+}
+
+/** Names who changed a key, such as `alice through m1`; empty if the source doesn't say. */
+export function describeAuthor({ changedBy, deleted }: ChangedKey): string {
+  if (changedBy === undefined) return '';
+  return `${authorText(changedBy)}${changedBy.isInternal && deleted ? ' (lease ended)' : ''}`;
 }
 
 /** Describes who changed what, such as `changed 12s ago: /a by alice, /b and 3 more (+2 -1 lines)`. */
@@ -96,21 +128,14 @@ function describeCause(
   lines: LineCounts | undefined,
   nowMs: number,
 ): string {
-  const shown = keys
-    .slice(0, MAX_KEYS)
-    .map(
-      ({ key, deleted, author }) =>
-        `${deleted ? 'delete ' : ''}${key}${author === '' ? '' : ` by ${author}`}`,
-    );
+  const shown = keys.slice(0, MAX_KEYS).map((change) => {
+    const author = describeAuthor(change);
+    return `${change.deleted ? 'delete ' : ''}${change.key}${author === '' ? '' : ` by ${author}`}`;
+  });
   const more = count - shown.length;
   const size = lines === undefined ? '' : ` (+${lines.added} -${lines.removed} lines)`;
   const when = at === 0 ? '' : ` ${formatAge(at, nowMs)} ago`;
   return `changed${when}: ${shown.join(', ')}${more > 0 ? ` and ${more} more` : ''}${size}`;
-}
-
-/** Shortens the error of a failed check if it already names a line of the file. */
-function trimCheckPrefix(error: string): string {
-  return error.replace(/^Config check failed: (?=\S+:\d+: )/, '');
 }
 
 /**

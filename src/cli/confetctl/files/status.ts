@@ -1,6 +1,7 @@
 import { codeOf, messageOf } from '../../../lib/index.js';
-import { type GoJsonObject, oneLine } from '../../../lib/text/index.js';
+import { type GoJsonObject, oneLine, printableLine } from '../../../lib/text/index.js';
 import type { CommandStatus, RenderStatusResponse, ResourceStatus } from '../../../proto/generated/render.js';
+import { reasonName, stateName, stateText } from '../../../proto/index.js';
 import { EXIT, ExitError, failure } from '../../exit-error.js';
 import type { Columns } from '../../output/columns.js';
 import { fieldLine } from '../../output/fields.js';
@@ -10,16 +11,22 @@ import { listTable } from '../../output/table.js';
 import { goQuote } from '../../output/text.js';
 import { formatAge, formatTimestamp } from '../../output/time.js';
 import { command, type Invocation } from '../command.js';
-import { commandJson, serviceJson, timeJson } from './json.js';
+import { commandJson, serviceJson, statusJson, timeJson } from './json.js';
 import { callRenderer, NO_RENDERER } from './renderer.js';
 import { FILE_HELP, requireFiles } from './selection.js';
-import { sourceLine, statusText, unlistedFilesNote } from './status-text.js';
+import {
+  describeNextStep,
+  registrationState,
+  sourceLine,
+  statusText,
+  unlistedFilesNote,
+} from './status-text.js';
 
 export const renderStatus = command({
   synopsis: '[FILE…]',
   description:
     'Shows whether each file, or each FILE, is up to date, and if not, why, on every host in --endpoints.\n' +
-    `-w table shows more columns.\n${FILE_HELP}`,
+    `The exit code is 1 if something has failed or is blocked. -w table shows more columns.\n${FILE_HELP}`,
   async run(invocation) {
     const { clock } = invocation.deps;
     const indicators = chooseIndicators(invocation.deps);
@@ -35,8 +42,21 @@ export const renderStatus = command({
     const client = await invocation.client();
     const response = selectFiles(invocation, await callRenderer(client.renderStatus()));
     await invocation.print(format(response, clock.wallMs()));
+    if (needsAttention(response, invocation)) throw failure();
   },
 });
+
+/**
+ * Whether something has failed or is blocked. A pause doesn't count, because an operator has asked for it. If the
+ * arguments name files, only what concerns these counts.
+ */
+function needsAttention(response: RenderStatusResponse, { args }: Invocation): boolean {
+  const { resources, sourceState, configErrors, registrations } = response;
+  const states = resources.map(({ status }) => stateName(status));
+  if (states.includes('failed') || states.includes('blocked') || sourceState === 'lost') return true;
+  if (args.length > 0) return resources.some(({ configError }) => configError !== '');
+  return configErrors.length > 0 || registrations.map(registrationState).includes('failed');
+}
 
 /** Keeps only the files that the arguments name; without arguments, keeps all. */
 function selectFiles({ args }: Invocation, response: RenderStatusResponse): RenderStatusResponse {
@@ -51,14 +71,15 @@ interface EndpointResult {
   readonly response?: RenderStatusResponse;
   /** Why there is no response. */
   readonly error?: string;
-  /** False also for a host that has no renderer, although `error` is set. */
+  /** Whether the exit code is 1. False for a host that has no renderer, although `error` is set. */
   readonly failed: boolean;
 }
 
 async function fetchStatus(invocation: Invocation, endpoint: string): Promise<EndpointResult> {
   const client = await invocation.createClient([endpoint]);
   try {
-    return { endpoint, response: selectFiles(invocation, await client.renderStatus()), failed: false };
+    const response = selectFiles(invocation, await client.renderStatus());
+    return { endpoint, response, failed: needsAttention(response, invocation) };
   } catch (error) {
     const failed = codeOf(error) !== 'unimplemented';
     return { endpoint, error: failed ? messageOf(error) : NO_RENDERER, failed };
@@ -76,7 +97,7 @@ function hostsText(hosts: readonly EndpointResult[], format: Format, nowMs: numb
 function hostsJson(hosts: readonly EndpointResult[]): string {
   const list = hosts.map(({ endpoint, response, error }) => ({
     endpoint,
-    ...(response === undefined ? { error: error ?? '' } : statusJson(response)),
+    ...(response === undefined ? { error: error ?? '' } : responseJson(response)),
   }));
   return jsonLine(list);
 }
@@ -90,7 +111,7 @@ function selectFormat(name: string, indicators: Indicators): Format {
     case 'table':
       return formatTable;
     case 'json':
-      return (response) => jsonLine(statusJson(response));
+      return (response) => jsonLine(responseJson(response));
     case 'fields':
       return formatFields;
     default:
@@ -101,13 +122,13 @@ function selectFormat(name: string, indicators: Indicators): Format {
 const columns = (nowMs: number): Columns<ResourceStatus> => ({
   resource: ({ name }) => name,
   dest: ({ dest }) => dest,
-  state: ({ state }) => state,
-  applied: ({ appliedRevision }) => String(appliedRevision),
+  state: ({ status }) => stateText(stateName(status)),
+  applied: ({ status }) => String(status?.appliedRevision ?? 0),
   wanted: ({ wantedRevision }) => String(wantedRevision),
   'last check': ({ check }) => describeLastRun(check, nowMs),
   'last reload': ({ reload }) => describeLastRun(reload, nowMs),
-  'last error': ({ lastError }) => oneLine(lastError),
-  pending: ({ pending }) => pending,
+  reason: ({ status }) => oneLine(status?.reason?.message ?? ''),
+  next: (resource) => describeNextStep(resource, nowMs),
 });
 
 const formatTable: Format = (response, nowMs) => {
@@ -117,14 +138,18 @@ const formatTable: Format = (response, nowMs) => {
     `${sourceLine(response, nowMs)}\n`,
     resources.length === 0 ? '' : listTable(columns(nowMs), resources, 'left'),
     ...(note === '' ? [] : [`${note}\n`]),
-    ...resources.flatMap(({ warning }) => (warning === '' ? [] : [`warning: ${warning}\n`])),
+    ...resources.flatMap(({ dest, status }) =>
+      (status?.warnings ?? []).map(
+        ({ message }) => `${printableLine(`warning: ${dest}: ${oneLine(message)}`)}\n`,
+      ),
+    ),
     ...registrations.map(({ key, text }) => `registration ${key}: ${text}\n`),
     ...configErrors.map((error) => `config error: ${error}\n`),
     ...warnings.map((warning) => `warning: ${warning}\n`),
   ].join('');
 };
 
-function statusJson(response: RenderStatusResponse): GoJsonObject {
+function responseJson(response: RenderStatusResponse): GoJsonObject {
   return {
     ...snakeCase(response, 'source', 'sourceRevision'),
     source_seen: timeJson(response.sourceRevisionAt),
@@ -135,39 +160,42 @@ function statusJson(response: RenderStatusResponse): GoJsonObject {
       snakeCase(registration, 'key', 'state', 'text'),
     ),
     resources: response.resources.map((resource) => ({
-      ...snakeCase(resource, 'name', 'src', 'dest', 'state', 'appliedRevision', 'wantedRevision'),
+      ...snakeCase(resource, 'name', 'src', 'dest'),
+      ...statusJson(resource.status),
+      ...snakeCase(resource, 'wantedRevision', 'reloadDue'),
       check: commandJson(resource.check),
       reload: commandJson(resource.reload),
       service: serviceJson(resource.service),
-      ...snakeCase(resource, 'lastError', 'pending', 'renders', 'swaps', 'drifts'),
+      ...snakeCase(resource, 'renders', 'swaps', 'drifts'),
       ...snakeCase(resource, 'reloads', 'failedReloads'),
       swapped: timeJson(resource.swappedAt),
       failures: resource.failures,
       succeeded: timeJson(resource.succeededAt),
-      ...snakeCase(resource, 'renderMs', 'warning'),
+      ...snakeCase(resource, 'renderMs'),
     })),
   };
 }
 
 const formatFields: Format = (response, nowMs) => {
-  const resources = response.resources.map((resource) =>
+  const resources = response.resources.map(({ status, ...resource }) =>
     [
       fieldLine('Resource', goQuote(resource.name)),
       fieldLine('Src', goQuote(resource.src)),
       fieldLine('Dest', goQuote(resource.dest)),
-      fieldLine('State', goQuote(resource.state)),
-      fieldLine('AppliedRevision', resource.appliedRevision),
+      fieldLine('State', goQuote(stateName(status))),
+      fieldLine('Reason', goQuote(status?.reason === undefined ? '' : reasonName(status.reason.code))),
+      fieldLine('Message', goQuote(status?.reason?.message ?? '')),
+      fieldLine('AppliedRevision', status?.appliedRevision ?? 0),
       fieldLine('WantedRevision', resource.wantedRevision),
       fieldLine('LastCheck', goQuote(describeLastRun(resource.check, nowMs))),
       fieldLine('LastReload', goQuote(describeLastRun(resource.reload, nowMs))),
-      fieldLine('LastError', goQuote(resource.lastError)),
-      fieldLine('Pending', goQuote(resource.pending)),
+      fieldLine('RetryAt', goQuote(timestampOrDash(status?.retryAt ?? 0))),
       fieldLine('Renders', resource.renders),
       fieldLine('Swaps', resource.swaps),
       fieldLine('Drifts', resource.drifts),
       fieldLine('Reloads', resource.reloads),
       fieldLine('FailedReloads', resource.failedReloads),
-      fieldLine('Warning', goQuote(resource.warning)),
+      ...(status?.warnings ?? []).map(({ message }) => fieldLine('Warning', goQuote(message))),
       '\n',
     ].join(''),
   );

@@ -5,7 +5,7 @@ import { jsonLine } from '../../output/json-line.js';
 import { formatMilliseconds } from '../../output/time.js';
 import type { Invocation } from '../command.js';
 import { ifImplemented } from '../request.js';
-import { shortenPathsIn } from './paths.js';
+import { printProblems, problemJson } from './problems.js';
 import { awaitRender, fileLines, filesJson } from './renderer.js';
 
 /** Waits until the daemon has rendered a revision, and prints the files that changed. */
@@ -24,28 +24,33 @@ export async function waitForRender(
       ? formatJson(response)
       : formatText(response, key.toString('utf8')),
   );
-  for (const error of response.errors) await invocation.deps.stderr(`${shortenPathsIn(error)}\n`);
-  // These may concern other keys; the change itself succeeded.
-  for (const warning of response.warnings)
-    await invocation.deps.stderr(`warning: ${shortenPathsIn(warning)}\n`);
+  // The notices may concern other keys, so they don't fail the command.
+  await printProblems(invocation, response.problems, response.notices);
+  if (response.moreNotices > 0)
+    await invocation.deps.stderr(`warning: and ${response.moreNotices} more: see confetctl render status\n`);
   if (response.timedOut) {
     const within = `within ${formatDuration(timeoutMs)}`;
     throw failure(`revision ${revision} was not rendered ${within}: see confetctl render status`);
   }
-  if (response.errors.length > 0)
+  if (response.problems.length > 0)
     throw failure(`revision ${revision} is stored, but there are errors: see confetctl render status`);
 }
 
 const STORED_WITHOUT_RENDERER =
   'the change is stored, but this server renders no files: --wait --fleet waits for the hosts that do, as soon as `confetctl fleet status` lists them';
 
-function formatText({ files, errors, timedOut, latencyMs }: RenderWaitResponse, key: string): string {
+function formatText({ files, problems, timedOut, latencyMs }: RenderWaitResponse, key: string): string {
   if (files.length > 0) return fileLines(files);
-  if (errors.length > 0 || timedOut) return '';
+  if (problems.length > 0 || timedOut) return '';
   return `no file changed: none depends on ${key || 'these keys'}, or their contents are the same  ${formatMilliseconds(latencyMs)}\n`;
 }
 
-function formatJson({ files, errors, warnings, timedOut, latencyMs }: RenderWaitResponse): string {
-  const document = { files: filesJson(files), latency_ms: latencyMs, timed_out: timedOut, errors, warnings };
-  return jsonLine(document);
+function formatJson({ files, problems, notices, timedOut, latencyMs }: RenderWaitResponse): string {
+  return jsonLine({
+    files: filesJson(files),
+    latency_ms: latencyMs,
+    timed_out: timedOut,
+    errors: problems.map(problemJson),
+    warnings: notices.map(problemJson),
+  });
 }

@@ -1,11 +1,15 @@
 import { flag } from '../../../lib/flags/index.js';
 import { formatDuration } from '../../../lib/index.js';
 import { plural } from '../../../lib/text/index.js';
-import type {
-  RenderStatusResponse,
-  RenderWaitResponse,
-  ResourceStatus,
+import {
+  Reason_Code,
+  RenderProblem,
+  type RenderStatusResponse,
+  type RenderWaitResponse,
+  type ResourceStatus,
+  Status_State,
 } from '../../../proto/generated/render.js';
+import { isProblem, stateName } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine } from '../../output/json-line.js';
 import { textOrJson } from '../../output/printer.js';
@@ -13,7 +17,8 @@ import { abbreviateList } from '../../progress.js';
 import { revisionArgument } from '../arguments.js';
 import { badArguments, command } from '../command.js';
 import { ifImplemented } from '../request.js';
-import { shortenPath, shortenPathsIn } from './paths.js';
+import { shortenPath } from './paths.js';
+import { isWarning, printProblems, problemJson } from './problems.js';
 import { awaitRender, type ChangedFile, callRenderer, fileLines, filesJson } from './renderer.js';
 
 export const renderWait = command({
@@ -21,7 +26,7 @@ export const renderWait = command({
   description:
     'Returns when the daemon at the endpoint has rendered all changes up to REVISION, and prints the files that\n' +
     'REVISION changed, and those that earlier revisions changed during the wait. The default is the newest revision.\n' +
-    'The exit code is 1 if a file failed or is held, if conf.d or a template has an error, or on timeout.',
+    'The exit code is 1 if a file has failed or is blocked or paused, if conf.d or a template has an error, or on timeout.',
   flags: {
     timeout: flag.seconds('maximum time to wait', 30),
   },
@@ -35,7 +40,7 @@ export const renderWait = command({
     const response = await callRenderer(awaitRender(invocation, revision, timeout));
     const result = summarize(revision, response, before, await callRenderer(client.renderStatus()));
     await invocation.print(format(result));
-    for (const error of result.errors) await invocation.deps.stderr(`${shortenPathsIn(error)}\n`);
+    await printProblems(invocation, result.errors, result.warnings);
     if (result.timedOut) throw failure(timeoutMessage(result, timeout));
     if (result.errors.length > 0) {
       if (result.failedCount === 0)
@@ -52,9 +57,10 @@ interface WaitResult {
   readonly files: readonly ChangedFile[];
   readonly latencyMs: number;
   readonly timedOut: boolean;
-  /** Errors of files that are out of sync with the revision, each in one or more lines, and of conf.d and templates. */
-  readonly errors: readonly string[];
-  /** Number of files that are out of sync because of an error; other errors come from conf.d and templates. */
+  /** The problems of files that lack the revision, and the errors of conf.d and templates. */
+  readonly errors: readonly RenderProblem[];
+  readonly warnings: readonly RenderProblem[];
+  /** Number of files among `errors`. */
   readonly failedCount: number;
   /** Files that are still being processed. */
   readonly pending: readonly string[];
@@ -68,7 +74,7 @@ interface WaitResult {
  */
 function summarize(
   revision: number,
-  { files, latencyMs, timedOut }: RenderWaitResponse,
+  { files, latencyMs, timedOut, notices }: RenderWaitResponse,
   before: RenderStatusResponse,
   after: RenderStatusResponse,
 ): WaitResult {
@@ -78,33 +84,43 @@ function summarize(
     (resource) =>
       !changedByRevision.has(resource.dest) && resource.swappedAt > (swappedAt.get(resource.dest) ?? 0),
   );
-  const fileErrors = after.resources.filter(hasFailed).map(({ dest, lastError }) => `${dest}: ${lastError}`);
+  const fileErrors = after.resources
+    .filter(hasFailed)
+    .map(({ dest, status }) => ({
+      dest,
+      state: status?.state ?? Status_State.FAILED,
+      reason: status?.reason,
+    }));
+  const configErrors = after.configErrors
+    .filter((error) => !fileErrors.some(({ reason }) => reason?.message.includes(error)))
+    .map((message) =>
+      RenderProblem.fromPartial({
+        state: Status_State.FAILED,
+        reason: { code: Reason_Code.CONFIG_INVALID, message },
+      }),
+    );
   return {
     revision,
     files: [
       ...files,
-      ...others.map(({ dest, appliedRevision }) => ({
+      ...others.map(({ dest, status }) => ({
         dest,
-        revision: appliedRevision,
+        revision: status?.appliedRevision ?? 0,
         latencyMs: undefined,
       })),
     ],
     latencyMs,
     timedOut,
     failedCount: fileErrors.length,
-    errors: [
-      ...fileErrors,
-      ...after.configErrors.filter((error) => !fileErrors.some((message) => message.includes(error))),
-    ],
-    pending: after.resources
-      .filter((resource) => resource.state === 'pending' && !hasFailed(resource))
-      .map(({ dest }) => dest),
+    errors: [...fileErrors, ...configErrors],
+    warnings: notices.filter(isWarning),
+    pending: after.resources.filter(({ status }) => stateName(status) === 'pending').map(({ dest }) => dest),
     sourceRevision: after.sourceRevision,
   };
 
   /** Whether a file failed or was blocked before it reached the revision, or was installed but not reloaded. */
-  function hasFailed({ lastError, state, appliedRevision }: ResourceStatus): boolean {
-    return lastError !== '' && (state === 'pending' || appliedRevision < revision);
+  function hasFailed({ status, reloadDue }: ResourceStatus): boolean {
+    return isProblem(stateName(status)) && (reloadDue || (status?.appliedRevision ?? 0) < revision);
   }
 }
 
@@ -122,13 +138,14 @@ function formatText({ files, errors, timedOut, revision }: WaitResult): string {
   return errors.length > 0 || timedOut ? '' : `no file changed: all match the keys of revision ${revision}\n`;
 }
 
-function formatJson({ revision, files, latencyMs, timedOut, errors, pending }: WaitResult): string {
+function formatJson({ revision, files, latencyMs, timedOut, errors, warnings, pending }: WaitResult): string {
   return jsonLine({
     revision,
     files: filesJson(files),
     latency_ms: latencyMs,
     timed_out: timedOut,
-    errors,
+    errors: errors.map(problemJson),
+    warnings: warnings.map(problemJson),
     pending,
   });
 }

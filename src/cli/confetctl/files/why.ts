@@ -1,21 +1,26 @@
 import { resolve } from 'node:path';
 import { flag } from '../../../lib/flags/index.js';
-import { type GoJson, oneLine, plural, printableLine, TRIGGER_TEXT } from '../../../lib/text/index.js';
+import { type GoJson, oneLine, plural, printableLine } from '../../../lib/text/index.js';
 import {
   type CommandStatus,
   type RenderCause,
   type RenderPass,
+  RenderPass_Trigger,
   RenderService,
   type RenderWhyResponse,
   type ServiceStatus,
+  ServiceStatus_Result,
   type ServiceStep,
+  ServiceStep_Kind,
 } from '../../../proto/generated/render.js';
+import { describeTrigger, reasonName, stateName, stateText } from '../../../proto/index.js';
 import { jsonLine, snakeCase } from '../../output/json-line.js';
 import { textOrJson } from '../../output/printer.js';
 import { formatAge, formatTimestamp, formatTook } from '../../output/time.js';
 import { badArguments, command } from '../command.js';
-import { commandJson, serviceJson, timeJson } from './json.js';
+import { commandJson, enumJson, reasonJson, serviceJson, statusJson, timeJson } from './json.js';
 import { callRenderer } from './renderer.js';
+import { describeAuthor, describeNextStep } from './status-text.js';
 
 export const renderWhy = command({
   synopsis: '[flags] FILE',
@@ -44,7 +49,7 @@ export const renderWhy = command({
 /** Formats the text output: a paragraph for the file, one for its last render, and one for each kind of dependency. */
 function whyText(response: RenderWhyResponse, nowMs: number): string {
   return [
-    overviewLines(response),
+    overviewLines(response, nowMs),
     historyLines(response, nowMs),
     dependencyLines(response),
     diffLines(response),
@@ -58,21 +63,24 @@ function diffLines({ diff }: RenderWhyResponse): string[] {
   return diff === '' ? [] : diff.trimEnd().split('\n');
 }
 
-const STATES: Readonly<Record<string, string>> = { in_sync: 'in sync' };
-
-function overviewLines({ status, file, line, templateFiles, item }: RenderWhyResponse): string[] {
-  if (status === undefined) return [];
-  const { name, dest, state, appliedRevision, wantedRevision, pending, lastError, warning } = status;
-  const [template = status.src, ...partials] = templateFiles;
+function overviewLines(response: RenderWhyResponse, nowMs: number): string[] {
+  const { status: resource, file, line, templateFiles, item } = response;
+  if (resource === undefined) return [];
+  const { name, dest, status, wantedRevision } = resource;
+  const { reason, warnings = [], appliedRevision = 0 } = status ?? {};
+  const [template = resource.src, ...partials] = templateFiles;
   const at = appliedRevision === 0 ? '' : ` at revision ${appliedRevision}`;
+  const next = describeNextStep(resource, nowMs);
   return [
-    `${dest}: ${STATES[state] ?? state}${at}${at !== '' && appliedRevision < wantedRevision ? `, the keys are at ${wantedRevision}` : ''}`,
-    ...(lastError === '' ? [] : [field('because', oneLine(lastError))]),
-    ...(pending === '' ? [] : [field('to do', pending)]),
-    ...(warning === '' ? [] : [field('warning', oneLine(warning))]),
+    `${dest}: ${stateText(stateName(status))}${at}${at !== '' && appliedRevision < wantedRevision ? `, the keys are at ${wantedRevision}` : ''}`,
+    ...(reason === undefined
+      ? []
+      : [field('because', `${oneLine(reason.message)} (${reasonName(reason.code)})`)]),
+    ...(next === '' ? [] : [field('next', next)]),
+    ...warnings.map(({ code, message }) => field('warning', `${oneLine(message)} (${reasonName(code)})`)),
     field('resource', `${name} (${file}:${line})`),
     ...(item === '' ? [] : [field('item', item)]),
-    ...(status.sensitive
+    ...(resource.sensitive
       ? [field('sensitive', 'its content and the output of its commands are shown only with --reveal')]
       : []),
     field('template', template),
@@ -87,7 +95,7 @@ function overviewLines({ status, file, line, templateFiles, item }: RenderWhyRes
 function historyLines(response: RenderWhyResponse, nowMs: number): string[] {
   const { status, cause, caused, newest, passes } = response;
   const lines: string[] = [];
-  const shownError = status?.lastError ?? '';
+  const shownError = status?.status?.reason?.message ?? '';
   const attempts = attemptsByRevision(response, nowMs);
   const revision = (caused ?? passes[0])?.revision ?? 0;
   if (cause !== undefined) {
@@ -137,21 +145,23 @@ function attemptsByRevision({ status, verify }: RenderWhyResponse, nowMs: number
   return attempts;
 }
 
-const OUTCOMES: Readonly<Record<string, string>> = {
-  active: 'uses the file',
-  rejected: 'rejected the file',
-  stopped: 'was not running',
-  unverified: 'does not show whether it uses the file',
+const OUTCOMES: Readonly<Partial<Record<ServiceStatus_Result, string>>> = {
+  [ServiceStatus_Result.ACTIVE]: 'uses the file',
+  [ServiceStatus_Result.REJECTED]: 'rejected the file',
+  [ServiceStatus_Result.NOT_RUNNING]: 'was not running',
 };
+
+function describeOutcome(result: ServiceStatus_Result): string {
+  return OUTCOMES[result] ?? 'does not show whether it uses the file';
+}
 
 /** Describes what a service did with the new file, and with the previous one if that was restored. */
 function serviceLines(
-  { name, at, status, reason, output, steps, restored }: ServiceStatus,
+  { name, at, result, reason, output, steps, restored }: ServiceStatus,
   nowMs: number,
 ): string[] {
-  const describeOutcome = (outcome: string): string => OUTCOMES[outcome] ?? outcome;
   return [
-    field(name, `${describeOutcome(status)}, ${formatAge(at, nowMs)} ago: ${oneLine(reason)}`),
+    field(name, `${describeOutcome(result)}, ${formatAge(at, nowMs)} ago: ${oneLine(reason)}`),
     ...stepLines(steps),
     ...(output === ''
       ? []
@@ -159,20 +169,25 @@ function serviceLines(
     ...(restored === undefined
       ? []
       : [
-          field('restored', `${name} ${describeOutcome(restored.status)}: ${oneLine(restored.reason)}`),
+          field('restored', `${name} ${describeOutcome(restored.result)}: ${oneLine(restored.reason)}`),
           ...stepLines(restored.steps),
         ]),
   ];
 }
 
 function stepLines(steps: readonly ServiceStep[]): string[] {
-  return steps.map(({ type, ok, text, durationMs }) =>
-    field(`  ${type}`, `${oneLine(text)}${ok ? '' : ' (failed)'}, took ${formatTook(durationMs)}`),
+  return steps.map(({ kind, ok, text, durationMs }) =>
+    field(
+      `  ${enumJson(ServiceStep_Kind, kind)}`,
+      `${oneLine(text)}${ok ? '' : ' (failed)'}, took ${formatTook(durationMs)}`,
+    ),
   );
 }
 
 function changedKeyLines({ count, keys }: RenderCause): string[] {
-  const lines = keys.map(({ key, revision, deleted, author, changedAt }) => {
+  const lines = keys.map((change) => {
+    const { key, revision, deleted, changedAt } = change;
+    const author = describeAuthor(change);
     const at = revision === 0 ? '' : `  revision ${revision}`;
     const by = author === '' ? '' : `, by ${author} at ${formatTimestamp(changedAt)}`;
     return field(deleted ? 'delete' : 'put', `${key}${at}${by}`);
@@ -181,8 +196,6 @@ function changedKeyLines({ count, keys }: RenderCause): string[] {
   return more > 0 ? [...lines, field('', `and ${more} more`)] : lines;
 }
 
-const TRIGGERS: Readonly<Record<string, string>> = TRIGGER_TEXT;
-
 /**
  * Describes a pass, such as `written at revision 7, 3m2s ago, took 1.7 ms (keys changed)`. Its reason is omitted if it
  * equals `shownError`, which the overview already shows.
@@ -190,9 +203,11 @@ const TRIGGERS: Readonly<Record<string, string>> = TRIGGER_TEXT;
 function describePass(pass: RenderPass, shownError: string, nowMs: number): string {
   const at = pass.revision === 0 ? '' : ` at revision ${pass.revision}`;
   const times = pass.times > 1 ? `, ${pass.times} times` : '';
-  const reason = pass.reason === '' || pass.reason === shownError ? '' : `: ${oneLine(pass.reason)}`;
-  const trigger = TRIGGERS[pass.trigger] ?? pass.trigger;
-  return `${pass.outcome}${at}, ${formatAge(pass.at, nowMs)} ago, took ${formatTook(pass.durationMs)} (${trigger}${times})${reason}`;
+  const message = pass.problem?.message ?? '';
+  const reason = message === '' || message === shownError ? '' : `: ${oneLine(message)}`;
+  const trigger = describeTrigger(pass.startedBy);
+  const state = stateName(pass);
+  return `${pass.written && state === 'up_to_date' ? 'written' : stateText(state)}${at}, ${formatAge(pass.at, nowMs)} ago, took ${formatTook(pass.durationMs)} (${trigger}${times})${reason}`;
 }
 
 function dependencyLines(response: RenderWhyResponse): string[] {
@@ -250,8 +265,8 @@ function whyJson(response: RenderWhyResponse): string {
     template: response.templateFiles[0],
     template_files: response.templateFiles,
     item: response.item === '' ? null : response.item,
-    ...(status && snakeCase(status, 'state', 'appliedRevision', 'wantedRevision')),
-    ...(status && snakeCase(status, 'pending', 'lastError', 'warning')),
+    ...statusJson(status?.status),
+    ...(status && snakeCase(status, 'wantedRevision', 'reloadDue')),
     ...snakeCase(response, 'sensitive', 'known', 'subtrees'),
     keys: listJson(response.keys, (item) => snakeCase(item, 'key', 'exists', 'revision')),
     globs: listJson(response.globs, (item) => snakeCase(item, 'glob', 'matches', 'revision')),
@@ -265,12 +280,11 @@ function whyJson(response: RenderWhyResponse): string {
             revision: cause.revision,
             at: timeJson(cause.at),
             count: cause.count,
-            keys: cause.keys.map(({ key, revision, deleted, author, changedAt }) => ({
-              key,
-              revision,
-              type: deleted ? 'delete' : 'put',
-              author: author === '' ? null : author,
-              changed_at: timeJson(changedAt),
+            keys: cause.keys.map((change) => ({
+              ...snakeCase(change, 'key', 'revision'),
+              type: change.deleted ? 'delete' : 'put',
+              author: describeAuthor(change) || null,
+              changed_at: timeJson(change.changedAt),
             })),
           },
     caused: caused === undefined ? null : passJson(caused),
@@ -295,7 +309,10 @@ function listJson<T>(
 function passJson(pass: RenderPass): GoJson {
   return {
     at: timeJson(pass.at),
-    ...snakeCase(pass, 'durationMs', 'trigger', 'revision', 'outcome', 'reason', 'times'),
+    trigger: enumJson(RenderPass_Trigger, pass.startedBy),
+    state: stateName(pass),
+    reason: reasonJson(pass.problem),
+    ...snakeCase(pass, 'written', 'durationMs', 'revision', 'times'),
   };
 }
 

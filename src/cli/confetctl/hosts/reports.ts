@@ -1,7 +1,7 @@
 import type { Client } from '../../../client/index.js';
-import { type FleetHost, parseHosts } from '../../../fleet/index.js';
+import { type FleetHost, parseHosts, type ReportedReason } from '../../../fleet/index.js';
 import { ConfetdError, RESERVED_DIRECTORY, toBytes } from '../../../lib/index.js';
-import { byteText } from '../../../lib/text/index.js';
+import { byteText, type GoJson } from '../../../lib/text/index.js';
 import { failure } from '../../exit-error.js';
 import { prefixRange } from '../arguments.js';
 
@@ -23,6 +23,10 @@ export function explainDenial(error: unknown): never {
   throw failure(
     `this user may not see what other hosts have applied: that takes permission to read ${RESERVED_DIRECTORY} and all keys of their files`,
   );
+}
+
+export function reportedReasonJson({ rolledBack, ...reason }: ReportedReason): GoJson {
+  return { ...reason, rolled_back: rolledBack };
 }
 
 export const NO_HOSTS =

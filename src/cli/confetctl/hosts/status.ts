@@ -1,19 +1,18 @@
-import { type FleetHost, NewestChanges } from '../../../fleet/index.js';
+import {
+  type FleetHost,
+  type HostState,
+  hostState,
+  NewestChanges,
+  type PendingFile,
+} from '../../../fleet/index.js';
 import { withTimeout } from '../../../lib/io/index.js';
 import { plural, printableLine } from '../../../lib/text/index.js';
 import { failure } from '../../exit-error.js';
-import { jsonLine, snakeCase } from '../../output/json-line.js';
-import {
-  chooseIndicators,
-  INDENT,
-  type Indicator,
-  type Indicators,
-  labeled,
-  wrap,
-} from '../../output/layout.js';
+import { jsonLine } from '../../output/json-line.js';
+import { chooseIndicators, INDENT, type Indicators, labeled, wrap } from '../../output/layout.js';
 import { textOrJson } from '../../output/printer.js';
 import { badArguments, command, type Invocation } from '../command.js';
-import { NO_HOSTS, readHosts } from './reports.js';
+import { NO_HOSTS, readHosts, reportedReasonJson } from './reports.js';
 
 /** Timeout for searching the history for changes that a host hasn't applied. */
 const SEARCH_TIMEOUT_MS = 3_000;
@@ -25,9 +24,10 @@ interface HostStatus extends FleetHost {
 
 export const fleetStatus = command({
   description:
-    'Shows for each host whether its files match the keys, and up to which revision. Hosts with a problem come first.\n' +
+    'Shows for each host whether its files are up to date, and up to which revision. Hosts with a problem come first.\n' +
     'Every confetd that renders reports to its cluster, at most once a second. A host whose confetd has stopped stays in\n' +
-    'the list until it is removed with `fleet forget`.',
+    'the list until it is removed with `fleet forget`. The exit code is 1 if something has failed or is blocked\n' +
+    'on a host that is running.',
   async run(invocation) {
     if (invocation.args.length > 0) throw badArguments('fleet status takes no arguments');
     const indicators = chooseIndicators(invocation.deps);
@@ -39,6 +39,7 @@ export const fleetStatus = command({
     const hosts = await readHosts(await invocation.client());
     if (hosts.length === 0) throw failure(NO_HOSTS);
     await invocation.print(format(await withWantedRevisions(hosts, invocation)));
+    if (hosts.map(hostState).some((state) => state === 'failed' || state === 'blocked')) throw failure();
   },
 });
 
@@ -65,19 +66,18 @@ async function withWantedRevisions(
 }
 
 /** Hosts with a problem are listed first. */
-const ORDER: readonly Indicator[] = ['failed', 'held', 'offline', 'pending', 'ok'];
+const ORDER: readonly HostState[] = ['failed', 'blocked', 'offline', 'paused', 'pending', 'up_to_date'];
 
-function hostIndicator({ isAlive, report, wantedRevision }: HostStatus): Indicator {
-  if (!isAlive || report === undefined) return 'offline';
-  if (report.errors.length > 0 || report.files.some(({ state }) => state === 'failed')) return 'failed';
-  if (report.problemCount > 0) return 'held';
-  return wantedRevision === undefined && report.pending === 0 ? 'ok' : 'pending';
+/** A host that lacks a change of its keys is pending, even if it hasn't reported that yet. */
+function currentState(host: HostStatus): HostState {
+  const state = hostState(host);
+  return state === 'up_to_date' && host.wantedRevision !== undefined ? 'pending' : state;
 }
 
 function formatText(hosts: readonly HostStatus[], indicators: Indicators): string {
   const width = Math.max(...hosts.map(({ name }) => name.length));
   const sorted = hosts
-    .map((host) => ({ host, state: hostIndicator(host) }))
+    .map((host) => ({ host, state: currentState(host) }))
     .sort((a, b) => ORDER.indexOf(a.state) - ORDER.indexOf(b.state));
   const lines = sorted.flatMap(({ host, state }) => [
     ...labeled(`${indicators[state]} ${host.name.padEnd(width)}`, summary(host)),
@@ -90,7 +90,7 @@ function summary({ isAlive, report, wantedRevision }: HostStatus): string {
   if (report === undefined) return 'reports in the format of a newer version';
   const { total, problemCount, pending, revision } = report;
   const files = plural(total, 'file');
-  const state = problemCount + pending === 0 ? files : `${problemCount + pending} of ${files} not in sync`;
+  const state = problemCount + pending === 0 ? files : `${problemCount + pending} of ${files} not up to date`;
   const reached = wantedRevision !== undefined && pending > 0 ? '' : `, rev ${revision}`;
   const lag = wantedRevision === undefined ? '' : `, wanted ${wantedRevision}`;
   return `${isAlive ? '' : 'not running, or cut off; last report: '}${state}${reached}${lag}`;
@@ -98,13 +98,16 @@ function summary({ isAlive, report, wantedRevision }: HostStatus): string {
 
 function details({ report }: FleetHost): string[] {
   if (report === undefined) return [];
-  const { files, problemCount, waiting, pending, errors } = report;
+  const { files, problemCount, waiting, pending, warnings = [], errors } = report;
   const shown = [...files, ...waiting.slice(0, MAX_WAITING)];
   const omitted = problemCount + pending - shown.length;
   return [
     ...errors.flatMap((error) => wrap(error, INDENT)),
-    ...shown.flatMap(({ dest, revision, reason }) => wrap(`${dest}, rev ${revision}: ${reason}`, INDENT)),
+    ...shown.flatMap(({ dest, revision, reason }) =>
+      wrap(`${dest}, rev ${revision}: ${reason.message}`, INDENT),
+    ),
     ...(omitted > 0 ? [`${INDENT}and ${omitted} more: see \`confetctl render status\` on this host`] : []),
+    ...warnings.flatMap(({ dest, reason }) => wrap(`warning: ${dest}: ${reason.message}`, INDENT)),
   ];
 }
 
@@ -112,22 +115,32 @@ function details({ report }: FleetHost): string[] {
 const MAX_WAITING = 3;
 
 function formatJson(hosts: readonly HostStatus[]): string {
+  const fileJson = ({ dest, name, revision, reason }: PendingFile) => ({
+    dest,
+    name,
+    revision,
+    reason: reportedReasonJson(reason),
+  });
   return jsonLine({
-    hosts: hosts.map(({ name, isAlive, report, wantedRevision }) => ({
-      name,
-      alive: isAlive,
-      wanted_revision: wantedRevision,
+    hosts: hosts.map(({ report, ...host }) => ({
+      name: host.name,
+      state: currentState({ ...host, report }),
+      wanted_revision: host.wantedRevision,
       report:
         report === undefined
           ? null
           : {
               revision: report.revision,
               files: report.total,
-              not_in_sync: report.problemCount,
               subtrees: report.subtrees,
-              problems: report.files.map((file) => snakeCase(file, 'dest', 'state', 'revision', 'reason')),
-              pending: report.pending,
-              waiting: report.waiting.map((file) => snakeCase(file, 'dest', 'revision', 'reason')),
+              problem_count: report.problemCount,
+              problems: report.files.map((file) => ({ ...fileJson(file), state: file.state })),
+              pending_count: report.pending,
+              pending: report.waiting.map(fileJson),
+              warnings: (report.warnings ?? []).map(({ dest, reason }) => ({
+                dest,
+                reason: reportedReasonJson(reason),
+              })),
               errors: report.errors,
             },
     })),

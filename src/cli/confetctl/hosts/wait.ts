@@ -1,16 +1,16 @@
 import {
   type FleetHost,
+  type HostState,
   hostProgress,
   NewestChanges,
   type ProblemFile,
-  type Progress,
 } from '../../../fleet/index.js';
 import { flag } from '../../../lib/flags/index.js';
 import { formatDuration } from '../../../lib/index.js';
 import { sleep } from '../../../lib/io/index.js';
 import { printableLine } from '../../../lib/text/index.js';
 import { failure } from '../../exit-error.js';
-import { labeled } from '../../output/layout.js';
+import { INDENT, labeled, wrap } from '../../output/layout.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
 import { revisionArgument } from '../arguments.js';
 import { command, type Invocation } from '../command.js';
@@ -24,7 +24,7 @@ export const fleetWait = command({
   synopsis: '[REVISION] [--timeout 60s]',
   description:
     'Returns when every host has rendered all changes up to REVISION that affect its files; the default is the newest\n' +
-    'revision. The exit code is 1 if a file failed or is held on a host, if a host is not running, or on timeout.',
+    'revision. The exit code is 1 if a file has failed or is blocked or paused on a host, if a host is not running, or on timeout.',
   flags: {
     timeout: flag.seconds('maximum time to wait', 60),
   },
@@ -73,11 +73,14 @@ export async function awaitHosts(
   }
   if (results.length === 0) return false;
   const width = Math.max(...results.map(({ host }) => host.name.length));
-  const lines = results.flatMap((result) =>
-    labeled(result.host.name.padEnd(width), describeProgress(result)),
-  );
+  const lines = results.flatMap((result) => [
+    ...labeled(result.host.name.padEnd(width), describeProgress(result)),
+    ...(result.host.report?.warnings ?? []).flatMap(({ dest, reason }) =>
+      wrap(`warning: ${dest}: ${reason.message}`, INDENT),
+    ),
+  ]);
   await invocation.print(lines.map((line) => `${printableLine(line)}\n`).join(''));
-  const behind = results.filter((result) => result.progress !== 'up to date');
+  const behind = results.filter((result) => result.progress !== 'up_to_date');
   const hasProblem = behind.some(
     ({ host, progress }) => progress !== 'pending' || (host.report?.errors.length ?? 0) > 0,
   );
@@ -92,9 +95,9 @@ export async function awaitHosts(
 
 interface HostResult {
   readonly host: FleetHost;
-  /** The failed or blocked files that lack one of the awaited changes. */
+  /** The failed, blocked or paused files that lack one of the awaited changes. */
   readonly behind: readonly ProblemFile[];
-  readonly progress: Progress;
+  readonly progress: HostState;
 }
 
 async function checkHost(host: FleetHost, changes: NewestChanges, revision: number): Promise<HostResult> {
@@ -110,17 +113,20 @@ function describeProgress({ host: { report }, behind, progress }: HostResult): s
   const error = report?.errors[0]?.split('\n')[0];
   const first = report?.waiting[0];
   switch (progress) {
-    case 'up to date':
-      return 'applied';
-    case 'failed': {
+    case 'up_to_date':
+      return 'up to date';
+    case 'failed':
+    case 'blocked':
+    case 'paused': {
       if (error !== undefined) return `failed: ${error}`;
-      const file = behind.find(({ state }) => state === 'failed') ?? behind[0];
-      return file === undefined ? 'failed' : `${file.state}: ${file.dest}`;
+      return `${progress}: ${behind.find(({ state }) => state === progress)?.dest}`;
     }
     case 'pending':
-      if (error !== undefined) return `still at revision ${report?.revision}: ${error}`;
-      return first ? `${first.dest}: ${first.reason}` : `still working, at revision ${report?.revision ?? 0}`;
+      if (error !== undefined) return `pending at revision ${report?.revision}: ${error}`;
+      return first
+        ? `pending: ${first.dest}: ${first.reason.message}`
+        : `pending at revision ${report?.revision ?? 0}`;
     case 'offline':
-      return 'not running, or cut off; if the host no longer exists, remove it with `confetctl fleet forget`';
+      return 'offline: not running, or cut off; if the host no longer exists, remove it with `confetctl fleet forget`';
   }
 }

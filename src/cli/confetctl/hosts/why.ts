@@ -1,17 +1,19 @@
 import { type FleetHost, type FleetProblem, groupProblems } from '../../../fleet/index.js';
 import { printableLine, shellOperand } from '../../../lib/text/index.js';
+import { STATES } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine } from '../../output/json-line.js';
 import { textOrJson } from '../../output/printer.js';
 import { abbreviateList } from '../../progress.js';
 import { badArguments, command } from '../command.js';
-import { NO_HOSTS, readHosts } from './reports.js';
+import { FILE_HELP, matchFiles } from '../files/selection.js';
+import { NO_HOSTS, readHosts, reportedReasonJson } from './reports.js';
 
 export const fleetWhy = command({
   synopsis: '[HOST | FILE]',
   description:
-    'Shows the files that have failed, are held or are waiting, with the output of failed commands; optionally for one HOST or FILE.\n' +
-    'Hosts with the same problem are shown together, and the advice depends on whether other hosts have it as well.',
+    'Shows the files that aren’t up to date, with the output of failed commands; optionally for one HOST or FILE.\n' +
+    `Hosts with the same problem are shown together, and the advice depends on whether other hosts have it as well.\n${FILE_HELP}`,
   async run(invocation) {
     const [subject, ...more] = invocation.args;
     if (more.length > 0) throw badArguments('fleet why takes one host or file');
@@ -20,16 +22,26 @@ export const fleetWhy = command({
     if (hosts.length === 0) throw failure(NO_HOSTS);
     const host = hosts.find(({ name }) => name === subject);
     const offline = (host === undefined ? hosts : [host]).filter(({ isAlive }) => !isAlive);
-    const problems = groupProblems(hosts).filter(
-      ({ dest, hosts: affected }) =>
-        subject === undefined || (host === undefined ? dest === subject : affected.includes(subject)),
-    );
-    // A file that is in sync everywhere isn't in any report, so its name can't be checked.
+    const problems = selectProblems(groupProblems(hosts), subject, host);
+    // A file that is up to date everywhere isn't in any report, so its name can't be checked.
     await invocation.print(
       format(problems, subject === undefined || host !== undefined ? offline : [], subject),
     );
   },
 });
+
+function selectProblems(
+  problems: readonly FleetProblem[],
+  subject: string | undefined,
+  host: FleetHost | undefined,
+): readonly FleetProblem[] {
+  if (subject === undefined) return problems;
+  if (host !== undefined) return problems.filter(({ hosts }) => hosts.includes(host.name));
+  const files = problems.flatMap(({ dest, name = '', ...problem }) =>
+    dest === undefined ? [] : [{ ...problem, dest, name }],
+  );
+  return matchFiles(files, subject);
+}
 
 function formatText(
   problems: readonly FleetProblem[],
@@ -38,10 +50,10 @@ function formatText(
 ): string {
   const offlineNotes = offline.map(
     ({ name }) =>
-      `${name} is not running, or cut off from the store\n  to do: start its confetd; if the host no longer exists, run \`confetctl fleet forget ${shellOperand(name)}\`\n`,
+      `${name} is offline: not running, or cut off from the store\n  to do: start its confetd; if the host no longer exists, run \`confetctl fleet forget ${shellOperand(name)}\`\n`,
   );
   // Files are often blocked because of a failure on another host.
-  const sorted = problems.toSorted((a, b) => Number(b.state === 'failed') - Number(a.state === 'failed'));
+  const sorted = problems.toSorted((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
   const paragraphs = [...sorted.map(describeProblem), ...offlineNotes];
   if (paragraphs.length > 0) return paragraphs.join('\n');
   return subject === undefined
@@ -49,12 +61,13 @@ function formatText(
     : `${subject}: no host reports a problem with it\n`;
 }
 
-const STATE_PHRASES = { failed: 'failed', held: 'is held', waiting: 'is waiting' } as const;
-
 function describeProblem(problem: FleetProblem): string {
   const { dest, state, reason, hosts } = problem;
-  const heading = dest === undefined ? 'the configuration has an error' : `${dest} ${STATE_PHRASES[state]}`;
-  const lines = reason.split('\n').map((line) => `    ${line}`);
+  const heading =
+    dest === undefined
+      ? 'the configuration has an error'
+      : `${dest} ${state === 'failed' ? state : `is ${state}`}`;
+  const lines = reason.message.split('\n').map((line) => `    ${line}`);
   return [
     `${heading} on ${abbreviateList(hosts)}`,
     ...lines,
@@ -68,8 +81,8 @@ function describeProblem(problem: FleetProblem): string {
 function advice({ dest, state, hosts, others }: FleetProblem): string {
   const [host = ''] = hosts;
   if (dest === undefined) return `to do: correct conf.d or the template on ${abbreviateList(hosts)}`;
-  if (state === 'waiting') return 'to do: `confetctl fleet wait` returns when it is applied';
-  if (state === 'held') return `to do: \`confetctl render status\` on ${host} says how to release it`;
+  if (state === 'pending') return 'to do: `confetctl fleet wait` returns when it is applied';
+  if (state !== 'failed') return `to do: \`confetctl render status\` on ${host} says how to release it`;
   if (others > 0)
     return `to do: ${others} other ${others === 1 ? 'host has' : 'hosts have'} no problem with it, so look at ${abbreviateList(hosts)}`;
   return 'to do: no host accepts the change, so correct or undo it: see `confetctl history` and `confetctl rollback`';
@@ -79,7 +92,7 @@ function advice({ dest, state, hosts, others }: FleetProblem): string {
  * Only the host of a file can explain it or retry it. The reason of a blocked file names the command that releases it.
  */
 function suggestedCommands({ dest, state, hosts }: FleetProblem): readonly string[] {
-  if (dest === undefined || state === 'waiting') return [];
+  if (dest === undefined || state === 'pending') return [];
   const verbs = state === 'failed' ? ['why', 'retry'] : ['why'];
   return [
     `  run on ${abbreviateList(hosts)}:`,
@@ -90,6 +103,11 @@ function suggestedCommands({ dest, state, hosts }: FleetProblem): readonly strin
 function formatJson(problems: readonly FleetProblem[], offline: readonly FleetHost[]): string {
   return jsonLine({
     offline: offline.map(({ name }) => name),
-    problems: problems.map(({ dest = null, state, reason, hosts }) => ({ dest, state, reason, hosts })),
+    problems: problems.map(({ dest = null, state, reason, hosts }) => ({
+      dest,
+      state,
+      reason: reportedReasonJson(reason),
+      hosts,
+    })),
   });
 }

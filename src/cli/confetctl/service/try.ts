@@ -21,7 +21,7 @@ import {
 } from '../../../render/service/index.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine } from '../../output/json-line.js';
-import { chooseIndicators } from '../../output/layout.js';
+import { showsUnicode } from '../../output/layout.js';
 import { textOrJson } from '../../output/printer.js';
 import { badArguments, command } from '../command.js';
 import type { CliDeps } from '../deps.js';
@@ -44,7 +44,7 @@ export const serviceTry = command({
     const line = serviceLine(serviceNameArgument(invocation), set);
     const recipe = parseServiceLine(line, await loadRecipes(confdir, invocation), deps.env);
     const findings = await runChecks(recipe, await deps.serviceHost());
-    const indicators = chooseIndicators(deps);
+    const indicators = showsUnicode(deps) ? { ok: '✓', failed: '✗' } : { ok: 'ok     ', failed: 'FAILED ' };
     const lines = findings.map(
       ({ about, ok, text }) =>
         `${ok ? indicators.ok : indicators.failed} ${about.padEnd(LABEL_WIDTH)}  ${text}\n`,

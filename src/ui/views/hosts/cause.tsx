@@ -1,4 +1,5 @@
 import type { ChangeSummary } from '../../../fleet/index.js';
+import { authorName, authorText, type NamedAuthor } from '../../../lib/text/index.js';
 import { encodeUtf8 } from '../../model/bytes.js';
 import { changes } from '../../state.js';
 import { KeyLink } from '../key-link.js';
@@ -21,15 +22,19 @@ export function Cause({ cause }: { readonly cause: ChangeSummary }) {
 
 /** Names the change, its author and its key. */
 export function ChangeAttribution({ cause }: { readonly cause: Omit<ChangeSummary, 'at'> }) {
-  const author = cause.author || findRecentChange(cause)?.author || '';
+  const author = cause.author ?? findRecentChange(cause)?.author;
   const link = <KeyLink name={encodeUtf8(cause.key)} />;
-  if (author.endsWith('(lease ended)')) return <>after the lease of {link} ended</>;
-  if (author === '' || author.startsWith('anonymous ')) return <>after a change of {link}</>;
+  if (author?.isInternal && cause.deleted) return <>after the lease of {link} ended</>;
+  if (author === undefined || isAnonymous(author)) return <>after a change of {link}</>;
   return (
     <>
-      after <Author name={author} /> changed {link}
+      after <Author author={author} /> changed {link}
     </>
   );
+}
+
+function isAnonymous({ user, certificate, isInternal }: NamedAuthor): boolean {
+  return user === '' && certificate === '' && !isInternal;
 }
 
 /**
@@ -40,6 +45,6 @@ function findRecentChange({ revision }: Pick<ChangeSummary, 'revision'>) {
 }
 
 /** Shows an author such as "alice through m1" as "alice". The member rarely matters, so it is only in the tooltip. */
-export function Author({ name }: { readonly name: string }) {
-  return <span title={name}>{name.replace(/ through [^ ]+$/, '')}</span>;
+export function Author({ author }: { readonly author: NamedAuthor }) {
+  return <span title={authorText(author)}>{authorName(author)}</span>;
 }

@@ -1,4 +1,5 @@
 import type { ComponentChild } from 'preact';
+import { authorText } from '../../../lib/text/index.js';
 import { toNumber } from '../../api/gateway.js';
 import { fetchHistory } from '../../api/history.js';
 import type { FileDetails } from '../../api/render.js';
@@ -84,7 +85,7 @@ function LastChangeTime({ name }: { readonly name: string }) {
   const [change] = value?.changes ?? [];
   if (change?.at === undefined) return null;
   return (
-    <small title={change.author}>
+    <small title={change.author && authorText(change.author)}>
       <Time at={change.at} />
     </small>
   );

@@ -1,9 +1,9 @@
 import { useSignal } from '@preact/signals';
 import { shellOperand } from '../../../lib/text/index.js';
+import { isProblem, stateText } from '../../../proto/index.js';
 import { inKeyRanges } from '../../../render/backends/index.js';
 import { toNumber } from '../../api/gateway.js';
-import { type FileDetails, fetchFileDetails } from '../../api/render.js';
-import { BADGE_LABELS } from '../../model/badges.js';
+import { type FileDetails, fetchFileDetails, toState } from '../../api/render.js';
 import { decodeUtf8, displayOutput } from '../../model/bytes.js';
 import { parseUnifiedDiff } from '../../model/diff.js';
 import type { HostView } from '../../model/host.js';
@@ -20,6 +20,7 @@ import { Cause } from './cause.js';
 import { Commands } from './commands.js';
 import { FileDependencies } from './dependencies.js';
 import { FileHistory } from './history.js';
+import { FileWarning } from './problems.js';
 import { RemediationPanel } from './remediation.js';
 
 interface FileProps {
@@ -63,7 +64,7 @@ function OtherHosts({ name, dest }: FileProps) {
     .filter(({ host, badges }) => host.files.includes(dest) || badges.has(dest))
     .map(
       ({ host, badges }) =>
-        ({ host: host.name, badge: host.isAlive ? (badges.get(dest) ?? 'ok') : 'offline' }) as const,
+        ({ host: host.name, badge: host.isAlive ? (badges.get(dest) ?? 'up_to_date') : 'offline' }) as const,
     );
   if (all.length < 2) return null;
   const chosen = new Set(
@@ -73,7 +74,7 @@ function OtherHosts({ name, dest }: FileProps) {
       .map(({ host }) => host),
   );
   function rank({ host, badge }: (typeof all)[number]): number {
-    return host === name ? 0 : badge === 'ok' ? 2 : 1;
+    return host === name ? 0 : badge === 'up_to_date' ? 2 : 1;
   }
   return (
     <nav class="hosts" aria-label="The same file on other hosts">
@@ -88,7 +89,7 @@ function OtherHosts({ name, dest }: FileProps) {
           >
             <BadgeIcon badge={badge} />
             {host}
-            <span class="sr-only">{BADGE_LABELS[badge]}</span>
+            <span class="sr-only">{stateText(badge)}</span>
           </a>
         ))}
       {all.length > MAX_HOSTS && <span class="muted">and {all.length - MAX_HOSTS} more</span>}
@@ -104,12 +105,12 @@ interface HostFileProps {
 /** A file of another host: its reported state, and the command that shows its details there. */
 function RemoteFile({ view: { host, badges }, dest }: HostFileProps) {
   const { name, report, files } = host;
-  // A report lists a limited number of files. If it is truncated, a file that it omits isn't necessarily in sync.
+  // A report lists a limited number of files. If it is truncated, a file that it omits isn't necessarily up to date.
   const isComplete =
     report !== undefined &&
     report.problemCount + report.pending <= report.files.length + report.waiting.length;
   const isKnown = badges.has(dest) || (isComplete && files.includes(dest));
-  const waiting = report?.waiting.find((file) => file.dest === dest)?.reason;
+  const waiting = report?.waiting.find((file) => file.dest === dest)?.reason.message;
   return (
     <div class="columns">
       <div>
@@ -140,7 +141,7 @@ function LocalFile({ view, dest }: HostFileProps) {
     0;
   const hasApplied = (report?.revision ?? 0) >= newest;
   const problemKey = JSON.stringify(report?.files.find((file) => file.dest === dest));
-  const waiting = report?.waiting.find((file) => file.dest === dest)?.reason;
+  const waiting = report?.waiting.find((file) => file.dest === dest)?.reason.message;
   const inputs = [newest, hasApplied, problemKey, waiting, refreshCount.value];
   const { value: details, error } = useAsync(() => fetchFileDetails(dest), inputs);
   const refresh = () => {
@@ -182,27 +183,38 @@ function FileState({ name, dest, details, waiting, refresh }: FileStateProps) {
   const problem = problems.value.find(
     (candidate) => candidate.hosts.includes(name) && candidate.dests.includes(dest),
   );
-  const { state, pending, applied_revision: revision, service } = details?.status ?? {};
+  const { status, service } = details?.status ?? {};
   if (problem === undefined) {
-    const badge = waiting !== undefined || state === 'pending' ? 'pending' : 'ok';
+    // The details may be newer than the host's report.
+    const badge = waiting !== undefined ? 'pending' : status === undefined ? 'up_to_date' : toState(status);
+    const reason = waiting ?? status?.reason?.message;
+    const reported = hosts.value.find(({ host }) => host.name === name)?.host.report?.warnings ?? [];
+    const warnings =
+      status === undefined
+        ? reported.flatMap((warning) => (warning.dest === dest ? [warning.reason] : []))
+        : (status.warnings ?? []);
     return (
       <section>
         <h2>
-          <StatusBadge badge={badge}>{badge === 'ok' ? 'In sync' : 'Waiting'}</StatusBadge>{' '}
-          {details !== undefined && <small>revision {toNumber(revision).toLocaleString('en')}</small>}
+          <StatusBadge badge={badge}>{capitalize(stateText(badge))}</StatusBadge>{' '}
+          {details !== undefined && (
+            <small>revision {toNumber(status?.applied_revision).toLocaleString('en')}</small>
+          )}
         </h2>
-        {waiting !== undefined && <p>{capitalize(waiting)}</p>}
-        {waiting === undefined && pending && <p>Pending: {pending}</p>}
+        {reason !== undefined && <p>{capitalize(displayOutput(reason))}</p>}
+        {warnings.map(({ message = '' }) => (
+          <FileWarning key={message} message={message} />
+        ))}
       </section>
     );
   }
-  const { badge, step, output, cause } = problem;
+  const { badge, reason, cause } = problem;
   const serviceOutput = service?.output ?? '';
   const [last] = details?.passes ?? [];
   return (
     <section>
       <h2>
-        <StatusBadge badge={badge}>{capitalize(BADGE_LABELS[badge])}</StatusBadge>{' '}
+        <StatusBadge badge={badge}>{capitalize(stateText(badge))}</StatusBadge>{' '}
         {cause !== undefined ? (
           <Cause cause={cause} />
         ) : (
@@ -213,11 +225,8 @@ function FileState({ name, dest, details, waiting, refresh }: FileStateProps) {
           )
         )}
       </h2>
-      <pre class="output">
-        {step !== '' && <i>{`${step}\n`}</i>}
-        {displayOutput(output)}
-      </pre>
-      {serviceOutput !== '' && !output.includes(serviceOutput) && (
+      <pre class="output">{displayOutput(reason.message)}</pre>
+      {serviceOutput !== '' && !reason.message.includes(serviceOutput) && (
         <>
           <p class="muted">Output of {service?.name}:</p>
           <pre class="output">{displayOutput(serviceOutput)}</pre>
@@ -230,9 +239,9 @@ function FileState({ name, dest, details, waiting, refresh }: FileStateProps) {
 
 function LastChange({ details }: { readonly details: FileDetails }) {
   const { diff = '', diff_is_private: isDiffPrivate, sensitive, subtrees, status, passes = [] } = details;
-  const isUnapplied = status?.state === 'failed' || status?.state === 'held';
+  const isUnapplied = isProblem(toState(status?.status));
   const title = isUnapplied ? 'Unapplied change' : 'Last change';
-  const written = passes.find(({ outcome }) => outcome === 'written');
+  const written = passes.find((pass) => pass.written && toState(pass) === 'up_to_date');
   return (
     <section>
       <h2>

@@ -1,5 +1,6 @@
 import { useSignal } from '@preact/signals';
-import { BADGE_LABELS, BADGES_BY_SEVERITY } from '../../model/badges.js';
+import { stateText } from '../../../proto/index.js';
+import { BADGES_BY_SEVERITY } from '../../model/badges.js';
 import { type Cell, type Column, countBadges, gridColumns, gridRows, type Row } from '../../model/grid.js';
 import { displayedRevision, type HostView } from '../../model/host.js';
 import { linkTo } from '../../route.js';
@@ -52,12 +53,14 @@ export function Grid({ hosts }: { readonly hosts: readonly HostView[] }) {
 
 function Legend({ hosts }: { readonly hosts: readonly HostView[] }) {
   const counts = countBadges(hosts);
-  const shown = BADGES_BY_SEVERITY.toReversed().filter((badge) => badge === 'ok' || counts[badge] > 0);
+  const shown = BADGES_BY_SEVERITY.toReversed().filter(
+    (badge) => badge === 'up_to_date' || counts[badge] > 0,
+  );
   return (
     <div class="legend">
       {shown.map((badge) => (
         <StatusBadge key={badge} badge={badge}>
-          {counts[badge].toLocaleString('en')} {badge === 'offline' ? 'unknown' : BADGE_LABELS[badge]}
+          {counts[badge].toLocaleString('en')} {badge === 'offline' ? 'unknown' : stateText(badge)}
         </StatusBadge>
       ))}
     </div>
@@ -102,7 +105,7 @@ function GridRow({ row, columns }: { readonly row: Row; readonly columns: readon
   const [first] = row.hosts;
   if (first === undefined) return null;
   const { name, report } = first.host;
-  const inSyncCount = (report?.total ?? 0) - first.badges.size;
+  const upToDateCount = (report?.total ?? 0) - first.badges.size;
   const isMember = cluster.value?.members.includes(name);
   return (
     <tr class={isOpen.value ? 'expanded' : ''}>
@@ -113,9 +116,9 @@ function GridRow({ row, columns }: { readonly row: Row; readonly columns: readon
           <a {...linkTo({ view: 'host', host: name })}>{name}</a>
         )}{' '}
         <small>{hostNote(row, isMember ? name : undefined)}</small>
-        {row.badge !== 'offline' && inSyncCount > 0 && (
+        {row.badge !== 'offline' && upToDateCount > 0 && (
           <Toggle isOpen={isOpen} class="more">
-            {inSyncCount} in sync
+            {upToDateCount} up to date
           </Toggle>
         )}
       </th>
@@ -124,7 +127,7 @@ function GridRow({ row, columns }: { readonly row: Row; readonly columns: readon
       </td>
       {row.badge === 'offline' ? (
         <td colSpan={columns.length}>
-          <StatusBadge badge="offline">no report</StatusBadge>
+          <StatusBadge badge="offline">offline</StatusBadge>
         </td>
       ) : (
         row.cells.map((cell, index) => (
@@ -139,9 +142,9 @@ function GridRow({ row, columns }: { readonly row: Row; readonly columns: readon
 
 /** Returns the note beside a host's name. `member` is the host's name if it is a member of the cluster. */
 function hostNote({ hosts, badge }: Row, member: string | undefined): string {
-  if (badge === 'pending') return 'waiting';
+  if (badge === 'pending') return 'pending';
   if (hosts.length > 1) return 'identical';
-  if (badge === 'failed') return 'error';
+  if (badge === 'failed') return 'failed';
   if (member === undefined) return '';
   return member === cluster.value?.leader ? 'leader' : 'member';
 }
@@ -156,12 +159,12 @@ function GridCell({ cell: { badge, count, files }, host, name }: GridCellProps) 
   const [file = ''] = files;
   const target =
     files.length === 1 ? ({ view: 'file', host, dest: file } as const) : ({ view: 'host', host } as const);
-  const label = badge === 'edited' && files.length > 1 ? 'edited' : BADGE_LABELS[badge];
+  const label = stateText(badge);
   return (
-    // Tab stops only at files that aren't in sync; the arrow keys reach all files.
-    <a {...linkTo(target)} class={`badge ${badge}`} tabIndex={badge === 'ok' ? -1 : 0}>
+    // Tab stops only at files that aren't up to date; the arrow keys reach all files.
+    <a {...linkTo(target)} class={`badge ${badge}`} tabIndex={badge === 'up_to_date' ? -1 : 0}>
       <BadgeIcon badge={badge} />
-      <b>{name}</b> <span>{files.length > 1 && badge !== 'ok' ? `${count} ${label}` : label}</span>
+      <b>{name}</b> <span>{files.length > 1 && badge !== 'up_to_date' ? `${count} ${label}` : label}</span>
     </a>
   );
 }

@@ -1,20 +1,11 @@
-import { TRIGGER_TEXT } from '../../../lib/text/index.js';
-import { toNumber } from '../../api/gateway.js';
-import { type FileHistoryEntry, toChangedKey } from '../../api/render.js';
+import { RenderPass_Trigger } from '../../../proto/generated/render.js';
+import { describeTrigger, stateText } from '../../../proto/index.js';
+import { toEnum, toNumber } from '../../api/gateway.js';
+import { type FileHistoryEntry, toChangedKey, toState } from '../../api/render.js';
 import { displayOutput } from '../../model/bytes.js';
+import { capitalize } from '../../model/text.js';
 import { Time } from '../time.js';
 import { ChangeAttribution } from './cause.js';
-
-const TRIGGERS: Readonly<Record<string, string>> = TRIGGER_TEXT;
-
-const OUTCOMES: Readonly<Record<string, string>> = {
-  written: 'Written',
-  'in sync': 'In sync',
-  failed: 'Failed',
-  refused: 'Rejected by its service',
-  held: 'Held',
-  stopped: 'Stopped',
-};
 
 /** The attempts to update a file, and the change that triggered each. */
 export function FileHistory({
@@ -28,29 +19,38 @@ export function FileHistory({
     <section>
       <h2>History on {name}</h2>
       <ul class="list">
-        {list.map(({ at, trigger = '', revision, outcome = '', reason = '', times, cause }) => (
-          <li key={at} title={displayOutput(reason)}>
-            <span class={outcome === 'failed' || outcome === 'refused' ? 'failed' : undefined}>
-              {OUTCOMES[outcome] ?? outcome}
-              {toNumber(times) > 1 && ` ${times} times`}
-            </span>
-            <small>
-              {toNumber(revision) > 0 && `revision ${toNumber(revision).toLocaleString('en')}, `}
-              <Time at={toNumber(at)} />
-            </small>
-            <small class="trigger">
-              {cause === undefined ? (
-                (TRIGGERS[trigger] ?? trigger)
-              ) : (
-                <ChangeAttribution cause={toChangedKey(cause)} />
-              )}
-            </small>
-          </li>
+        {list.map((entry) => (
+          <HistoryEntry key={entry.at} entry={entry} />
         ))}
       </ul>
       <p class="muted">
         Covers the time since confetd was started. Consecutive identical results are merged.
       </p>
     </section>
+  );
+}
+
+function HistoryEntry({ entry }: { readonly entry: FileHistoryEntry }) {
+  const { at, started_by: trigger, revision, written, problem, times } = entry;
+  const state = toState(entry);
+  const cause = entry.cause && toChangedKey(entry.cause);
+  return (
+    <li title={displayOutput(problem?.message ?? '')}>
+      <span class={state === 'failed' ? state : undefined}>
+        {written && state === 'up_to_date' ? 'Written' : capitalize(stateText(state))}
+        {toNumber(times) > 1 && ` ${times} times`}
+      </span>
+      <small>
+        {toNumber(revision) > 0 && `revision ${toNumber(revision).toLocaleString('en')}, `}
+        <Time at={toNumber(at)} />
+      </small>
+      <small class="trigger">
+        {cause === undefined ? (
+          describeTrigger(toEnum(RenderPass_Trigger, trigger))
+        ) : (
+          <ChangeAttribution cause={{ ...cause, author: cause.changedBy }} />
+        )}
+      </small>
+    </li>
   );
 }

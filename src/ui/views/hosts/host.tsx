@@ -1,9 +1,10 @@
-import { BADGE_LABELS, mostSevere } from '../../model/badges.js';
+import { stateText } from '../../../proto/index.js';
+import { mostSevere } from '../../model/badges.js';
 import { displayedRevision } from '../../model/host.js';
 import { linkTo } from '../../route.js';
 import { changes, hosts, problems } from '../../state.js';
 import { StatusBadge } from '../badge.js';
-import { Problems } from './problems.js';
+import { FileWarning, Problems } from './problems.js';
 
 /** One host: its problems and its files. */
 export function HostPage({ name }: { readonly name: string }) {
@@ -13,7 +14,7 @@ export function HostPage({ name }: { readonly name: string }) {
   const hostProblems = problems.value.filter((problem) => problem.hosts.includes(name));
   const files = [...new Set([...badges.keys(), ...host.files])];
   const unlistedCount = (host.report?.total ?? files.length) - files.length;
-  const reasons = new Map(host.report?.waiting.map(({ dest, reason }) => [dest, reason]));
+  const reasons = new Map(host.report?.waiting.map(({ dest, reason }) => [dest, reason.message]));
   const state = host.isAlive ? mostSevere(badges.values()) : 'offline';
   return (
     <>
@@ -28,18 +29,21 @@ export function HostPage({ name }: { readonly name: string }) {
             : `${host.report.total} ${host.report.total === 1 ? 'file' : 'files'}, revision ${displayedRevision(view, changes.value ?? []).toLocaleString('en')}`}
         </p>
         <Problems problems={hostProblems} offline={state === 'offline' ? [view] : []} />
+        {host.report?.warnings?.map(({ dest, reason }) => (
+          <FileWarning key={dest + reason.message} message={`${dest}: ${reason.message}`} />
+        ))}
       </section>
       <section>
         <h2>Files</h2>
         <ul class="list">
           {files.map((file) => {
-            const badge = badges.get(file) ?? 'ok';
+            const badge = badges.get(file) ?? 'up_to_date';
             return (
               <li key={file}>
                 <a {...linkTo({ view: 'file', host: name, dest: file })}>
                   <code>{file}</code>
                 </a>
-                <StatusBadge badge={badge}>{reasons.get(file) ?? BADGE_LABELS[badge]}</StatusBadge>
+                <StatusBadge badge={badge}>{reasons.get(file) ?? stateText(badge)}</StatusBadge>
               </li>
             );
           })}

@@ -31,7 +31,10 @@ export function Problems({ problems, offline }: ProblemsProps) {
   return (
     <div class="problems">
       {problems.slice(0, MAX_PROBLEMS).map((problem) => (
-        <ProblemCard key={JSON.stringify([problem.dests, problem.hosts, problem.output])} problem={problem} />
+        <ProblemCard
+          key={JSON.stringify([problem.dests, problem.hosts, problem.reason.message])}
+          problem={problem}
+        />
       ))}
       {omitted > 0 && <p class="value muted">and {omitted} more: see each host below</p>}
       {offline.length > 0 && <OfflineHostsCard views={offline} />}
@@ -40,7 +43,7 @@ export function Problems({ problems, offline }: ProblemsProps) {
 }
 
 function ProblemCard({ problem }: { readonly problem: Problem }) {
-  const { badge, dests, hosts: names, step, output, cause } = problem;
+  const { badge, dests, hosts: names, reason, cause } = problem;
   const [dest] = dests;
   const [host] = names;
   const file =
@@ -66,13 +69,10 @@ function ProblemCard({ problem }: { readonly problem: Problem }) {
         </span>
       </h3>
       <div>
-        {badge === 'edited' && file !== undefined && isServingHost(file.host) ? (
-          <ManualEditDiff dest={file.dest} reason={output} />
+        {reason.code === 'Modified' && file !== undefined && isServingHost(file.host) ? (
+          <ManualEditDiff dest={file.dest} reason={reason.message} />
         ) : (
-          <pre class="output">
-            {step !== '' && <i>{`${step}\n`}</i>}
-            {displayOutput(output)}
-          </pre>
+          <pre class="output">{displayOutput(reason.message)}</pre>
         )}
         {dests.length > 1 && (
           <details class="value">
@@ -92,13 +92,18 @@ function ProblemCard({ problem }: { readonly problem: Problem }) {
 function ManualEditDiff({ dest, reason }: { readonly dest: string; readonly reason: string }) {
   const { value: details, error } = useAsync(() => fetchFileDetails(dest, 0), [reason]);
   if (details === undefined && error === '') return <p class="muted">Loading …</p>;
-  if (details?.status?.state !== 'held' || !details.diff)
+  if (details?.status?.status?.reason?.code !== 'MODIFIED' || !details.diff)
     return <pre class="output">{displayOutput(reason)}</pre>;
   return (
     <MaskedDiff subtrees={details.subtrees}>
       <Diff label="Manual edit" lines={invertDiff(parseUnifiedDiff(details.diff))} />
     </MaskedDiff>
   );
+}
+
+/** A warning of a file, such as that its service hasn't proved that it uses the file. */
+export function FileWarning({ message }: { readonly message: string }) {
+  return <p class="warning">Warning: {displayOutput(message)}</p>;
 }
 
 function HostNames({ names }: { readonly names: readonly string[] }) {
@@ -122,7 +127,7 @@ function OfflineHostsCard({ views }: { readonly views: readonly HostView[] }) {
       <h3>
         <BadgeIcon badge="offline" colored />
         <span>
-          <HostNames names={names} /> {names.length === 1 ? 'has' : 'have'} stopped reporting{' '}
+          <HostNames names={names} /> {names.length === 1 ? 'is' : 'are'} offline{' '}
           {names.length === 1 && since !== undefined && (
             <small>
               <Time at={since} relative />
@@ -133,7 +138,7 @@ function OfflineHostsCard({ views }: { readonly views: readonly HostView[] }) {
       <p>
         {report === undefined
           ? 'The current state of the files is unknown.'
-          : `At its last report, at revision ${report.revision.toLocaleString('en')}, it had ${report.total - report.problemCount - report.pending} of ${report.total} ${report.total === 1 ? 'file' : 'files'} in sync.`}
+          : `At its last report, at revision ${report.revision.toLocaleString('en')}, it had ${report.total - report.problemCount - report.pending} of ${report.total} ${report.total === 1 ? 'file' : 'files'} up to date.`}
       </p>
       <div class="remediation">
         <p>

@@ -1,5 +1,6 @@
 import { useSignal } from '@preact/signals';
-import { runFileAction } from '../../api/render.js';
+import type { State } from '../../../proto/index.js';
+import { runFileAction, toState } from '../../api/render.js';
 import { encodeUtf8 } from '../../model/bytes.js';
 import { type Problem, problemAdvice } from '../../model/problems.js';
 import { findRemediation, type Remediation, remediationCommands } from '../../model/remediation.js';
@@ -21,9 +22,9 @@ interface RemediationPanelProps {
 
 /** Advice for a problem, with a button for the serving host and commands for the other hosts. */
 export function RemediationPanel({ problem, scope = problem, onDone }: RemediationPanelProps) {
-  const { badge, output, cause } = problem;
+  const { badge, reason, cause } = problem;
   const result = useSignal('');
-  const remediation = scope.dests.length > 0 ? findRemediation(badge, output) : undefined;
+  const remediation = scope.dests.length > 0 ? findRemediation(problem) : undefined;
   const servingHost = scope.hosts.find(isServingHost);
   const remoteHosts = scope.hosts.filter((name) => name !== servingHost);
   // Hosts with the same problem may have it with different files.
@@ -59,7 +60,7 @@ export function RemediationPanel({ problem, scope = problem, onDone }: Remediati
             {remoteHosts.length > 0 ? `${remediation.label} on ${servingHost}` : remediation.label}
           </button>
         )}
-        {cause !== undefined && badge !== 'edited' && (
+        {cause !== undefined && reason.code !== 'Modified' && (
           <UndoButton change={{ key: encodeUtf8(cause.key), revision: cause.revision }} />
         )}
         {isBusy && <span class="muted">Waiting for the result …</span>}
@@ -69,10 +70,12 @@ export function RemediationPanel({ problem, scope = problem, onDone }: Remediati
   );
 }
 
-const FAILURE_MESSAGES: Readonly<Record<string, string>> = {
+const RESULTS: Readonly<Record<State, string>> = {
+  up_to_date: 'The file is up to date',
+  pending: 'It is pending',
+  blocked: 'It is still blocked',
+  paused: 'It is still paused',
   failed: 'It failed again',
-  refused: 'It was rejected again',
-  held: 'It is still held',
 };
 
 async function runAndDescribe(
@@ -83,7 +86,7 @@ async function runAndDescribe(
   try {
     const entry = await runFileAction(dest, action, appliesToAll);
     if (entry === undefined) return `${name} is still working on it.`;
-    return `${FAILURE_MESSAGES[entry.outcome ?? ''] ?? 'The file is up to date'} on ${name}.`;
+    return `${RESULTS[toState(entry)]} on ${name}.`;
   } catch (error) {
     return `${name}: ${errorMessage(error)}`;
   }

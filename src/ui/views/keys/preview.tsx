@@ -60,7 +60,7 @@ interface PreviewedFilesProps extends Pick<ChangePreviewProps, 'writes'> {
 }
 
 function PreviewedFiles({ preview: { files = [], more, errors = [] }, writes }: PreviewedFilesProps) {
-  const changing = files.filter(({ status }) => status !== 'failed' && status !== 'held');
+  const changing = files.filter(({ effect }) => effect !== 'FAILED' && effect !== 'BLOCKED');
   const blockedCount = files.length - changing.length;
   const count = changing.length + toNumber(more);
   const hostNames = hostsWithFiles(changing);
@@ -100,7 +100,7 @@ function PreviewedFiles({ preview: { files = [], more, errors = [] }, writes }: 
 }
 
 function FileDiff({ file }: { readonly file: PreviewedFile }) {
-  const { dest = '', status, reason = '', diff, diff_is_private: diffIsPrivate, sensitive, subtrees } = file;
+  const { dest = '', effect, problem, diff, diff_is_private: diffIsPrivate, sensitive, subtrees } = file;
   const hostNames = hostsWithFiles([file]);
   const failingHosts = hosts.value
     .filter(({ badges }) => badges.get(dest) === 'failed')
@@ -109,14 +109,14 @@ function FileDiff({ file }: { readonly file: PreviewedFile }) {
     <div>
       <p class="row">
         <code>{dest}</code>
-        {status === 'new' && <span>is new</span>}
-        {status === 'removed' && <span>is removed</span>}
+        {effect === 'NEW' && <span>is new</span>}
+        {effect === 'REMOVED' && <span>is removed</span>}
         <span class="muted">{formatList(hostNames)}</span>
       </p>
-      {reason !== '' && (
-        <p class={status === 'failed' ? 'failed' : 'held'}>
-          {status === 'failed' ? 'can’t be rendered: ' : 'is held: '}
-          {displayOutput(reason)}
+      {problem !== undefined && (
+        <p class={effect === 'FAILED' ? 'failed' : 'blocked'}>
+          {effect === 'FAILED' ? 'can’t be rendered: ' : 'is blocked: '}
+          {displayOutput(problem.message ?? '')}
         </p>
       )}
       {failingHosts.length > 0 && (

@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest';
-import { RenderStatusResponse, ResourceStatus } from '../../../../src/proto/generated/render.js';
+import { RenderStatusResponse, ResourceStatus, type Status } from '../../../../src/proto/generated/render.js';
 import { formatRenderReadiness } from '../../../../src/server/http/render-readiness.js';
 import { renderReadiness } from '../../../../src/server/methods/http-paths.js';
 import { VirtualClock } from '../../../sim/clock.js';
+import { blocked, failed, pending, upToDate } from '../../../support/file-status.js';
 
-const file = (dest: string, state: string, more: Partial<ResourceStatus> = {}) =>
-  ResourceStatus.fromPartial({ dest, state, ...more });
+const file = (dest: string, status: Status, more: Partial<ResourceStatus> = {}) =>
+  ResourceStatus.fromPartial({ dest, status, ...more });
 
 function serving(status: () => Promise<RenderStatusResponse>) {
   const clock = new VirtualClock();
@@ -26,15 +27,15 @@ function withFiles(resources: readonly ResourceStatus[], more: Partial<RenderSta
 }
 
 test('200 if every file is up to date; ?verbose lists them', async () => {
-  const { get } = withFiles([file('/a', 'in_sync'), file('/b', 'in_sync')]);
+  const { get } = withFiles([file('/a', upToDate()), file('/b', upToDate())]);
   expect(await get('/readyz/render')).toEqual([200, 'ok\n']);
-  expect(await get('/readyz/render?verbose')).toEqual([200, '/a\tin_sync\n/b\tin_sync\nok\n']);
+  expect(await get('/readyz/render?verbose')).toEqual([200, '/a\tup_to_date\n/b\tup_to_date\nok\n']);
   expect(await get('/readyz/render?verbose=0')).toEqual([200, 'ok\n']);
 });
 
 test('503 while the source of the keys is lost, because the files may be stale', async () => {
   const lost = { sourceState: 'lost', sourceError: 'cut off\nfrom the leader' };
-  const { get } = withFiles([file('/a', 'in_sync')], lost);
+  const { get } = withFiles([file('/a', upToDate())], lost);
   expect(await get('/readyz/render')).toEqual([503, 'source lost\tsee confetctl render status\n']);
   expect(await get('/readyz/render?dest=/a')).toEqual([503, 'source lost\tsee confetctl render status\n']);
 });
@@ -43,46 +44,43 @@ test('503 while conf.d or a template has errors, a line each; with ?dest only fo
   const configErrors = ['conf.d/x.toml:1:\nbad', 'a.hbs:2: bad'];
   const { get } = withFiles(
     [
-      file('/a', 'in_sync', { configError: 'a.hbs:2: bad' }),
-      file('/b', 'in_sync'),
-      file('/c', 'failed', { configError: 'c.hbs: missing', lastError: 'c.hbs: missing' }),
+      file('/a', upToDate(), { configError: 'a.hbs:2: bad' }),
+      file('/b', upToDate()),
+      file('/c', failed('c.hbs: missing'), { configError: 'c.hbs: missing' }),
     ],
     { configErrors: [...configErrors, 'c.hbs: missing'] },
   );
   expect(await get('/readyz/render')).toEqual([
     503,
-    '/c\tfailed\tsee confetctl render status\nconfig error\tsee confetctl render status\nconfig error\tsee confetctl render status\nconfig error\tsee confetctl render status\n',
+    '/c\tfailed\tCheckFailed\nconfig error\tsee confetctl render status\nconfig error\tsee confetctl render status\nconfig error\tsee confetctl render status\n',
   ]);
   expect(await get('/readyz/render?dest=/a')).toEqual([503, 'config error\tsee confetctl render status\n']);
   expect(await get('/readyz/render?dest=/b')).toEqual([200, 'ok\n']);
 });
 
-test('503 with a line for each file that is not up to date: path and state, never the error', async () => {
+test('503 with a line for each file that is not up to date: path, state and code, never the error', async () => {
   const { get } = withFiles([
-    file('/a', 'in_sync'),
-    file('/b', 'failed', {
-      lastError: 'Config check failed: exit 1: one\ntwo\u001b[2J',
-      pending: 'retry in 4s',
-    }),
-    file('/c', 'pending', { pending: 'reload' }),
-    file('/d\n/e', 'held'),
+    file('/a', upToDate()),
+    file('/b', failed('Config check failed: exit 1: one\ntwo\u001b[2J')),
+    file('/c', pending('waits')),
+    file('/d\n/e', blocked()),
   ]);
   expect(await get('/readyz/render')).toEqual([
     503,
-    '/b\tfailed\tsee confetctl render status\n/c\tpending\treload\n/d; /e\theld\n',
+    '/b\tfailed\tCheckFailed\n/c\tpending\tApplying\n/d; /e\tblocked\tTooFewKeys\n',
   ]);
-  expect((await get('/readyz/render?verbose'))[1]).toContain('/a\tin_sync\n/b\tfailed');
+  expect((await get('/readyz/render?verbose'))[1]).toContain('/a\tup_to_date\n/b\tfailed');
 });
 
 test('?dest checks only one file; 404 if no resource has that destination', async () => {
-  const { get } = withFiles([file('/a b', 'in_sync'), file('/c', 'failed', { lastError: 'bad' })]);
+  const { get } = withFiles([file('/a b', upToDate()), file('/c', failed('bad'))]);
   expect(await get('/readyz/render?dest=%2Fa+b')).toEqual([200, 'ok\n']);
-  expect(await get('/readyz/render?dest=/c')).toEqual([503, '/c\tfailed\tsee confetctl render status\n']);
+  expect(await get('/readyz/render?dest=/c')).toEqual([503, '/c\tfailed\tCheckFailed\n']);
   expect(await get('/readyz/render?dest=/none')).toEqual([404, 'no resource has dest /none\n']);
 });
 
 test('503 before the files are known, and if the renderer is busy or has stopped', async () => {
-  const starting = withFiles([file('/a', 'in_sync')], {
+  const starting = withFiles([file('/a', upToDate())], {
     filesKnown: false,
     sourceError: 'connection refused',
   });
@@ -101,7 +99,7 @@ test('503 before the files are known, and if the renderer is busy or has stopped
 });
 
 test('lists at most a thousand files', async () => {
-  const { get } = withFiles(Array.from({ length: 3_000 }, (_, at) => file(`/f${at}`, 'held')));
+  const { get } = withFiles(Array.from({ length: 3_000 }, (_, at) => file(`/f${at}`, blocked())));
   const [code, body] = await get('/readyz/render');
   const lines = body.trimEnd().split('\n');
   expect([code, lines.length, lines.at(-2)]).toEqual([503, 1_001, 'and 2000 more']);

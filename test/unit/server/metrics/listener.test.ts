@@ -11,6 +11,7 @@ import {
   openMetricsListeners,
   parseMetricsAddress,
 } from '../../../../src/server/metrics/listener.js';
+import { failed, pending, upToDate } from '../../../support/file-status.js';
 import { FakeMember } from '../../server/fake-member.js';
 
 const clock = new NodeClock();
@@ -51,7 +52,7 @@ const healthy = { source: 'etcdv3', sourceState: 'connected', sourceWhere: 'h:23
 
 describe('--metrics-addr', () => {
   it('reports a live process, a reachable backend and files that are up to date', async () => {
-    const resources = [ResourceStatus.fromPartial({ name: 'a', dest: '/a', state: 'in_sync' })];
+    const resources = [ResourceStatus.fromPartial({ name: 'a', dest: '/a', status: upToDate() })];
     const get = await open(renderer(async () => ({ ...healthy, sourceRevision: 7, resources })));
     expect(await get('/health')).toEqual([200, 'ok']);
     expect(await get('/ready')).toEqual([200, 'ok']);
@@ -75,9 +76,9 @@ describe('--metrics-addr', () => {
 
   it('is not ready while the backend is unreachable, and lists the files that are not up to date', async () => {
     const resources = [
-      ResourceStatus.fromPartial({ dest: '/a', state: 'in_sync' }),
-      ResourceStatus.fromPartial({ dest: '/b', state: 'failed', lastError: 'one\n  two' }),
-      ResourceStatus.fromPartial({ dest: '/c', state: 'pending', pending: 'reload' }),
+      ResourceStatus.fromPartial({ dest: '/a', status: upToDate() }),
+      ResourceStatus.fromPartial({ dest: '/b', status: failed('one\n  two') }),
+      ResourceStatus.fromPartial({ dest: '/c', status: pending() }),
     ];
     const lost = { ...healthy, sourceState: 'lost', sourceError: 'connection refused', resources };
     const get = await open(renderer(async () => lost));
@@ -86,7 +87,7 @@ describe('--metrics-addr', () => {
     expect((await get('/ready/detailed'))[0]).toBe(503);
     expect(await get('/readyz/render')).toEqual([
       503,
-      '/b\tfailed\tsee confetctl render status\n/c\tpending\treload\nsource lost\tsee confetctl render status\n',
+      '/b\tfailed\tCheckFailed\n/c\tpending\tApplying\nsource lost\tsee confetctl render status\n',
     ]);
   });
 
@@ -145,7 +146,7 @@ describe('--metrics-addr', () => {
 
   it('doesn’t say why a file isn’t ready, with or without users', async () => {
     const member = new FakeMember();
-    const resources = [ResourceStatus.fromPartial({ dest: '/a', state: 'failed', lastError: 'secret' })];
+    const resources = [ResourceStatus.fromPartial({ dest: '/a', status: failed('secret') })];
     const render = renderer(async () => ({ ...healthy, resources }));
     listener = await openMetricsListener('127.0.0.1:0', {
       render,
@@ -156,7 +157,7 @@ describe('--metrics-addr', () => {
       hasStoreCredentials: false,
     });
     const ready = async () => (await fetch(`http://${listener?.address}/readyz/render`)).text();
-    expect(await ready()).toBe('/a\tfailed\tsee confetctl render status\n');
+    expect(await ready()).toBe('/a\tfailed\tCheckFailed\n');
     member.authRules.set('root', []);
     expect(await ready()).not.toContain('secret');
   });
@@ -209,7 +210,7 @@ describe('--metrics-addr', () => {
 
 it('a daemon that logs in to its store shows no text of an error on any path', async () => {
   const sourceError = 'the user secret needs read access to "/secret" (etcdserver: permission denied)';
-  const resources = [ResourceStatus.fromPartial({ dest: '/a', state: 'failed', lastError: 'secret' })];
+  const resources = [ResourceStatus.fromPartial({ dest: '/a', status: failed('secret') })];
   let status = async () => ({ sourceState: 'lost', sourceError, resources, filesKnown: true });
   const get = await open(
     renderer(() => status()),

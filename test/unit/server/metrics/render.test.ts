@@ -1,8 +1,9 @@
 import { Registry } from 'prom-client';
 import { expect, test } from 'vitest';
-import { RenderStatusResponse, ResourceStatus } from '../../../../src/proto/generated/render.js';
+import { RenderStatusResponse, ResourceStatus, type Status } from '../../../../src/proto/generated/render.js';
 import { registerRenderMetrics } from '../../../../src/server/metrics/render.js';
 import { VirtualClock } from '../../../sim/clock.js';
+import { blocked, UNVERIFIED, upToDate } from '../../../support/file-status.js';
 
 function setup() {
   const clock = new VirtualClock();
@@ -45,7 +46,7 @@ function setup() {
   };
 }
 
-const resource = (state: string) => ResourceStatus.fromPartial({ state });
+const resource = (status: Status) => ResourceStatus.fromPartial({ status });
 
 test('one status request per scrape yields the metrics of the source and the resources', async () => {
   const harness = setup();
@@ -56,7 +57,7 @@ test('one status request per scrape yields the metrics of the source and the res
         sourceRevision: 57,
         sourceRevisionAt: clock.wallMs() - 90_000,
         sourceSince: clock.wallMs() - 30_000,
-        resources: [resource('in_sync'), resource('in_sync'), resource('held')],
+        resources: [resource(upToDate()), resource(upToDate()), resource(blocked())],
         configErrors: ['bad'],
         ...more,
       }),
@@ -71,10 +72,11 @@ test('one status request per scrape yields the metrics of the source and the res
     source_revision: 57,
     source_last_change_seconds: 90,
     config_errors: 1,
-    'resources{state="in_sync"}': 2,
+    'resources{state="up_to_date"}': 2,
     'resources{state="pending"}': 0,
     'resources{state="failed"}': 0,
-    'resources{state="held"}': 1,
+    'resources{state="blocked"}': 1,
+    'resources{state="paused"}': 0,
   });
   expect(harness.requests()).toBe(1);
   harness.setStatus(status({ sourceState: 'lost', sourceError: 'cut off from the leader' }));
@@ -88,8 +90,7 @@ test('each file has its own series, which disappear with the file', async () => 
   const webFile = ResourceStatus.fromPartial({
     name: 'web',
     dest: '/etc/a',
-    state: 'in_sync',
-    appliedRevision: 9,
+    status: upToDate({ appliedRevision: 9, warnings: [UNVERIFIED] }),
     renders: 4,
     swaps: 3,
     drifts: 2,
@@ -100,10 +101,8 @@ test('each file has its own series, which disappear with the file', async () => 
     failures: 6,
     succeededAt: 1_700_000_001_500,
     renderMs: 250,
-    pending: 'retry in 4s',
-    service: { name: 'nginx', status: 'rejected' },
   });
-  const dbFile = ResourceStatus.fromPartial({ name: 'db', dest: '/etc/b', state: 'held' });
+  const dbFile = ResourceStatus.fromPartial({ name: 'db', dest: '/etc/b', status: blocked() });
   const statusWith = (resources: readonly ResourceStatus[]) => () =>
     Promise.resolve(RenderStatusResponse.fromPartial({ resources: [...resources] }));
   harness.setStatus(statusWith([webFile, dbFile]));
@@ -113,12 +112,13 @@ test('each file has its own series, which disappear with the file', async () => 
   const names = ['ready', 'applied_revision', 'last_swap_timestamp_seconds', 'last_reload_ok'];
   expect(names.map((name) => of(name, web))).toEqual([1, 9, 1_700_000_000.5, 0]);
   expect(of('last_success_timestamp_seconds', web)).toBe(1_700_000_001.5);
-  expect(of('pending', web)).toBe(1);
-  expect(of('refused', web)).toBe(1);
+  expect(of('state', `${web},state="up_to_date",reason=""`)).toBe(1);
+  expect(of('unverified', web)).toBe(1);
   const counters = ['renders', 'swaps', 'drifts', 'reloads', 'failed_reloads', 'failures', 'render_seconds'];
   expect(counters.map((name) => of(`${name}_total`, web))).toEqual([4, 3, 2, 1, 5, 6, 0.25]);
   const db = 'resource="db",dest="/etc/b"';
-  expect(['ready', 'last_reload_ok', 'refused'].map((name) => of(name, db))).toEqual([0, 1, 0]);
+  expect(['ready', 'last_reload_ok', 'unverified'].map((name) => of(name, db))).toEqual([0, 1, 0]);
+  expect(of('state', `${db},state="blocked",reason="TooFewKeys"`)).toBe(1);
   harness.setStatus(statusWith([{ ...webFile, swaps: 7 }]));
   const second = await harness.scrape();
   expect(second[`resource_swaps_total{${web}}`]).toBe(7);

@@ -30,12 +30,12 @@ describe('the grid', () => {
     const columns = gridColumns(views);
     expect(gridRows(views, columns, false).map((row) => row.hosts.length)).toEqual([1, 49]);
     expect(gridRows(views, columns, true)).toHaveLength(50);
-    expect(countBadges(views)).toMatchObject({ ok: 49, failed: 1 });
+    expect(countBadges(views)).toMatchObject({ up_to_date: 49, failed: 1 });
   });
 });
 
 test('a host that waits for a rollout slot counts the files that its truncated report omits', () => {
-  expect(countBadges([waitingHost('a', 3)])).toMatchObject({ ok: 1, pending: 3 });
+  expect(countBadges([waitingHost('a', 3)])).toMatchObject({ up_to_date: 1, pending: 3 });
 });
 
 test('a host that waits for a rollout slot shares a row with other waiting hosts', () => {

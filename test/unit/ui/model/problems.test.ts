@@ -5,30 +5,28 @@ import {
   summarizeFleet,
   withoutHaltedRollouts,
 } from '../../../../src/ui/model/problems.js';
+import { reportedFile } from '../../../support/file-status.js';
 import { failed, host, waitingHost } from './support.js';
 
-const edited = (dest: string) => ({
-  ...failed(dest, 'edited by hand, and left unchanged'),
-  state: 'held' as const,
-});
+const edited = (dest: string) => reportedFile(dest, 'blocked', 'Modified', 'any wording');
 
 const headingFor = (...views: ReturnType<typeof host>[]) => summarizeFleet(views, findProblems(views));
 
 test.each([
-  ['All 3 files are in sync on 2 hosts', [host('a', ['/x', '/y']), host('b', ['/x'])]],
-  ['The file is in sync on a', [host('a', ['/x'])]],
+  ['All 3 files are up to date on 2 hosts', [host('a', ['/x', '/y']), host('b', ['/x'])]],
+  ['The file is up to date on a', [host('a', ['/x'])]],
   ['No files yet', [host('a', [])]],
   ['1 file failed on b', [host('a', ['/x']), host('b', ['/x'], [failed('/x')])]],
   [
-    '2 files failed on 2 hosts, 1 was edited by hand on a',
+    '2 files failed on 2 hosts, 1 is blocked on a',
     [host('a', ['/x', '/y'], [failed('/x'), edited('/y')]), host('b', ['/x', '/y'], [failed('/y')])],
   ],
-  ['Host b is silent', [host('a', ['/x']), host('b', ['/x'], [], { isAlive: false })]],
+  ['Host b is offline', [host('a', ['/x']), host('b', ['/x'], [], { isAlive: false })]],
 ])('the heading summarizes all hosts: %s', (heading, views) => {
   expect(headingFor(...views)).toBe(heading);
 });
 
-test('files aren’t in sync while a host holds a rollout slot, although no report says so yet', () => {
+test('files aren’t up to date while a host holds a rollout slot, although no report says so yet', () => {
   expect(summarizeFleet([host('a', ['/x'])], [], true)).toBe('A change is being applied on a');
 });
 
@@ -37,8 +35,7 @@ test('the advice depends on whether other hosts have the problem', () => {
   const [problem] = findProblems([host('a', ['/x']), host('b', ['/x'], [failed('/x', reason)])]);
   if (problem === undefined) throw new Error('no problem');
   expect(problem).toMatchObject({
-    step: 'Config check failed: exit 1',
-    output: 'no such file\nsecond line',
+    reason: { code: 'CheckFailed', message: reason },
     updatedHosts: ['a'],
   });
   expect(problemAdvice(problem)).toContain(
@@ -57,23 +54,20 @@ test('files that fail with the same error are one problem although nginx prints 
 });
 
 describe('a rollout that was halted', () => {
-  const held = (dest: string) => ({
-    ...failed(dest, 'the rollout was halted at c; `confetctl rollout resume web` continues it'),
-    state: 'held' as const,
-  });
+  const halted = (dest: string) => reportedFile(dest, 'blocked', 'RolloutHalted', 'any wording');
   const views = [
     host('a', ['/x']),
     host('b', ['/x']),
     host('c', ['/x'], [failed('/x', 'rejected')]),
-    host('d', ['/x'], [held('/x')]),
-    host('e', ['/x'], [held('/x')]),
+    host('d', ['/x'], [halted('/x')]),
+    host('e', ['/x'], [halted('/x')]),
   ];
 
   test('is one problem, which says who has the new file and who the previous one', () => {
     const problems = findProblems(views);
     const [problem, ...others] = withoutHaltedRollouts(problems);
     expect(others).toEqual([]);
-    expect(problem).toMatchObject({ hosts: ['c'], updatedHosts: ['a', 'b'], heldHosts: ['d', 'e'] });
+    expect(problem).toMatchObject({ hosts: ['c'], updatedHosts: ['a', 'b'], blockedHosts: ['d', 'e'] });
     expect(problem && problemAdvice(problem)).toBe(
       'a and b have the new file; c, d and e have the previous one. Check what is different on c, or undo the change.',
     );
@@ -89,7 +83,7 @@ describe('a rollout that was halted', () => {
 
   test('is still a problem of the hosts that keep their files, also if the host that failed is gone', () => {
     const [gone] = withoutHaltedRollouts(findProblems(views.filter(({ host: { name } }) => name !== 'c')));
-    expect(gone).toMatchObject({ badge: 'held', hosts: ['d', 'e'] });
+    expect(gone).toMatchObject({ badge: 'blocked', hosts: ['d', 'e'] });
     expect(gone && problemAdvice(gone)).toBe(
       'd and e keep the previous file. Undo or correct the change, or resume the rollout.',
     );

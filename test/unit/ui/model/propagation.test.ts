@@ -8,15 +8,13 @@ test('a change shows which hosts have applied it, and which have failed', () => 
     host('a', ['/x']),
     host('b', ['/x'], [failedFile]),
     // It has an earlier version of the file.
-    host('c', ['/x'], [{ ...failedFile, state: 'held' }]),
+    host('c', ['/x'], [{ ...failedFile, state: 'blocked' }]),
     host('silent', ['/x'], [], { isAlive: false }),
   ];
   const resource = {
     dest: '/x',
-    state: 'in_sync',
-    appliedRevision: 7,
-    lastError: '',
-    waiting: '',
+    name: '',
+    status: undefined,
     cause: undefined,
   };
   const local = { resources: [{ ...resource, subtrees: ['/web'] }] };
@@ -27,7 +25,7 @@ test('a change shows which hosts have applied it, and which have failed', () => 
 });
 
 test('a change hasn’t failed if the file began to fail with a later one', () => {
-  const cause = { key: '/web/bad', revision: 6, author: '', at: 0 };
+  const cause = { key: '/web/bad', revision: 6, deleted: false, at: 0 };
   const views = [host('a', ['/x'], [{ ...failed('/x'), subtrees: ['/web'], cause }])];
   const failedOn = (key: string, revision: number) =>
     changePropagation({ key, revision }, { resources: [] }, views).failed;
@@ -37,10 +35,8 @@ test('a change hasn’t failed if the file began to fail with a later one', () =
 test('a host that waits for a rollout slot hasn’t applied the change, nor has one that hasn’t reported since', () => {
   const file = {
     dest: '/web.conf',
-    state: '',
-    appliedRevision: 0,
-    lastError: '',
-    waiting: '',
+    name: '',
+    status: undefined,
     cause: undefined,
   };
   const local = { resources: [{ ...file, subtrees: ['/web'] }] };

@@ -1,23 +1,26 @@
 import { expect, test } from 'vitest';
 import { findRemediation, remediationCommands } from '../../../../src/ui/model/remediation.js';
 
-test('the remediation is derived from the reason that a host has reported', () => {
-  expect(findRemediation('failed', 'Config check failed: exit 1')).toMatchObject({ action: 'retry' });
-  expect(findRemediation('edited', 'edited by hand, and left unchanged')).toMatchObject({ action: 'accept' });
-  expect(findRemediation('held', 'source is behind; run confetctl render accept /a')).toMatchObject({
-    action: 'accept',
-  });
-  expect(findRemediation('held', 'paused: confetctl render resume /a ends it')).toMatchObject({
-    action: 'resume',
-    appliesToAll: false,
-  });
-  expect(findRemediation('held', 'paused until noon: confetctl render resume ends it')).toMatchObject({
-    action: 'resume',
-    appliesToAll: true,
-  });
-  expect(findRemediation('held', '0 of at least 3 entries (min_entries)')).toBeUndefined();
-  expect(findRemediation('held', '`confetctl rollout resume web` continues it')).toBeUndefined();
+test.each([
+  ['failed', { code: 'CheckFailed' }, { action: 'retry' }],
+  ['failed', { code: 'Unspecified' }, { action: 'retry' }],
+  ['blocked', { code: 'Modified' }, { action: 'accept', label: 'Restore the file' }],
+  ['blocked', { code: 'SourceBehind' }, { action: 'accept', label: 'Write anyway' }],
+  ['blocked', { code: 'SourceChanged' }, { action: 'accept' }],
+  ['blocked', { code: 'KeysMissing' }, { action: 'accept' }],
+  ['paused', { code: 'Paused' }, { action: 'resume', appliesToAll: false }],
+  ['paused', { code: 'Paused', all: true }, { action: 'resume', appliesToAll: true }],
+] as const)('the remediation of a file that is %s with %j', (badge, reason, remediation) => {
+  expect(findRemediation({ badge, reason: { ...reason, message: '' } })).toMatchObject(remediation);
 });
+
+test.each(['TooFewKeys', 'RolloutHalted', 'GroupBlocked'] as const)(
+  '%s has none, whatever its message says',
+  (code) => {
+    const reason = { code, message: 'run confetctl render accept /a' };
+    expect(findRemediation({ badge: 'blocked', reason })).toBeUndefined();
+  },
+);
 
 test('commands for other hosts quote their paths, and are limited in number', () => {
   const accept = { action: 'accept', label: '', appliesToAll: false } as const;

@@ -47,15 +47,16 @@ test('a running rollout is shown until all affected hosts have applied it', () =
 });
 
 test('a rollout that was resumed is shown as long as hosts wait for a slot', () => {
-  const waits = (reason: string) => [
+  const waits = (reason: PendingFile['reason']) => [
     host('a', 10),
-    host('b', 10, true, true, [{ dest: '/x', revision: 3, reason }]),
+    host('b', 10, true, true, [{ dest: '/x', name: 'x', revision: 3, reason }]),
   ];
   const running = [rollout('running')];
-  expect(activeRollouts(running, waits('waits for a slot in the rollout of nginx'))).toMatchObject([
-    { done: 1 },
-  ]);
-  expect(activeRollouts(running, waits('waits for min_reload_interval'))).toEqual([]);
+  expect(
+    activeRollouts(running, waits({ code: 'RolloutWait', message: '', rollout: 'nginx' })),
+  ).toMatchObject([{ done: 1 }]);
+  expect(activeRollouts(running, waits({ code: 'RateLimited', message: '' }))).toEqual([]);
+  expect(activeRollouts(running, waits({ code: 'RolloutWait', message: '', rollout: 'other' }))).toEqual([]);
 });
 
 test('a rollout that an operator has to release stays on the page', () => {

@@ -1,5 +1,6 @@
 import type { HostReport, ProblemFile } from '../../../../src/fleet/report.js';
 import { toHostView } from '../../../../src/ui/model/host.js';
+import { reportedFile } from '../../../support/file-status.js';
 
 /** Creates the view of a live host that has reported revision 7. */
 export const host = (
@@ -26,17 +27,19 @@ export const host = (
   });
 
 /** Creates the report of a file that has failed and is at revision 3. */
-export const failed = (dest: string, reason = 'broken') => ({
-  dest,
-  state: 'failed' as const,
-  revision: 3,
-  reason,
-  subtrees: [''],
-});
+export const failed = (dest: string, message = 'broken') =>
+  reportedFile(dest, 'failed', 'CheckFailed', message);
 
 /** Creates a host whose file /web.conf waits for a rollout slot. */
 export const waitingHost = (name: string, pending = 1) => {
   const view = host(name, ['/a', '/b', '/db.conf', '/web.conf']);
-  const waiting = [{ dest: '/web.conf', revision: 3, reason: 'waits for a slot in the rollout of web' }];
+  const waiting = [
+    {
+      dest: '/web.conf',
+      name: 'web',
+      revision: 3,
+      reason: { code: 'RolloutWait', message: 'waits for a slot' },
+    },
+  ];
   return toHostView({ ...view.host, report: { ...view.host.report, waiting, pending } as HostReport });
 };

@@ -2,10 +2,14 @@ import { expect, test } from 'vitest';
 import { statusText } from '../../../../../src/cli/confetctl/files/status-text.js';
 import { ASCII_INDICATORS, isUtf8Locale, UNICODE_INDICATORS } from '../../../../../src/cli/output/layout.js';
 import {
+  ChangedKey,
   RenderStatusResponse,
   type ResourceStatus,
+  RunningCommand_Kind,
   ServiceStatus,
+  ServiceStatus_Result,
 } from '../../../../../src/proto/generated/render.js';
+import { blocked, failed, paused, pending, UNVERIFIED, upToDate } from '../../../../support/file-status.js';
 
 const cwd = process.cwd();
 
@@ -23,21 +27,21 @@ function text(
   return statusText(response, 1_000_000, indicators);
 }
 
-const upToDate = { dest: `${cwd}/out/haproxy.cfg`, state: 'in_sync', appliedRevision: 4, wantedRevision: 4 };
-const failed = {
+const good = { dest: `${cwd}/out/haproxy.cfg`, status: upToDate({ appliedRevision: 4 }), wantedRevision: 4 };
+const inSeconds = (seconds: number) => 1_000_000 + seconds * 1000;
+const failing = (message: string, fields: object = {}) => ({
   dest: `${cwd}/out/nginx.conf`,
-  state: 'failed',
-  appliedRevision: 3,
   wantedRevision: 4,
-  pending: 'retry in 1s',
-  lastError: 'Config check failed: nginx.conf:17: invalid parameter "value"\n  17 | server 10.0.0.1 value;',
-};
+  status: failed(message, { appliedRevision: 3, retryAt: inSeconds(1), ...fields }),
+});
 
 test('prints one line per file, followed by its error', () => {
-  expect(text([upToDate, failed])).toBe(
+  expect(
+    text([good, failing('nginx.conf:17: invalid parameter "value"\n  17 | server 10.0.0.1 value;')]),
+  ).toBe(
     [
-      '✓ out/haproxy.cfg  rev 4',
-      '✗ out/nginx.conf   rev 3, wanted 4; retry in 1 s',
+      '✓ up to date out/haproxy.cfg  rev 4',
+      '✗ failed     out/nginx.conf   rev 3, wanted 4; retry in 1 s',
       '    nginx.conf:17: invalid parameter "value"',
       '      17 | server 10.0.0.1 value;',
       '',
@@ -46,8 +50,8 @@ test('prints one line per file, followed by its error', () => {
 });
 
 test('uses ASCII marks unless the locale is UTF-8', () => {
-  expect(text([upToDate, failed], ASCII_INDICATORS)).toMatch(
-    /^ok {6}out\/haproxy\.cfg {2}rev 4\nFAILED {2}out\/nginx\.conf /,
+  expect(text([good, failing('bad')], ASCII_INDICATORS)).toMatch(
+    /^up to date out\/haproxy\.cfg {2}rev 4\nFAILED {5}out\/nginx\.conf /,
   );
   expect(isUtf8Locale({ LANG: 'en_US.UTF-8' })).toBe(true);
   expect(isUtf8Locale({ LANG: 'C.utf8' })).toBe(true);
@@ -55,46 +59,48 @@ test('uses ASCII marks unless the locale is UTF-8', () => {
   expect(isUtf8Locale({})).toBe(false);
 });
 
-test('describes a failed reload, a held file and pending files', () => {
-  const reload = {
-    state: 'pending',
-    pending: 'reload, retry in 60s',
-    lastError: 'reload failed: exit 1: no pid',
-  };
-  expect(text([{ ...upToDate, ...reload }])).toBe(
-    '✗ out/haproxy.cfg  rev 4, not reloaded; retry in 60 s\n    reload failed: exit 1: no pid\n',
-  );
-  expect(text([{ ...upToDate, state: 'pending', pending: 'reload in 5s' }])).toBe(
-    '… out/haproxy.cfg  rev 4, not reloaded; reload in 5 s\n',
-  );
-  expect(text([{ ...upToDate, state: 'pending', pending: 'render, check_cmd running for 15s' }])).toBe(
-    '… out/haproxy.cfg  rev 4; check_cmd running for 15 s\n',
-  );
-  expect(text([{ ...upToDate, state: 'pending', pending: 'reload at the next change' }])).toBe(
-    '… out/haproxy.cfg  rev 4, not reloaded; reload at the next change\n',
-  );
-  expect(text([{ ...upToDate, state: 'held', lastError: 'paused' }])).toBe(
-    '‖ out/haproxy.cfg  rev 4\n    paused\n',
-  );
-  const first = { state: 'pending', appliedRevision: 0, pending: 'render' };
-  expect(text([{ ...upToDate, ...first }])).toBe('… out/haproxy.cfg  not written, wanted 4\n');
+const at4 = { appliedRevision: 4 };
+
+test.each([
+  [
+    { status: failed('reload failed: exit 1: no pid', { ...at4, retryAt: inSeconds(60) }), reloadDue: true },
+    '✗ failed     out/haproxy.cfg  rev 4, not reloaded; retry in 60 s\n    reload failed: exit 1: no pid\n',
+  ],
+  [
+    { status: pending('', { ...at4, retryAt: inSeconds(5) }), reloadDue: true },
+    '… pending    out/haproxy.cfg  rev 4, not reloaded; reload in 5 s\n',
+  ],
+  [
+    { status: pending('waits', { ...at4, retryAt: inSeconds(5) }) },
+    '… pending    out/haproxy.cfg  rev 4; write in 5 s\n    waits\n',
+  ],
+  [
+    { status: pending('', at4), running: { kind: RunningCommand_Kind.CHECK, durationMs: 15_000 } },
+    '… pending    out/haproxy.cfg  rev 4; check_cmd running for 15 s\n',
+  ],
+  [
+    { status: pending('', at4), running: { kind: RunningCommand_Kind.CHECK, durationMs: 100 } },
+    '… pending    out/haproxy.cfg  rev 4\n',
+  ],
+  [{ status: pending() }, '… pending    out/haproxy.cfg  not written, wanted 4\n'],
+  [{ status: paused('by alice', at4) }, '‖ paused     out/haproxy.cfg  rev 4\n    by alice\n'],
+  [{ status: blocked('too few', at4) }, '■ blocked    out/haproxy.cfg  rev 4\n    too few\n'],
+])('describes a file that is not up to date (%#)', (resource, expected) => {
+  expect(text([{ ...good, ...resource }])).toBe(expected);
 });
 
 test('shows the error and the cause of a change that a service has rejected', () => {
-  const lastError = 'nginx refused the new file: no new workers\n[emerg] bind() failed\nIt is tried again';
-  const key = {
+  const message = 'nginx refused the new file: no new workers\n[emerg] bind() failed\nIt is tried again';
+  const key = ChangedKey.fromPartial({
     key: '/web/a',
     revision: 4,
-    deleted: false,
-    author: 'alice through m1',
-    changedBy: undefined,
-    changedAt: 1,
-  };
+    changedBy: { user: 'alice', member: 'm1' },
+  });
   const cause = { revision: 4, at: 988_000, count: 5, keys: [key, { ...key, key: '/b', deleted: true }] };
   const lines = { added: 2, removed: 1, revision: 0 };
-  expect(text([{ ...failed, pending: '', lastError, cause, lines }])).toBe(
+  expect(text([{ ...failing(message, { retryAt: 0 }), cause, lines }])).toBe(
     [
-      '✗ out/nginx.conf  rev 3, wanted 4',
+      '✗ failed     out/nginx.conf  rev 3, wanted 4',
       '    nginx refused the new file: no new workers',
       '    [emerg] bind() failed',
       '    It is tried again',
@@ -103,18 +109,21 @@ test('shows the error and the cause of a change that a service has rejected', ()
       '',
     ].join('\n'),
   );
-  const service = ServiceStatus.fromPartial({ name: 'nginx', status: 'active' });
-  expect(text([{ ...upToDate, service }])).toBe('✓ out/haproxy.cfg  rev 4, loaded by nginx\n');
-  expect(text([{ ...upToDate, state: 'pending', pending: 'write in 5s' }])).toBe(
-    '… out/haproxy.cfg  rev 4; write in 5 s\n',
+});
+
+test('says "loaded" only if no warning casts doubt on it', () => {
+  const service = ServiceStatus.fromPartial({ name: 'nginx', result: ServiceStatus_Result.ACTIVE });
+  expect(text([{ ...good, service }])).toBe('✓ up to date out/haproxy.cfg  rev 4, loaded by nginx\n');
+  expect(text([{ ...good, service, status: upToDate({ ...at4, warnings: [UNVERIFIED] }) }])).toBe(
+    `✓ up to date out/haproxy.cfg  rev 4\n    warning: ${UNVERIFIED.message}\n`,
   );
 });
 
 test('wraps at 80 columns, but never splits a word', () => {
-  const long = `/srv/${'directory/'.repeat(6)}nginx.conf`;
+  const long = `/srv/${'directory/'.repeat(5)}nginx.conf`;
   const error = `the template says so: ${'many words of it '.repeat(20)}`;
   const shown = text(
-    [{ ...failed, dest: long, lastError: error, warning: error }, upToDate],
+    [{ ...failing(error, { warnings: [{ message: error }] }), dest: long }, good],
     UNICODE_INDICATORS,
     {
       configErrors: [error],
@@ -124,7 +133,9 @@ test('wraps at 80 columns, but never splits a word', () => {
       sourceError: error,
     },
   );
-  expect(shown).toContain(`\n✗ ${long}\n    rev 3, wanted 4; retry in 1 s\n    the template says so:`);
+  expect(shown).toContain(
+    `\n✗ failed     ${long}\n    rev 3, wanted 4; retry in 1 s\n    the template says so:`,
+  );
   expect(shown).toMatch(/^source etcdv3 at revision 0: lost since/);
   expect(shown).toContain('\n    warning: the template');
   expect(shown).toContain('\nconfig error: the template');
@@ -136,12 +147,12 @@ test('counts the files that the user may not see', () => {
   expect(text([], UNICODE_INDICATORS, { hidden: 1 })).toBe(
     '1 file is not shown: this user may not read all keys that the templates may see\n',
   );
-  expect(text([upToDate], UNICODE_INDICATORS, { hidden: 2 })).toBe(
-    '✓ out/haproxy.cfg  rev 4\n2 files are not shown: this user may not read all keys that the templates may\n  see\n',
+  expect(text([good], UNICODE_INDICATORS, { hidden: 2 })).toBe(
+    '✓ up to date out/haproxy.cfg  rev 4\n2 files are not shown: this user may not read all keys that the templates may\n  see\n',
   );
 });
 
 test('explains an empty conf.d, and replaces control characters', () => {
   expect(text([])).toBe('no file to render: conf.d has no resource, or no key matches a for_each\n');
-  expect(text([{ ...failed, lastError: 'a\u001b[2Jb' }])).toContain('a\u{fffd}[2Jb');
+  expect(text([failing('a\u001b[2Jb')])).toContain('a\u{fffd}[2Jb');
 });

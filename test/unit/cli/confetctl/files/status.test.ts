@@ -4,8 +4,10 @@ import {
   RenderService,
   RenderStatusResponse,
   ResourceStatus,
+  type Status,
 } from '../../../../../src/proto/generated/render.js';
 import { confetctl } from '../../../../support/confetctl.js';
+import { blocked, failed, paused, pending, UNVERIFIED, upToDate } from '../../../../support/file-status.js';
 import { type FakeServer, serve, UNREACHABLE } from '../../../client/servers.js';
 
 /** A daemon with a source that was seen 90 s ago, and has been in its state for 30 s. */
@@ -82,10 +84,10 @@ test('shows the source as JSON and as fields', async () => {
 
 test('shows only the files that are named, by path or resource, and says which there are', async () => {
   const resources = ['/etc/a', '/etc/b', '/etc/c'].map((dest) =>
-    ResourceStatus.fromPartial({ dest, name: dest.slice(-1), state: 'in_sync', appliedRevision: 3 }),
+    ResourceStatus.fromPartial({ dest, name: dest.slice(-1), status: upToDate({ appliedRevision: 3 }) }),
   );
   const source = { source: 'embedded', resources };
-  expect(await printed(source, '/etc/a', 'c')).toBe('ok      /etc/a  rev 3\nok      /etc/c  rev 3\n');
+  expect(await printed(source, '/etc/a', 'c')).toBe('up to date /etc/a  rev 3\nup to date /etc/c  rev 3\n');
   const server = await daemon(source);
   const run = await confetctl(['render', 'status', '/etc/x', '--endpoints', server.endpoint]);
   server.stop();
@@ -118,5 +120,37 @@ test('shows every host in --endpoints, and fails if one doesn’t respond', asyn
     expect((await confetctl(['render', 'status', '--endpoints', `${a},${b},${etcd}`])).exitCode).toBe(0);
   } finally {
     for (const server of servers) server.stop();
+  }
+});
+
+const withStatus = (status: Status, configError = '') => ({
+  resources: [
+    ResourceStatus.fromPartial({ dest: '/a', status, configError }),
+    ResourceStatus.fromPartial({ dest: '/b', status: upToDate() }),
+  ],
+  configErrors: configError === '' ? [] : [configError],
+});
+
+test.each([
+  ['is up to date, with a warning', withStatus(upToDate({ warnings: [UNVERIFIED] })), [0, 0, 0]],
+  ['is pending', withStatus(pending()), [0, 0, 0]],
+  ['is paused', withStatus(paused()), [0, 0, 0]],
+  ['is blocked', withStatus(blocked()), [1, 1, 0]],
+  ['has failed', withStatus(failed()), [1, 1, 0]],
+  ['has an error in its template', withStatus(upToDate(), 'bad'), [1, 1, 0]],
+  ['has lost its source', { ...withStatus(upToDate()), ...cutOff }, [1, 1, 1]],
+])('the exit code for all files, for /a and for /b, if /a %s', async (_name, response, exitCodes) => {
+  const server = await daemon(response);
+  const exitCode = async (endpoints: string, ...args: readonly string[]) =>
+    (await confetctl(['render', 'status', ...args, '--endpoints', endpoints])).exitCode;
+  try {
+    for (const endpoints of [server.endpoint, `${server.endpoint},${server.endpoint}`])
+      expect([
+        await exitCode(endpoints),
+        await exitCode(endpoints, '/a'),
+        await exitCode(endpoints, '/b'),
+      ]).toEqual(exitCodes);
+  } finally {
+    server.stop();
   }
 });

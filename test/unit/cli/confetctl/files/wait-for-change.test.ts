@@ -7,13 +7,16 @@ import {
   TxnResponse,
 } from '../../../../../src/proto/generated/etcd_rpc.js';
 import {
+  Exit_Type,
   RenderService,
   type RenderStatusRequest,
   RenderStatusResponse,
   type RenderWaitRequest,
   RenderWaitResponse,
+  Status_State,
 } from '../../../../../src/proto/generated/render.js';
 import { confetctl } from '../../../../support/confetctl.js';
+import { failed, UNVERIFIED, upToDate } from '../../../../support/file-status.js';
 import { type FakeServer, serve } from '../../../client/servers.js';
 
 describe('a daemon that renders', () => {
@@ -61,19 +64,18 @@ describe('a daemon that renders', () => {
                   {
                     name: 'nginx',
                     dest: 'out/nginx.conf',
-                    state: 'in_sync',
-                    appliedRevision: 12,
+                    status: upToDate({ appliedRevision: 12 }),
                     wantedRevision: 12,
                     check: { at: Date.now() - 12_000, ok: true, outcome: 'exit 0', durationMs: 4.5 },
                   },
                   {
                     name: 'haproxy',
                     dest: 'out/haproxy.cfg',
-                    state: 'failed',
-                    appliedRevision: 9,
+                    status: failed(
+                      { message: 'line one\nline two', exit: { type: Exit_Type.EXITED, code: 1 } },
+                      { appliedRevision: 9, retryAt: Date.now() + 4_000 },
+                    ),
                     wantedRevision: 12,
-                    lastError: 'line one\nline two',
-                    pending: 'retry in 4s',
                   },
                 ],
               }),
@@ -134,17 +136,31 @@ describe('a daemon that renders', () => {
   });
 
   test('an error in another resource is only a warning', async () => {
-    response = RenderWaitResponse.fromPartial({ warnings: ['conf.d/b.toml:1:1: bad'] });
+    response = RenderWaitResponse.fromPartial({
+      notices: [{ state: Status_State.FAILED, reason: { message: 'conf.d/b.toml:1:1: bad' } }],
+    });
     expect(await run('put', '--wait', 'k', 'v')).toMatchObject({
       exitCode: 0,
       stderr: 'warning: conf.d/b.toml:1:1: bad\n',
     });
   });
 
+  test('a file whose service gives no proof is a success, with a warning', async () => {
+    response = RenderWaitResponse.fromPartial({
+      notices: [{ dest: '/a', reason: UNVERIFIED }],
+      moreNotices: 2,
+    });
+    expect(await run('put', '--wait', 'k', 'v')).toMatchObject({
+      exitCode: 0,
+      stderr: `warning: /a: ${UNVERIFIED.message}\nwarning: and 2 more: see confetctl render status\n`,
+    });
+  });
+
   test('a failed resource or a timeout exits with 1', async () => {
-    response = RenderWaitResponse.fromPartial({ errors: ['nginx: check failed: exit 1'] });
-    const failed = await run('put', '--wait', 'k', 'v');
-    expect(failed).toMatchObject({
+    response = RenderWaitResponse.fromPartial({
+      problems: [{ dest: 'nginx', state: Status_State.FAILED, reason: { message: 'check failed: exit 1' } }],
+    });
+    expect(await run('put', '--wait', 'k', 'v')).toMatchObject({
       exitCode: 1,
       stdout: 'OK\n',
       stderr: expect.stringContaining('nginx: check failed: exit 1\n'),
@@ -159,8 +175,8 @@ describe('a daemon that renders', () => {
   test('render status as text, as a table, as JSON, as fields', async () => {
     expect((await run('render', 'status')).stdout).toBe(
       [
-        'ok      out/nginx.conf   rev 12',
-        'FAILED  out/haproxy.cfg  rev 9, wanted 12; retry in 4 s',
+        'up to date out/nginx.conf   rev 12',
+        'FAILED     out/haproxy.cfg  rev 9, wanted 12; retry in 4 s',
         '    line one',
         '    line two',
         'config error: conf.d/bad.toml:3: unknown key "dset"',
@@ -168,16 +184,16 @@ describe('a daemon that renders', () => {
       ].join('\n'),
     );
     const { stdout, exitCode } = await run('render', 'status', '-w', 'table');
-    expect(exitCode).toBe(0);
+    expect(exitCode).toBe(1);
     expect(stdout).toBe(
       [
         'source embedded at revision 12',
-        '+----------+-----------------+---------+---------+--------+-----------------+-------------+--------------------+-------------+',
-        '| RESOURCE |      DEST       |  STATE  | APPLIED | WANTED |   LAST CHECK    | LAST RELOAD |     LAST ERROR     |   PENDING   |',
-        '+----------+-----------------+---------+---------+--------+-----------------+-------------+--------------------+-------------+',
-        '| nginx    | out/nginx.conf  | in_sync | 12      | 12     | exit 0, 12s ago | -           |                    |             |',
-        '| haproxy  | out/haproxy.cfg | failed  | 9       | 12     | -               | -           | line one; line two | retry in 4s |',
-        '+----------+-----------------+---------+---------+--------+-----------------+-------------+--------------------+-------------+',
+        '+----------+-----------------+------------+---------+--------+-----------------+-------------+--------------------+--------------+',
+        '| RESOURCE |      DEST       |   STATE    | APPLIED | WANTED |   LAST CHECK    | LAST RELOAD |       REASON       |     NEXT     |',
+        '+----------+-----------------+------------+---------+--------+-----------------+-------------+--------------------+--------------+',
+        '| nginx    | out/nginx.conf  | up to date | 12      | 12     | exit 0, 12s ago | -           |                    |              |',
+        '| haproxy  | out/haproxy.cfg | failed     | 9       | 12     | -               | -           | line one; line two | retry in 4 s |',
+        '+----------+-----------------+------------+---------+--------+-----------------+-------------+--------------------+--------------+',
         'config error: conf.d/bad.toml:3: unknown key "dset"',
         '',
       ].join('\n'),
@@ -185,10 +201,17 @@ describe('a daemon that renders', () => {
     const json: unknown = JSON.parse((await run('render', 'status', '-w', 'json')).stdout);
     expect(json).toMatchObject({
       source_revision: 12,
-      resources: [{ name: 'nginx', check: { ok: true }, reload: null }, { pending: 'retry in 4s' }],
+      resources: [
+        { name: 'nginx', state: 'up_to_date', reason: null, check: { ok: true }, reload: null },
+        {
+          state: 'failed',
+          reason: { code: 'CheckFailed', exit: { type: 'exited', code: 1 } },
+          retry_at: expect.any(String),
+        },
+      ],
     });
     expect((await run('render', 'status', '-w', 'fields')).stdout).toContain(
-      '"LastError" : "line one\\nline two"\n',
+      '"Reason" : "CheckFailed"\n"Message" : "line one\\nline two"\n',
     );
     expect((await run('render', 'status', '-w', 'protobuf')).exitCode).toBe(4);
   });

@@ -9,11 +9,12 @@ import {
   ResourceStatus,
 } from '../../../../../src/proto/generated/render.js';
 import { confetctl } from '../../../../support/confetctl.js';
+import { blocked, failed, paused, pending, upToDate } from '../../../../support/file-status.js';
 import { serve } from '../../../client/servers.js';
 
 /** A file that is up to date at revision 7. */
-const good = ResourceStatus.fromPartial({ dest: '/etc/a', state: 'in_sync', appliedRevision: 7 });
-const upToDate = { before: [good], after: [good] };
+const good = ResourceStatus.fromPartial({ dest: '/etc/a', status: upToDate({ appliedRevision: 7 }) });
+const unchanged = { before: [good], after: [good] };
 
 interface Daemon {
   readonly response?: Partial<RenderWaitResponse>;
@@ -66,7 +67,7 @@ async function wait(daemon: Daemon, ...args: readonly string[]) {
 
 describe('render wait', () => {
   test('gets the newest revision by a linearizable read, and reports that no file changed', async () => {
-    const run = await wait(upToDate);
+    const run = await wait(unchanged);
     expect(run).toMatchObject({
       exitCode: 0,
       stdout: 'no file changed: all match the keys of revision 7\n',
@@ -77,19 +78,19 @@ describe('render wait', () => {
   });
 
   test('configuration errors fail the command, but don’t count as files', async () => {
-    expect(await wait({ ...upToDate, configErrors: ['conf.d/b.toml:1:1: bad'] })).toMatchObject({
+    expect(await wait({ ...unchanged, configErrors: ['conf.d/b.toml:1:1: bad'] })).toMatchObject({
       exitCode: 1,
       stderr: 'conf.d/b.toml:1:1: bad\nError: conf.d or a template has errors: see confetctl render status\n',
     });
   });
 
   test('an explicit revision needs no store', async () => {
-    const run = await wait({ ...upToDate, newest: undefined }, '5', '--timeout', '2s');
+    const run = await wait({ ...unchanged, newest: undefined }, '5', '--timeout', '2s');
     expect(run).toMatchObject({ exitCode: 0, requests: [{ revision: 5, timeoutMs: 2_000 }], ranges: [] });
   });
 
   test('a daemon without a store says that a revision has to be given', async () => {
-    expect(await wait({ ...upToDate, newest: undefined })).toMatchObject({
+    expect(await wait({ ...unchanged, newest: undefined })).toMatchObject({
       exitCode: 1,
       stderr: expect.stringContaining('use confetctl render wait REVISION'),
       requests: [],
@@ -101,7 +102,7 @@ describe('render wait', () => {
       response: { files: [{ dest: '/etc/a', revision: 7, latencyMs: 1.72 }], latencyMs: 3 },
       before: [
         good,
-        { ...good, dest: '/etc/bb', state: 'pending', swappedAt: 5 },
+        { ...good, dest: '/etc/bb', status: pending(), swappedAt: 5 },
         { ...good, dest: '/etc/c' },
       ],
       after: [
@@ -124,15 +125,21 @@ describe('render wait', () => {
       latency_ms: 3,
       timed_out: false,
       errors: [],
+      warnings: [],
       pending: [],
     });
   });
 
-  test('files that failed, now or before, that are held, or whose reload failed cause exit code 1', async () => {
+  test('files that failed, now or before, that are paused, or whose reload failed cause exit code 1', async () => {
     const after = [
-      { ...good, dest: '/etc/a', state: 'failed', appliedRevision: 5, lastError: 'check failed: exit 1' },
-      { ...good, dest: '/etc/b', state: 'held', appliedRevision: 6, lastError: 'paused' },
-      { ...good, dest: '/etc/c', state: 'pending', pending: 'reload', lastError: 'reload failed: exit 2' },
+      { ...good, dest: '/etc/a', status: failed('check failed: exit 1', { appliedRevision: 5 }) },
+      { ...good, dest: '/etc/b', status: paused('paused', { appliedRevision: 6 }) },
+      {
+        ...good,
+        dest: '/etc/c',
+        status: failed('reload failed: exit 2', { appliedRevision: 7 }),
+        reloadDue: true,
+      },
       { ...good, dest: '/etc/d' },
     ];
     const run = await wait({ before: after, after });
@@ -144,17 +151,16 @@ describe('render wait', () => {
   });
 
   test('a failure after the revision, or one that is resolved, is ignored', async () => {
-    const failed = { ...good, state: 'failed', lastError: 'check failed: exit 1' };
-    const response = { errors: ['/etc/b: the source was away'] };
+    const response = { problems: [{ dest: '/etc/b', ...blocked('the source was away') }] };
     const after = [
-      { ...failed, appliedRevision: 7 },
+      { ...good, status: failed('check failed: exit 1', { appliedRevision: 7 }) },
       { ...good, dest: '/etc/b' },
     ];
     expect(await wait({ response, before: after, after }, '6')).toMatchObject({ exitCode: 0, stderr: '' });
   });
 
   test('a timeout has its own message, which lists the pending files', async () => {
-    const after = [good, { ...good, dest: '/etc/b', state: 'pending', pending: 'render' }];
+    const after = [good, { ...good, dest: '/etc/b', status: pending() }];
     const daemon = { response: { timedOut: true }, before: after, after, seen: 6 };
     expect(await wait(daemon, '--timeout', '50ms')).toMatchObject({
       exitCode: 1,
@@ -170,7 +176,7 @@ describe('render wait', () => {
   });
 
   test('a wait that the daemon ends early is not retried', async () => {
-    const { requests } = await wait({ ...upToDate, response: { timedOut: true } }, '7', '--timeout', '1h');
+    const { requests } = await wait({ ...unchanged, response: { timedOut: true } }, '7', '--timeout', '1h');
     expect(requests).toMatchObject([{ revision: 7, timeoutMs: 600_000 }]);
   });
 
@@ -180,12 +186,12 @@ describe('render wait', () => {
     [['1', '2'], 'render wait takes one revision'],
     [['--timeout', '-1s'], '--timeout must not be negative'],
   ])('%j is rejected', async (args, message) => {
-    const run = await wait(upToDate, ...args);
+    const run = await wait(unchanged, ...args);
     expect(run).toMatchObject({ exitCode: 128, requests: [] });
     expect(run.stderr).toContain(message);
   });
 
   test('another output format than text and JSON is rejected before any request', async () => {
-    expect(await wait(upToDate, '-w', 'protobuf')).toMatchObject({ exitCode: 4, requests: [] });
+    expect(await wait(unchanged, '-w', 'protobuf')).toMatchObject({ exitCode: 4, requests: [] });
   });
 });

@@ -1,23 +1,28 @@
 import type { sendUnaryData } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
 import {
+  ChangedKey,
+  RenderPass,
   RenderService,
   type RenderWhyRequest,
   RenderWhyResponse,
   ResourceStatus,
   ServiceStatus,
+  ServiceStatus_Result,
+  ServiceStep_Kind,
+  Status_State,
 } from '../../../../../src/proto/generated/render.js';
 import { confetctl } from '../../../../support/confetctl.js';
+import { blocked, UNVERIFIED } from '../../../../support/file-status.js';
 import { serve } from '../../../client/servers.js';
 
 const NOW = Date.now();
 
-const held = ResourceStatus.fromPartial({
+const behind = ResourceStatus.fromPartial({
   name: 'web',
   src: 'w.hbs',
   dest: '/etc/web',
-  state: 'held',
-  appliedRevision: 5,
+  status: blocked('too few\nkeys', { appliedRevision: 5, retryAt: NOW + 3_600_000, warnings: [UNVERIFIED] }),
   wantedRevision: 7,
 });
 const response = RenderWhyResponse.fromPartial({
@@ -36,7 +41,7 @@ async function why(more: Partial<RenderWhyResponse>, ...args: readonly string[])
       {
         why: (call: { request: RenderWhyRequest }, callback: sendUnaryData<RenderWhyResponse>) => {
           requests.push(call.request);
-          callback(null, { ...response, status: held, ...more });
+          callback(null, { ...response, status: behind, ...more });
         },
       },
     ],
@@ -55,28 +60,32 @@ describe('render why', () => {
     expect(requests).toEqual([{ dest: `${process.cwd()}/web`, resource: 'web', limit: 7, reveal: false }]);
   });
 
-  test('says why a file is held, and how far it is behind', async () => {
-    const status = { ...held, lastError: 'paused\nby hand', pending: 'render' };
-    const { stdout } = await why({ status }, 'web');
-    expect(stdout).toContain(
-      '/etc/web: held at revision 5, the keys are at 7\n  because     paused; by hand\n  to do       render\n',
+  test('says why a file is blocked, and how far it is behind', async () => {
+    const { stdout } = await why({}, 'web');
+    expect(stdout).toMatch(
+      /^\/etc\/web: blocked at revision 5, the keys are at 7\n {2}because {5}too few; keys \(TooFewKeys\)\n {2}next {8}retry in \d+ s\n {2}warning {5}nginx: .* \(Unverified\)\n/,
     );
   });
 
   test('shows each step of a service, and its output', async () => {
-    const reload = { type: 'reload', ok: true, text: 'SIGHUP to 12', durationMs: 1 };
-    const proof = { type: 'proof', ok: false, text: 'no new workers', durationMs: 3001 };
+    const reload = { kind: ServiceStep_Kind.RELOAD, ok: true, text: 'SIGHUP to 12', durationMs: 1 };
+    const proof = { kind: ServiceStep_Kind.PROOF, ok: false, text: 'no new workers', durationMs: 3001 };
     const service = ServiceStatus.fromPartial({
       name: 'nginx',
       at: NOW - 12_000,
-      status: 'rejected',
+      result: ServiceStatus_Result.REJECTED,
       reason: 'no new workers after 3 s',
       output: 'bind() failed\nstill could not bind()',
       steps: [reload, proof],
-      restored: { name: 'nginx', status: 'active', reason: '2 new workers', steps: [reload] },
+      restored: {
+        name: 'nginx',
+        result: ServiceStatus_Result.ACTIVE,
+        reason: '2 new workers',
+        steps: [reload],
+      },
     });
     const { stdout } = await why(
-      { status: { ...held, service, lines: { added: 2, removed: 0, revision: 7 } } },
+      { status: { ...behind, service, lines: { added: 2, removed: 0, revision: 7 } } },
       'web',
     );
     expect(stdout).toContain(
@@ -98,26 +107,22 @@ describe('render why', () => {
     const service = {
       name: 'nginx',
       at: NOW - 12_000,
-      status: 'active',
+      result: ServiceStatus_Result.ACTIVE,
       reason: '2 new workers',
       revision: 5,
     };
     const status = ResourceStatus.fromPartial({
-      ...held,
+      ...behind,
       check: { ...run, outcome: 'exit 1', command: 'nginx -t -c /etc/web', revision: 7 },
       service,
       lines: { added: 2, removed: 0, revision: 7 },
     });
-    const pass = { at: NOW, durationMs: 1, trigger: 'change', outcome: 'failed', reason: '', times: 1 };
-    const caused = {
-      ...pass,
+    const caused = RenderPass.fromPartial({
+      at: NOW,
+      durationMs: 1,
       revision: 7,
-      cause: undefined,
-      startedBy: 0,
-      state: 0,
-      problem: undefined,
-      written: false,
-    };
+      state: Status_State.FAILED,
+    });
     const cause = { revision: 7, at: NOW, count: 0, keys: [] };
     const verify = { ...run, command: 'test -f a', revision: 5, exit: undefined, skipped: false };
     const { stdout } = await why({ status, verify, cause, caused }, 'web');
@@ -144,14 +149,12 @@ describe('render why', () => {
           at: NOW - 90_000,
           count: 12,
           keys: [
-            {
+            ChangedKey.fromPartial({
               key: '/a',
               revision: 7,
-              deleted: false,
-              author: 'alice through m1',
-              changedBy: undefined,
+              changedBy: { user: 'alice', member: 'm1' },
               changedAt: 1_798_000_327_000,
-            },
+            }),
           ],
         },
       },

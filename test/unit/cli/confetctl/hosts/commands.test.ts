@@ -9,6 +9,7 @@ import {
   KeyChange,
 } from '../../../../../src/proto/generated/history.js';
 import { confetctl } from '../../../../support/confetctl.js';
+import { reportedFile } from '../../../../support/file-status.js';
 import { serve } from '../../../client/servers.js';
 
 const REVISION = 57;
@@ -68,7 +69,7 @@ test('fleet wait: a problem of many lines, with control characters, takes one li
   const { stdout, exitCode } = await fleet({ m1: {}, m2: { errors } }, 'fleet', 'wait');
   expect(exitCode).toBe(1);
   expect(Buffer.from(stdout, 'latin1').toString()).toBe(
-    'm1  applied\nm2  failed: /etc/confetd/conf.d/a.toml:1:1: \ufffd[2Jbad\n',
+    'm1  up to date\nm2  failed: /etc/confetd/conf.d/a.toml:1:1: \ufffd[2Jbad\n',
   );
 });
 
@@ -80,43 +81,45 @@ test('fleet wait: if hosts are still working, the error refers to rollout status
 test('fleet status: a host that lacks a change of its keys is pending, and all others show the same revision', async () => {
   const hosts = { m1: {}, m2: { revision: OLD }, m3: { revision: OLD, subtrees: ['/old'] } };
   expect((await fleet(hosts, 'fleet', 'status')).stdout).toBe(
-    'pending m2  4 files, rev 50, wanted 57\nok      m1  4 files, rev 57\nok      m3  4 files, rev 57\n',
+    'pending    m2  4 files, rev 50, wanted 57\nup to date m1  4 files, rev 57\nup to date m3  4 files, rev 57\n',
   );
 });
 
 test('files that wait are named with their reason, also if their host has reported the revision before', async () => {
   const reason = 'waits for a slot in the rollout of web';
-  const late = { waiting: [{ dest: '/a', revision: 40, reason }], pending: 1 };
+  const late = {
+    waiting: [
+      { dest: '/a', name: 'a', revision: 40, reason: { code: 'RolloutWait' as const, message: reason } },
+    ],
+    pending: 1,
+  };
   const hosts = { m1: {}, m2: late, m3: late };
   expect((await fleet(hosts, 'fleet', 'status')).stdout).toContain(
-    `pending m2  1 of 4 files not in sync, rev 57\n    /a, rev 40: ${reason}\n`,
+    `pending    m2  1 of 4 files not up to date, rev 57\n    /a, rev 40: ${reason}\n`,
   );
-  expect((await fleet(hosts, 'fleet', 'why')).stdout).toContain(`/a is waiting on m2, m3\n    ${reason}\n`);
+  expect((await fleet(hosts, 'fleet', 'why')).stdout).toContain(`/a is pending on m2, m3\n    ${reason}\n`);
   expect(await fleet(hosts, 'fleet', 'wait', '--timeout', '0s')).toMatchObject({
     exitCode: 1,
-    stdout: `m1  applied\nm2  /a: ${reason}\nm3  /a: ${reason}\n`,
+    stdout: `m1  up to date\nm2  pending: /a: ${reason}\nm3  pending: /a: ${reason}\n`,
   });
 });
 
 test('put --wait --fleet waits for the first report of a host that has just been started', async () => {
   expect(await fleet({ 'restarted!': {} }, 'put', '--wait', '--fleet', '/web', '1')).toMatchObject({
     exitCode: 0,
-    stdout: 'OK\nrestarted  applied\n',
+    stdout: 'OK\nrestarted  up to date\n',
   });
 });
 
 test('put --wait --fleet: a file that failed earlier does not fail the change of another key', async () => {
-  const failed = {
-    dest: '/old.conf',
-    state: 'failed',
+  const failed = reportedFile('/old.conf', 'failed', 'CheckFailed', 'bad', {
     revision: 40,
-    reason: 'bad',
     subtrees: ['/old'],
-  } as const;
+  });
   const m1 = { subtrees: ['/old', '/web'], files: [failed], problemCount: 1 };
   expect(await fleet({ m1 }, 'put', '--wait', '--fleet', '/web', '1')).toMatchObject({
     exitCode: 0,
-    stdout: 'OK\nm1  applied\n',
+    stdout: 'OK\nm1  up to date\n',
   });
   expect(await fleet({ m1 }, 'fleet', 'wait')).toMatchObject({
     exitCode: 1,
@@ -164,24 +167,17 @@ test('put --wait --fleet: a user who may not see other hosts gets an error that 
 });
 
 test('a host that keeps its file because a rollout was halted has not failed, and comes after the one that has', async () => {
-  const file = { dest: '/a', revision: 40, subtrees: ['/web'] };
   const reason = 'the rollout was halted at m2; `confetctl rollout resume web` continues it';
   const hosts = {
-    m1: { files: [{ ...file, state: 'held', reason }], problemCount: 1 },
-    m2: { files: [{ ...file, state: 'failed', reason: 'bad' }], problemCount: 1 },
+    m1: { files: [reportedFile('/a', 'blocked', 'RolloutHalted', reason)], problemCount: 1 },
+    m2: { files: [reportedFile('/a', 'failed', 'CheckFailed', 'bad')], problemCount: 1 },
   } as const;
-  expect((await fleet(hosts, 'fleet', 'wait')).stdout).toBe('m1  held: /a\nm2  failed: /a\n');
-  expect((await fleet(hosts, 'fleet', 'why')).stdout).toMatch(/^\/a failed on m2\n.*\/a is held on m1\n/s);
+  expect((await fleet(hosts, 'fleet', 'wait')).stdout).toBe('m1  blocked: /a\nm2  failed: /a\n');
+  expect((await fleet(hosts, 'fleet', 'why')).stdout).toMatch(/^\/a failed on m2\n.*\/a is blocked on m1\n/s);
 });
 
 test('fleet why prints the commands to run on the host of a file, with names quoted for a shell', async () => {
-  const file = {
-    dest: '/a b;$(touch marker)',
-    state: 'failed',
-    revision: 1,
-    reason: 'bad',
-    subtrees: [],
-  } as const;
+  const file = reportedFile('/a b;$(touch marker)', 'failed', 'CheckFailed', 'bad');
   const { stdout } = await fleet({ m1: { files: [file], problemCount: 1 }, '--m 2!': {} }, 'fleet', 'why');
   expect(stdout).toContain(
     "  run on m1:\n    confetctl render why '/a b;$(touch marker)'\n    confetctl render retry '/a b;$(touch marker)'\n",
@@ -192,6 +188,40 @@ test('fleet why prints the commands to run on the host of a file, with names quo
 test('fleet wait: a host that can’t get the change says why', async () => {
   const m2 = { revision: 0, errors: ['permission denied'] };
   const { stdout, stderr } = await fleet({ m1: {}, m2 }, 'fleet', 'wait', '--timeout', '0s');
-  expect(stdout).toBe('m1  applied\nm2  still at revision 0: permission denied\n');
+  expect(stdout).toBe('m1  up to date\nm2  pending at revision 0: permission denied\n');
   expect(stderr).toContain('see `confetctl fleet why`');
+});
+
+const withFile = (state: 'failed' | 'blocked' | 'paused') => ({
+  files: [reportedFile(`${process.cwd()}/lb.cfg`, state, 'Unspecified', 'because', { name: 'haproxy' })],
+  problemCount: 1,
+});
+
+test.each([
+  ['failed', { m2: withFile('failed') }, 1],
+  ['failed', { m2: { errors: ['bad'] } }, 1],
+  ['blocked', { m2: withFile('blocked') }, 1],
+  ['paused', { m2: withFile('paused') }, 0],
+  ['pending', { m2: { revision: OLD } }, 0],
+  ['offline', { 'm2!': withFile('failed') }, 0],
+  ['up_to_date', { m2: {} }, 0],
+])('fleet status: the exit code if a host is %s', async (state, hosts, exitCode) => {
+  const run = await fleet({ m1: {}, ...hosts }, 'fleet', 'status', '-w', 'json');
+  expect(run.exitCode).toBe(exitCode);
+  expect(JSON.parse(run.stdout)).toMatchObject({ hosts: [{ state: 'up_to_date' }, { state }] });
+});
+
+test('fleet why takes a path, a relative path or the name of a resource', async () => {
+  const why = async (name: string) => (await fleet({ m1: withFile('failed') }, 'fleet', 'why', name)).stdout;
+  for (const name of [`${process.cwd()}/lb.cfg`, 'lb.cfg', 'haproxy'])
+    expect(await why(name)).toContain('/lb.cfg failed on m1\n');
+  expect(await why('nginx')).toBe('nginx: no host reports a problem with it\n');
+});
+
+test.each(['status', 'wait'])('fleet %s shows the warnings of files, which are no failure', async (verb) => {
+  const warnings = [{ dest: '/a', reason: { code: 'Unverified', message: 'no proof' } }] as const;
+  expect(await fleet({ m1: { warnings } }, 'fleet', verb)).toMatchObject({
+    exitCode: 0,
+    stdout: expect.stringContaining('\n    warning: /a: no proof\n'),
+  });
 });

@@ -1,0 +1,49 @@
+// The names of states and reasons, which confetctl, the hosts' reports, the metrics and the web page have in common.
+
+import { TRIGGER_TEXT } from '../lib/text/index.js';
+import { Reason_Code, RenderPass_Trigger, type Status, Status_State } from './generated/render.js';
+
+/** The states of a file or a hook as JSON and the labels of metrics spell them, the most severe first. */
+export const STATES = ['failed', 'blocked', 'paused', 'pending', 'up_to_date'] as const;
+export type State = (typeof STATES)[number];
+
+/** A state in which the keys aren't applied until somebody acts, or a retry succeeds. */
+export type ProblemState = Exclude<State, 'pending' | 'up_to_date'>;
+
+/** A state that this version doesn't know counts as pending: nothing says that the file is up to date. */
+export function stateName(status: Pick<Status, 'state'> | undefined): State {
+  const name = Status_State[status?.state ?? Status_State.UNSPECIFIED]?.toLowerCase();
+  return STATES.find((state) => state === name) ?? 'pending';
+}
+
+export function isProblem(state: State): state is ProblemState {
+  return state !== 'pending' && state !== 'up_to_date';
+}
+
+/** A state as people read it, such as `up to date`. */
+export function stateText(state: State | 'offline'): string {
+  return state.replaceAll('_', ' ');
+}
+
+type PascalCase<Name extends string> = Name extends `${infer Word}_${infer Rest}`
+  ? `${PascalCase<Word>}${PascalCase<Rest>}`
+  : Capitalize<Lowercase<Name>>;
+
+/** The code of a reason as the documentation spells it, such as `CheckFailed`. */
+export type ReasonName = PascalCase<keyof typeof Reason_Code>;
+
+/** Returns `Unspecified` for a code that this version doesn't know. */
+export function reasonName(code: Reason_Code): ReasonName {
+  const words = (Reason_Code[code] ?? 'UNSPECIFIED').split('_');
+  return words.map((word) => word.charAt(0) + word.slice(1).toLowerCase()).join('') as ReasonName;
+}
+
+export function reasonNames(): readonly ReasonName[] {
+  return Object.values(Reason_Code).flatMap((code) => (typeof code === 'number' ? [reasonName(code)] : []));
+}
+
+/** Describes the event that made the renderer render a file, such as `keys changed`. */
+export function describeTrigger(trigger: RenderPass_Trigger): string {
+  const texts: Readonly<Record<string, string>> = { ...TRIGGER_TEXT, resync: TRIGGER_TEXT.reconcile };
+  return texts[RenderPass_Trigger[trigger]?.toLowerCase() ?? ''] ?? 'unknown cause';
+}

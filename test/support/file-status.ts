@@ -1,0 +1,45 @@
+// The status of a file as the API returns it, and as a host reports it.
+
+import type { ProblemFile } from '../../src/fleet/report.js';
+import {
+  type DeepPartial,
+  type Reason,
+  Reason_Code,
+  Status,
+  Status_State,
+} from '../../src/proto/generated/render.js';
+import type { ReasonName } from '../../src/proto/render-status.js';
+
+type Fields = DeepPartial<Omit<Status, 'state' | 'reason'>>;
+
+export const upToDate = (fields: Fields = {}): Status =>
+  Status.fromPartial({ ...fields, state: Status_State.UP_TO_DATE });
+
+/** Returns a function that creates a status in a state. Its reason has `code`, unless another one is given. */
+const statusIn =
+  (state: Status_State, code: Reason_Code) =>
+  (reason: string | DeepPartial<Reason> = '', fields: Fields = {}): Status =>
+    Status.fromPartial({
+      ...fields,
+      state,
+      reason: { code, ...(typeof reason === 'string' ? { message: reason } : reason) },
+    });
+
+export const pending = statusIn(Status_State.PENDING, Reason_Code.APPLYING);
+export const blocked = statusIn(Status_State.BLOCKED, Reason_Code.TOO_FEW_KEYS);
+export const paused = statusIn(Status_State.PAUSED, Reason_Code.PAUSED);
+export const failed = statusIn(Status_State.FAILED, Reason_Code.CHECK_FAILED);
+
+export const UNVERIFIED = { code: Reason_Code.UNVERIFIED, message: 'nginx: its workers can not be seen' };
+
+/** A file in a host's report, at revision 3. Its resource is named like the file. */
+export function reportedFile(
+  dest: string,
+  state: ProblemFile['state'],
+  code: ReasonName,
+  message: string,
+  more: Partial<ProblemFile> = {},
+): ProblemFile {
+  const name = dest.slice(dest.lastIndexOf('/') + 1);
+  return { dest, name, state, revision: 3, reason: { code, message }, subtrees: [''], ...more };
+}

@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest';
+import { Reason_Code, RenderPass_Trigger, Status_State } from '../../../src/proto/generated/render.js';
+import { describeTrigger, reasonName, STATES, stateName } from '../../../src/proto/render-status.js';
+
+const values = <Value>(names: Record<string, Value | string>) =>
+  Object.values(names).filter((value): value is Value => typeof value === 'number' && value > 0);
+
+test('every state has a name of its own', () => {
+  expect(
+    values(Status_State)
+      .map((state) => stateName({ state }))
+      .sort(),
+  ).toEqual(STATES.toSorted());
+});
+
+test('a state or a code of a newer version is never taken for a known one', () => {
+  expect(stateName({ state: Number('99') })).toBe('pending');
+  expect(stateName(undefined)).toBe('pending');
+  expect(reasonName(Number('9999'))).toBe('Unspecified');
+  expect(reasonName(Reason_Code.TOO_FEW_KEYS)).toBe('TooFewKeys');
+});
+
+test('every trigger has a description', () => {
+  expect(values(RenderPass_Trigger).map(describeTrigger)).not.toContain(describeTrigger(Number('99')));
+});
