@@ -33,7 +33,7 @@ Usage:
   confetd render --mock FILE [--diff] [DEST…]     render the keys in FILE; no store is used
 
 DEST is a destination path or a file of conf.d; default: all. Only the etcdv3 and embedded backends have revisions.
-Exit codes: 0; 2 with --exit-code if a file would change; 1 if a file failed or is held.
+Exit codes: 0; 2 with --exit-code if a file would change; 1 if a file failed or is blocked.
 `;
 
 type RenderCommandLine = PreviewCommandLine<typeof RENDER_FLAGS>;

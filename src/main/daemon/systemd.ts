@@ -39,8 +39,14 @@ export function unitStatus(server: Pick<DaemonServer, 'conflicts'>, status: stri
 }
 
 /** Summarizes the first render of all files. */
-export function readyStatus({ inSync, written, failed, held }: RenderEvent & { type: 'ready' }): string {
-  const counts = { 'in sync': inSync, written, failed, held };
+export function readyStatus({
+  upToDate,
+  written,
+  failed,
+  blocked,
+  paused,
+}: RenderEvent & { type: 'ready' }): string {
+  const counts = { 'up to date': upToDate, written, failed, blocked, paused };
   const shown = Object.entries(counts).filter(([, count]) => count > 0);
   return `files: ${shown.map(([state, count]) => `${count} ${state}`).join(', ') || 'none'}`;
 }

@@ -98,7 +98,7 @@ export const DAEMON_FLAGS = {
   }),
   demo: flag.boolean('render the samples; commands are skipped if their service is not installed'),
   'accept-source': flag.boolean(
-    'at startup, render files that are held because of their source; see `render accept`',
+    'at startup, render files that are blocked because of their source; see `render accept`',
   ),
   'admin-group': flag.string(
     'while authentication is disabled, serve only these accounts of this host: root, confetd’s own, and the members of this group',

@@ -177,9 +177,6 @@ export interface RenderPreviewResponse {
 
 export interface PreviewedFile {
   dest: string;
-  /** changed, new, removed, held or failed; and why it is held or failed. */
-  status: string;
-  reason: string;
   /** A unified diff of the content; absent: the file is too large, or isn't text. */
   diff?:
     | string
@@ -331,8 +328,6 @@ export interface ChangedKey {
   key: string;
   revision: number;
   deleted: boolean;
-  /** Who changed it, such as "alice through m1"; empty: the source doesn't say. */
-  author: string;
   /** When it was changed, in Unix milliseconds; 0: the source doesn't say. */
   changedAt: number;
   /** Absent: the source doesn't say. */
@@ -355,13 +350,8 @@ export interface RenderPass {
   /** When it ended, in Unix milliseconds, and how long it took, commands of its lane included. */
   at: number;
   durationMs: number;
-  /** change, start, keys, configuration, retry, reconcile, resume, accept or group. */
-  trigger: string;
   /** Of the keys it was rendered from; 0: it wasn't rendered. */
   revision: number;
-  /** written, in sync, held, failed, refused (by its service) or stopped; and why. */
-  outcome: string;
-  reason: string;
   /** Passes in a row that found the same, of which this is the last. */
   times: number;
   /** The newest of the changes that caused it; absent: none did. */
@@ -414,12 +404,12 @@ export interface RenderResumeResponse {
 }
 
 export interface RenderAcceptRequest {
-  /** Empty: every file that is held because of its source. */
+  /** Empty: every file that is blocked because of its source. */
   dest: string;
 }
 
 export interface RenderAcceptResponse {
-  /** The files that were held because of their source. */
+  /** The files that were blocked because of their source. */
   dests: string[];
 }
 
@@ -486,20 +476,12 @@ export interface ResourceStatus {
   name: string;
   src: string;
   dest: string;
-  /** in_sync, pending, failed or held. */
-  state: string;
-  appliedRevision: number;
   wantedRevision: number;
   check: CommandStatus | undefined;
   reload: CommandStatus | undefined;
-  lastError: string;
-  /** What is still to be done: "render", "reload", "retry in 4s"; empty if nothing is. */
-  pending: string;
   renders: number;
   swaps: number;
   drifts: number;
-  /** What isn't as asked, though the file is rendered: an owner that this host lacks. */
-  warning: string;
   /** Reloads that succeeded and failed since the start, and when the file was last swapped, in Unix milliseconds; 0: it never was. */
   reloads: number;
   failedReloads: number;
@@ -525,12 +507,10 @@ export interface ResourceStatus {
   lines:
     | LineCounts
     | undefined;
-  /** The changes with which the file began to fail, or to be held; absent: it is neither, or the renderer has started since. */
+  /** The changes with which the file began to fail, or to be blocked; absent: it is neither, or the renderer has started since. */
   cause:
     | RenderCause
     | undefined;
-  /** Why it is pending, in words that stay the same while it waits; empty in other states. */
-  waiting: string;
   /** Its content, its values and the output of its commands are redacted. */
   sensitive: boolean;
   status:
@@ -564,8 +544,7 @@ export interface ServiceStatus {
   name: string;
   /** Unix milliseconds. */
   at: number;
-  /** active, rejected, stopped or unverified; why, in one sentence; and the last lines that the service has written about it. */
-  status: string;
+  /** The result in one sentence, and the last lines that the service has written about it. */
   reason: string;
   output: string;
   steps: ServiceStep[];
@@ -589,8 +568,6 @@ export enum ServiceStatus_Result {
 }
 
 export interface ServiceStep {
-  /** update, reload, start, proof, probe or health. */
-  type: string;
   ok: boolean;
   text: string;
   durationMs: number;
@@ -647,13 +624,6 @@ export interface RenderWaitResponse {
   /** From the revision's commit to the end of the last command it caused, by the daemon's clock. */
   latencyMs: number;
   timedOut: boolean;
-  /**
-   * Files that the revision concerns and that failed or are held, and errors of conf.d and templates that may read the
-   * key; each in one line.
-   */
-  errors: string[];
-  /** Other files that failed or are held, and other errors of the configuration; each in one line. */
-  warnings: string[];
   /**
    * Files that the revision concerns and that have failed or are blocked or paused, and errors of conf.d and templates
    * that may read the key.
@@ -1300,8 +1270,6 @@ export const RenderPreviewResponse: MessageFns<RenderPreviewResponse> = {
 function createBasePreviewedFile(): PreviewedFile {
   return {
     dest: "",
-    status: "",
-    reason: "",
     diff: undefined,
     subtrees: [],
     diffIsPrivate: false,
@@ -1315,12 +1283,6 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
   encode(message: PreviewedFile, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.dest !== "") {
       writer.uint32(10).string(message.dest);
-    }
-    if (message.status !== "") {
-      writer.uint32(18).string(message.status);
-    }
-    if (message.reason !== "") {
-      writer.uint32(26).string(message.reason);
     }
     if (message.diff !== undefined) {
       writer.uint32(34).string(message.diff);
@@ -1360,18 +1322,6 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
             if (tag !== 10) throw wrongWireType(tag);
 
             message.dest = reader.string();
-            continue;
-          }
-          case 2: {
-            if (tag !== 18) throw wrongWireType(tag);
-
-            message.status = reader.string();
-            continue;
-          }
-          case 3: {
-            if (tag !== 26) throw wrongWireType(tag);
-
-            message.reason = reader.string();
             continue;
           }
           case 4: {
@@ -1426,8 +1376,6 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
   fromPartial<I extends Exact<DeepPartial<PreviewedFile>, I>>(object: I): PreviewedFile {
     const message = createBasePreviewedFile();
     message.dest = object.dest ?? "";
-    message.status = object.status ?? "";
-    message.reason = object.reason ?? "";
     message.diff = object.diff ?? undefined;
     message.subtrees = object.subtrees?.map((e) => e) || [];
     message.diffIsPrivate = object.diffIsPrivate ?? false;
@@ -2401,7 +2349,7 @@ export const RenderCause: MessageFns<RenderCause> = {
 };
 
 function createBaseChangedKey(): ChangedKey {
-  return { key: "", revision: 0, deleted: false, author: "", changedAt: 0, changedBy: undefined };
+  return { key: "", revision: 0, deleted: false, changedAt: 0, changedBy: undefined };
 }
 
 export const ChangedKey: MessageFns<ChangedKey> = {
@@ -2414,9 +2362,6 @@ export const ChangedKey: MessageFns<ChangedKey> = {
     }
     if (message.deleted !== false) {
       writer.uint32(24).bool(message.deleted);
-    }
-    if (message.author !== "") {
-      writer.uint32(34).string(message.author);
     }
     if (message.changedAt !== 0) {
       writer.uint32(40).int64(message.changedAt);
@@ -2458,12 +2403,6 @@ export const ChangedKey: MessageFns<ChangedKey> = {
             message.deleted = reader.bool();
             continue;
           }
-          case 4: {
-            if (tag !== 34) throw wrongWireType(tag);
-
-            message.author = reader.string();
-            continue;
-          }
           case 5: {
             if (tag !== 40) throw wrongWireType(tag);
 
@@ -2494,7 +2433,6 @@ export const ChangedKey: MessageFns<ChangedKey> = {
     message.key = object.key ?? "";
     message.revision = object.revision ?? 0;
     message.deleted = object.deleted ?? false;
-    message.author = object.author ?? "";
     message.changedAt = object.changedAt ?? 0;
     message.changedBy = (object.changedBy !== undefined && object.changedBy !== null)
       ? Author.fromPartial(object.changedBy)
@@ -2588,10 +2526,7 @@ function createBaseRenderPass(): RenderPass {
   return {
     at: 0,
     durationMs: 0,
-    trigger: "",
     revision: 0,
-    outcome: "",
-    reason: "",
     times: 0,
     cause: undefined,
     startedBy: 0,
@@ -2609,17 +2544,8 @@ export const RenderPass: MessageFns<RenderPass> = {
     if (message.durationMs !== 0) {
       writer.uint32(17).double(message.durationMs);
     }
-    if (message.trigger !== "") {
-      writer.uint32(26).string(message.trigger);
-    }
     if (message.revision !== 0) {
       writer.uint32(32).int64(message.revision);
-    }
-    if (message.outcome !== "") {
-      writer.uint32(42).string(message.outcome);
-    }
-    if (message.reason !== "") {
-      writer.uint32(50).string(message.reason);
     }
     if (message.times !== 0) {
       writer.uint32(56).int64(message.times);
@@ -2667,28 +2593,10 @@ export const RenderPass: MessageFns<RenderPass> = {
             message.durationMs = reader.double();
             continue;
           }
-          case 3: {
-            if (tag !== 26) throw wrongWireType(tag);
-
-            message.trigger = reader.string();
-            continue;
-          }
           case 4: {
             if (tag !== 32) throw wrongWireType(tag);
 
             message.revision = reader.int64Number();
-            continue;
-          }
-          case 5: {
-            if (tag !== 42) throw wrongWireType(tag);
-
-            message.outcome = reader.string();
-            continue;
-          }
-          case 6: {
-            if (tag !== 50) throw wrongWireType(tag);
-
-            message.reason = reader.string();
             continue;
           }
           case 7: {
@@ -2744,10 +2652,7 @@ export const RenderPass: MessageFns<RenderPass> = {
     const message = createBaseRenderPass();
     message.at = object.at ?? 0;
     message.durationMs = object.durationMs ?? 0;
-    message.trigger = object.trigger ?? "";
     message.revision = object.revision ?? 0;
-    message.outcome = object.outcome ?? "";
-    message.reason = object.reason ?? "";
     message.times = object.times ?? 0;
     message.cause = (object.cause !== undefined && object.cause !== null)
       ? ChangedKey.fromPartial(object.cause)
@@ -3604,17 +3509,12 @@ function createBaseResourceStatus(): ResourceStatus {
     name: "",
     src: "",
     dest: "",
-    state: "",
-    appliedRevision: 0,
     wantedRevision: 0,
     check: undefined,
     reload: undefined,
-    lastError: "",
-    pending: "",
     renders: 0,
     swaps: 0,
     drifts: 0,
-    warning: "",
     reloads: 0,
     failedReloads: 0,
     swappedAt: 0,
@@ -3626,7 +3526,6 @@ function createBaseResourceStatus(): ResourceStatus {
     service: undefined,
     lines: undefined,
     cause: undefined,
-    waiting: "",
     sensitive: false,
     status: undefined,
     running: undefined,
@@ -3645,12 +3544,6 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
     if (message.dest !== "") {
       writer.uint32(26).string(message.dest);
     }
-    if (message.state !== "") {
-      writer.uint32(34).string(message.state);
-    }
-    if (message.appliedRevision !== 0) {
-      writer.uint32(40).int64(message.appliedRevision);
-    }
     if (message.wantedRevision !== 0) {
       writer.uint32(48).int64(message.wantedRevision);
     }
@@ -3660,12 +3553,6 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
     if (message.reload !== undefined) {
       CommandStatus.encode(message.reload, writer.uint32(66).fork()).join();
     }
-    if (message.lastError !== "") {
-      writer.uint32(74).string(message.lastError);
-    }
-    if (message.pending !== "") {
-      writer.uint32(82).string(message.pending);
-    }
     if (message.renders !== 0) {
       writer.uint32(88).int64(message.renders);
     }
@@ -3674,9 +3561,6 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
     }
     if (message.drifts !== 0) {
       writer.uint32(104).int64(message.drifts);
-    }
-    if (message.warning !== "") {
-      writer.uint32(114).string(message.warning);
     }
     if (message.reloads !== 0) {
       writer.uint32(120).int64(message.reloads);
@@ -3710,9 +3594,6 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
     }
     if (message.cause !== undefined) {
       RenderCause.encode(message.cause, writer.uint32(202).fork()).join();
-    }
-    if (message.waiting !== "") {
-      writer.uint32(210).string(message.waiting);
     }
     if (message.sensitive !== false) {
       writer.uint32(216).bool(message.sensitive);
@@ -3760,18 +3641,6 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
             message.dest = reader.string();
             continue;
           }
-          case 4: {
-            if (tag !== 34) throw wrongWireType(tag);
-
-            message.state = reader.string();
-            continue;
-          }
-          case 5: {
-            if (tag !== 40) throw wrongWireType(tag);
-
-            message.appliedRevision = reader.int64Number();
-            continue;
-          }
           case 6: {
             if (tag !== 48) throw wrongWireType(tag);
 
@@ -3790,18 +3659,6 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
             message.reload = CommandStatus.decode(reader, reader.uint32());
             continue;
           }
-          case 9: {
-            if (tag !== 74) throw wrongWireType(tag);
-
-            message.lastError = reader.string();
-            continue;
-          }
-          case 10: {
-            if (tag !== 82) throw wrongWireType(tag);
-
-            message.pending = reader.string();
-            continue;
-          }
           case 11: {
             if (tag !== 88) throw wrongWireType(tag);
 
@@ -3818,12 +3675,6 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
             if (tag !== 104) throw wrongWireType(tag);
 
             message.drifts = reader.int64Number();
-            continue;
-          }
-          case 14: {
-            if (tag !== 114) throw wrongWireType(tag);
-
-            message.warning = reader.string();
             continue;
           }
           case 15: {
@@ -3892,12 +3743,6 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
             message.cause = RenderCause.decode(reader, reader.uint32());
             continue;
           }
-          case 26: {
-            if (tag !== 210) throw wrongWireType(tag);
-
-            message.waiting = reader.string();
-            continue;
-          }
           case 27: {
             if (tag !== 216) throw wrongWireType(tag);
 
@@ -3940,8 +3785,6 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
     message.name = object.name ?? "";
     message.src = object.src ?? "";
     message.dest = object.dest ?? "";
-    message.state = object.state ?? "";
-    message.appliedRevision = object.appliedRevision ?? 0;
     message.wantedRevision = object.wantedRevision ?? 0;
     message.check = (object.check !== undefined && object.check !== null)
       ? CommandStatus.fromPartial(object.check)
@@ -3949,12 +3792,9 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
     message.reload = (object.reload !== undefined && object.reload !== null)
       ? CommandStatus.fromPartial(object.reload)
       : undefined;
-    message.lastError = object.lastError ?? "";
-    message.pending = object.pending ?? "";
     message.renders = object.renders ?? 0;
     message.swaps = object.swaps ?? 0;
     message.drifts = object.drifts ?? 0;
-    message.warning = object.warning ?? "";
     message.reloads = object.reloads ?? 0;
     message.failedReloads = object.failedReloads ?? 0;
     message.swappedAt = object.swappedAt ?? 0;
@@ -3972,7 +3812,6 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
     message.cause = (object.cause !== undefined && object.cause !== null)
       ? RenderCause.fromPartial(object.cause)
       : undefined;
-    message.waiting = object.waiting ?? "";
     message.sensitive = object.sensitive ?? false;
     message.status = (object.status !== undefined && object.status !== null)
       ? Status.fromPartial(object.status)
@@ -4047,17 +3886,7 @@ export const RunningCommand: MessageFns<RunningCommand> = {
 };
 
 function createBaseServiceStatus(): ServiceStatus {
-  return {
-    name: "",
-    at: 0,
-    status: "",
-    reason: "",
-    output: "",
-    steps: [],
-    restored: undefined,
-    revision: 0,
-    result: 0,
-  };
+  return { name: "", at: 0, reason: "", output: "", steps: [], restored: undefined, revision: 0, result: 0 };
 }
 
 export const ServiceStatus: MessageFns<ServiceStatus> = {
@@ -4067,9 +3896,6 @@ export const ServiceStatus: MessageFns<ServiceStatus> = {
     }
     if (message.at !== 0) {
       writer.uint32(16).int64(message.at);
-    }
-    if (message.status !== "") {
-      writer.uint32(26).string(message.status);
     }
     if (message.reason !== "") {
       writer.uint32(34).string(message.reason);
@@ -4115,12 +3941,6 @@ export const ServiceStatus: MessageFns<ServiceStatus> = {
             if (tag !== 16) throw wrongWireType(tag);
 
             message.at = reader.int64Number();
-            continue;
-          }
-          case 3: {
-            if (tag !== 26) throw wrongWireType(tag);
-
-            message.status = reader.string();
             continue;
           }
           case 4: {
@@ -4176,7 +3996,6 @@ export const ServiceStatus: MessageFns<ServiceStatus> = {
     const message = createBaseServiceStatus();
     message.name = object.name ?? "";
     message.at = object.at ?? 0;
-    message.status = object.status ?? "";
     message.reason = object.reason ?? "";
     message.output = object.output ?? "";
     message.steps = object.steps?.map((e) => ServiceStep.fromPartial(e)) || [];
@@ -4190,14 +4009,11 @@ export const ServiceStatus: MessageFns<ServiceStatus> = {
 };
 
 function createBaseServiceStep(): ServiceStep {
-  return { type: "", ok: false, text: "", durationMs: 0, kind: 0 };
+  return { ok: false, text: "", durationMs: 0, kind: 0 };
 }
 
 export const ServiceStep: MessageFns<ServiceStep> = {
   encode(message: ServiceStep, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.type !== "") {
-      writer.uint32(10).string(message.type);
-    }
     if (message.ok !== false) {
       writer.uint32(16).bool(message.ok);
     }
@@ -4226,12 +4042,6 @@ export const ServiceStep: MessageFns<ServiceStep> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) throw wrongWireType(tag);
-
-            message.type = reader.string();
-            continue;
-          }
           case 2: {
             if (tag !== 16) throw wrongWireType(tag);
 
@@ -4271,7 +4081,6 @@ export const ServiceStep: MessageFns<ServiceStep> = {
   },
   fromPartial<I extends Exact<DeepPartial<ServiceStep>, I>>(object: I): ServiceStep {
     const message = createBaseServiceStep();
-    message.type = object.type ?? "";
     message.ok = object.ok ?? false;
     message.text = object.text ?? "";
     message.durationMs = object.durationMs ?? 0;
@@ -4554,16 +4363,7 @@ export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
 };
 
 function createBaseRenderWaitResponse(): RenderWaitResponse {
-  return {
-    files: [],
-    latencyMs: 0,
-    timedOut: false,
-    errors: [],
-    warnings: [],
-    problems: [],
-    notices: [],
-    moreNotices: 0,
-  };
+  return { files: [], latencyMs: 0, timedOut: false, problems: [], notices: [], moreNotices: 0 };
 }
 
 export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
@@ -4576,12 +4376,6 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
     }
     if (message.timedOut !== false) {
       writer.uint32(24).bool(message.timedOut);
-    }
-    for (const v of message.errors) {
-      writer.uint32(34).string(v!);
-    }
-    for (const v of message.warnings) {
-      writer.uint32(42).string(v!);
     }
     for (const v of message.problems) {
       RenderProblem.encode(v!, writer.uint32(50).fork()).join();
@@ -4626,18 +4420,6 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
             message.timedOut = reader.bool();
             continue;
           }
-          case 4: {
-            if (tag !== 34) throw wrongWireType(tag);
-
-            message.errors.push(reader.string());
-            continue;
-          }
-          case 5: {
-            if (tag !== 42) throw wrongWireType(tag);
-
-            message.warnings.push(reader.string());
-            continue;
-          }
           case 6: {
             if (tag !== 50) throw wrongWireType(tag);
 
@@ -4674,8 +4456,6 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
     message.files = object.files?.map((e) => RenderedFile.fromPartial(e)) || [];
     message.latencyMs = object.latencyMs ?? 0;
     message.timedOut = object.timedOut ?? false;
-    message.errors = object.errors?.map((e) => e) || [];
-    message.warnings = object.warnings?.map((e) => e) || [];
     message.problems = object.problems?.map((e) => RenderProblem.fromPartial(e)) || [];
     message.notices = object.notices?.map((e) => RenderProblem.fromPartial(e)) || [];
     message.moreNotices = object.moreNotices ?? 0;
@@ -4871,7 +4651,7 @@ export const RenderService = {
     responseDeserialize: (value: Buffer): RenderResumeResponse => RenderResumeResponse.decode(value),
   },
   /**
-   * Renders a file that is held because of its source or because it was edited by hand; or every file that is held because
+   * Renders a file that is blocked because of its source or because it was edited by hand; or every file that is blocked because
    * of its source.
    */
   accept: {
@@ -4929,7 +4709,7 @@ export interface RenderServer extends UntypedServiceImplementation {
   pause: handleUnaryCall<RenderPauseRequest, RenderPauseResponse>;
   resume: handleUnaryCall<RenderResumeRequest, RenderResumeResponse>;
   /**
-   * Renders a file that is held because of its source or because it was edited by hand; or every file that is held because
+   * Renders a file that is blocked because of its source or because it was edited by hand; or every file that is blocked because
    * of its source.
    */
   accept: handleUnaryCall<RenderAcceptRequest, RenderAcceptResponse>;

@@ -331,15 +331,13 @@ export class Renderer {
   /**
    * Resolves when everything affected by changes up to `revision` has been applied or has failed, or after
    * `timeoutMs`. Configuration errors count as failures if the affected files may read `key`; '' stands for any key.
-   * With `reveal`, the errors aren't redacted. The warnings concern other changes, and always are.
+   * With `reveal`, the problems aren't redacted. The notices may concern other changes, and always are.
    */
   async wait(revision: number, timeoutMs: number, key = '', reveal = false): Promise<RenderWaitResponse> {
     const done = new AbortController();
     void this.#keys.catchUp(revision, done.signal);
     const waited = await this.#report.wait(revision, timeoutMs, key).finally(() => done.abort());
-    if (!reveal) return waited;
-    const { errors, problems } = waited;
-    return { ...waited, ...this.#redactions.reveal({ errors, problems }) };
+    return reveal ? { ...waited, problems: this.#redactions.reveal(waited.problems) } : waited;
   }
 
   /**

@@ -16,7 +16,7 @@ import { type PreviewFile, problemOf } from './previewer.js';
 export interface Difference {
   readonly dest: string;
   readonly resource: string;
-  readonly status: 'in sync' | 'would change' | 'would be removed' | 'held' | 'failed';
+  readonly status: 'up to date' | 'would change' | 'would be removed' | 'blocked' | 'failed';
   /** Why the file is blocked (`held`) or has failed; in a comparison of two revisions, at `revision`. */
   readonly problem?: { readonly reason: Reason; readonly revision?: number };
   /** Changes of mode, owner and group, and whether the file is new, with one message for each. */
@@ -47,9 +47,9 @@ export function compareWithDisk(file: PreviewFile, options: Context): Difference
   const common = { dest: resource.dest, resource: resource.name, keys: [], moreKeys: 0 };
   const unchanged = { ...common, attributes: [], diff: '' };
   if (failure !== undefined) return { ...unchanged, status: 'failed', problem: { reason: failure } };
-  if (blocked !== undefined) return { ...unchanged, status: 'held', problem: { reason: blocked } };
+  if (blocked !== undefined) return { ...unchanged, status: 'blocked', problem: { reason: blocked } };
   if (observed === undefined || (content === undefined && observed.now === undefined))
-    return { ...unchanged, status: 'in sync' };
+    return { ...unchanged, status: 'up to date' };
   const before = observed.now?.content;
   const diff = contentDiff(file, before, content, options);
   const attributes =
@@ -58,7 +58,7 @@ export function compareWithDisk(file: PreviewFile, options: Context): Difference
     content === undefined
       ? 'would be removed'
       : diff === '' && attributes.length === 0
-        ? 'in sync'
+        ? 'up to date'
         : 'would change';
   return { ...common, status, attributes, diff };
 }
@@ -94,7 +94,7 @@ export function compareRevisions(
     [before, options.from],
     [after, options.to],
   ] as const;
-  for (const status of ['failed', 'held'] as const) {
+  for (const status of ['failed', 'blocked'] as const) {
     for (const [file, revision] of sides) {
       const reason = status === 'failed' ? file?.failure : file?.blocked;
       if (reason !== undefined) return { ...common, status, problem: { reason, revision }, diff: '' };
@@ -103,7 +103,7 @@ export function compareRevisions(
   const diff = contentDiff(newest, before?.content, after?.content, options);
   const [existedBefore, existsAfter] = [before?.content !== undefined, after?.content !== undefined];
   // An empty file that was added or removed has no diff.
-  if (diff === '' && existedBefore === existsAfter) return { ...common, status: 'in sync', diff };
+  if (diff === '' && existedBefore === existsAfter) return { ...common, status: 'up to date', diff };
   return { ...common, status: existsAfter ? 'would change' : 'would be removed', diff };
 }
 

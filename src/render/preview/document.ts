@@ -43,7 +43,7 @@ export function fileDocument(
   const { resource, content, isSensitive } = file;
   const problem = explainProblem(file, difference);
   const hasFailed = stateOf(problem?.reason) === 'Failed';
-  const plainStatus = problem === undefined ? 'rendered' : hasFailed ? 'failed' : 'held';
+  const plainStatus = problem === undefined ? 'rendered' : hasFailed ? 'failed' : 'blocked';
   return {
     ...documentHeader(resource),
     status: difference?.status ?? plainStatus,

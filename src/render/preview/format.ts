@@ -33,13 +33,13 @@ interface FormatOptions {
  */
 export function formatDifference(difference: Difference, { color, isTerminal }: FormatOptions): string {
   const { dest, status, attributes, diff, keys } = difference;
-  if (status === 'failed' || status === 'held') return '';
-  if (status === 'in sync' && keys.length === 0) return '';
+  if (status === 'failed' || status === 'blocked') return '';
+  if (status === 'up to date' && keys.length === 0) return '';
   const headings = attributes.map((attribute) => `# ${dest}: ${attribute}`);
   if (keys.length > 0) {
     headings.push(`# ${dest}`, ...keys.map((key) => `# ${formatKeyChange(key)}`));
     if (difference.moreKeys > 0) headings.push(`# and ${difference.moreKeys} more keys`);
-    if (status === 'in sync') headings.push('# the text is the same');
+    if (status === 'up to date') headings.push('# the text is the same');
   }
   if (diff === undefined) headings.push(`# ${dest} differs: too large, or not text, to be shown`);
   const heading = headings.map((line) => `${line}\n`).join('');

@@ -77,20 +77,15 @@ function compareFiles(
   const sensitive = file.isSensitive;
   const common = { dest, subtrees, diffIsPrivate, sensitive };
   const { failure, blocked, content } = after ?? {};
-  const withProblem = (reason: Reason) => {
-    const problem = encodeReason(reason, dest);
-    return { ...common, problem, reason: problem.message };
-  };
-  if (failure !== undefined)
-    return { ...withProblem(failure), effect: Effect.FAILED, status: 'failed', diff: '' };
+  const withProblem = (reason: Reason) => ({ ...common, problem: encodeReason(reason, dest) });
+  if (failure !== undefined) return { ...withProblem(failure), effect: Effect.FAILED, diff: '' };
   // A file that can't be rendered at present has nothing to compare with.
   const isKnown = before === undefined || before.failure === undefined;
   const oldContent = before?.content;
   if (isKnown && (oldContent === undefined ? content === undefined : content?.equals(oldContent) === true))
     return undefined;
   const diff = isKnown && !sensitive ? unifiedDiff(dest, oldContent, content) : '';
-  if (blocked !== undefined) return { ...withProblem(blocked), effect: Effect.BLOCKED, status: 'held', diff };
-  const status = content === undefined ? 'removed' : before === undefined ? 'new' : 'changed';
+  if (blocked !== undefined) return { ...withProblem(blocked), effect: Effect.BLOCKED, diff };
   const effect = content === undefined ? Effect.REMOVED : before === undefined ? Effect.NEW : Effect.CHANGED;
-  return { ...common, effect, status, problem: undefined, reason: '', diff };
+  return { ...common, effect, problem: undefined, diff };
 }

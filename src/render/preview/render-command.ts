@@ -168,7 +168,7 @@ function printDifferences(
   const differences = files.flatMap(({ difference }) => difference ?? []);
   const diffs = differences.map((difference) => formatDifference(difference, { color, isTerminal }));
   writeStdout(Buffer.from(diffs.filter((diff) => diff !== '').join('\n')));
-  if (!ok || files.length === 0 || differences.some(({ status }) => status !== 'in sync')) return;
+  if (!ok || files.length === 0 || differences.some(({ status }) => status !== 'up to date')) return;
   const filesAre = files.length === 1 ? '1 file is' : `${files.length} files are`;
   writeStderr(
     between === undefined
@@ -191,6 +191,6 @@ function describeFailure(file: PreviewFile, difference: Difference | undefined):
   const problem = explainProblem(file, difference);
   return (
     problem &&
-    `${file.resource.dest}: ${stateOf(problem.reason) === 'Failed' ? 'failed' : 'held'}: ${problem.message}`
+    `${file.resource.dest}: ${stateOf(problem.reason) === 'Failed' ? 'failed' : 'blocked'}: ${problem.message}`
   );
 }

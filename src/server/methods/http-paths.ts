@@ -165,7 +165,6 @@ function redactErrors(status: RenderStatusResponse): RenderStatusResponse {
     resources: status.resources.map((resource) => ({
       ...resource,
       status: resource.status && redactStatus(resource.status, REDACTED),
-      lastError: redact(resource.lastError),
       configError: redact(resource.configError),
     })),
     configErrors: status.configErrors.map(redact),

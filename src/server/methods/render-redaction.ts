@@ -21,6 +21,8 @@ export function redactStatus(status: Status, message: string): Status {
 export function redactProblem(problem: RenderProblem): RenderProblem {
   return {
     ...problem,
-    reason: Reason.fromPartial({ message: 'there is an error, which this user may not see' }),
+    reason: Reason.fromPartial({
+      message: `${problem.dest === '' ? 'conf.d or a template has' : 'there is'} an error, which this user may not see`,
+    }),
   };
 }

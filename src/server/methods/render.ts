@@ -98,8 +98,6 @@ export function renderMethods(render: RenderControl, authorizer: RenderAuthorize
           problems,
           notices,
           moreNotices: 0,
-          errors: problems.map(lineOf),
-          warnings: notices.map(lineOf),
         };
       },
     }),
@@ -170,16 +168,12 @@ export function renderMethods(render: RenderControl, authorizer: RenderAuthorize
         const preview = await render.preview(request);
         if (!authorizer.authenticatesCallers())
           for (const file of preview.files)
-            if (file.diffIsPrivate) Object.assign(file, { diff: '', reason: '', problem: undefined });
+            if (file.diffIsPrivate) Object.assign(file, { diff: '', problem: undefined });
         if (canReadAll(principal)) return preview;
         return { ...preview, files: readable(principal, preview.files), more: 0, errors: [] };
       },
     }),
   };
-}
-
-function lineOf({ dest, reason }: RenderProblem): string {
-  return `${dest || 'conf.d or a template'}: ${reason?.message}`;
 }
 
 function checkPreview({ keys, revision }: RenderPreviewRequest): void {

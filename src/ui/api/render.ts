@@ -80,7 +80,6 @@ export function toChangedKey({
     key: key ?? '',
     revision: toNumber(revision),
     deleted: deleted === true,
-    author: '',
     changedBy: author && {
       user: author.user ?? '',
       certificate: author.certificate ?? '',

@@ -52,7 +52,9 @@ test(
     const rejected = await ctl('put', '--wait', '--fleet', '/web', 'odd');
     expect(rejected).toMatchObject({
       exitCode: 1,
-      stdout: expect.stringMatching(/^OK\nm1 {2}up to date\nm2 {2}up to date\nm3 {2}failed: \S+\/web\.conf\n$/),
+      stdout: expect.stringMatching(
+        /^OK\nm1 {2}up to date\nm2 {2}up to date\nm3 {2}failed: \S+\/web\.conf\n$/,
+      ),
       stderr: expect.stringContaining("1 of 3 hosts hasn't applied revision"),
     });
     const why = (await ctl('fleet', 'why')).stdout;

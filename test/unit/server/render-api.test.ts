@@ -38,8 +38,6 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
           files: [],
           latencyMs: 1,
           timedOut: false,
-          errors: [],
-          warnings: [],
           problems: [],
           notices: [],
           moreNotices: 0,

@@ -84,13 +84,11 @@ function summarize(
     (resource) =>
       !changedByRevision.has(resource.dest) && resource.swappedAt > (swappedAt.get(resource.dest) ?? 0),
   );
-  const fileErrors = after.resources
-    .filter(hasFailed)
-    .map(({ dest, status }) => ({
-      dest,
-      state: status?.state ?? Status_State.FAILED,
-      reason: status?.reason,
-    }));
+  const fileErrors = after.resources.filter(hasFailed).map(({ dest, status }) => ({
+    dest,
+    state: status?.state ?? Status_State.FAILED,
+    reason: status?.reason,
+  }));
   const configErrors = after.configErrors
     .filter((error) => !fileErrors.some(({ reason }) => reason?.message.includes(error)))
     .map((message) =>

@@ -1,4 +1,3 @@
-import { authorText } from '../../../lib/text/index.js';
 import type { ChangedKey } from '../../../proto/generated/render.js';
 import type { ChangeBatch, Mirror } from '../../backends/index.js';
 import { cleanKey } from '../../backends/index.js';
@@ -9,7 +8,7 @@ export interface Range {
   readonly to: number;
 }
 
-export const UNKNOWN_ORIGIN = { author: '', changedBy: undefined, changedAt: 0 } as const;
+export const UNKNOWN_ORIGIN = { changedBy: undefined, changedAt: 0 } as const;
 
 /** The keys in the mirror have changed. */
 export interface KeysChanged {
@@ -43,7 +42,5 @@ function changedAt(
   change: Pick<ChangedKey, 'key' | 'revision' | 'deleted'>,
 ): ChangedKey {
   const origin = origins?.get(change.revision);
-  if (origin?.changedBy === undefined) return { ...change, ...UNKNOWN_ORIGIN };
-  const suffix = origin.changedBy.isInternal && change.deleted ? ' (lease ended)' : '';
-  return { ...change, ...origin, author: `${authorText(origin.changedBy)}${suffix}` };
+  return { ...change, ...(origin ?? UNKNOWN_ORIGIN) };
 }

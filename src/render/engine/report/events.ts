@@ -29,7 +29,13 @@ export type RenderEvent =
   | FileEvent<'in sync'>
   | (FileEvent<'failed'> & { readonly error: string; readonly retryInMs: number | undefined })
   /** The file is deliberately left as it is: the source is behind, a guard applies, or it was edited by hand. */
-  | { readonly type: 'held'; readonly resource: string; readonly dest: string; readonly reason: string }
+  | {
+      readonly type: 'held';
+      readonly resource: string;
+      readonly dest: string;
+      readonly state: 'blocked' | 'paused';
+      readonly reason: string;
+    }
   | (ReloadOutcome & { readonly type: 'reload'; readonly retryInMs: number | undefined })
   /** The item that a file was made for is gone, so the file was removed. */
   | FileEvent<'pruned'>
@@ -47,8 +53,9 @@ export type RenderEvent =
   | {
       readonly type: 'ready';
       readonly revision: number;
-      readonly inSync: number;
+      readonly upToDate: number;
       readonly written: number;
       readonly failed: number;
-      readonly held: number;
+      readonly blocked: number;
+      readonly paused: number;
     };

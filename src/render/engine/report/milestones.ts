@@ -52,9 +52,10 @@ export class Milestones {
       type: 'ready',
       revision,
       written: this.#written,
-      inSync: Math.max(0, count('UpToDate') - this.#written),
+      upToDate: Math.max(0, count('UpToDate') - this.#written),
       failed: count('Failed'),
-      held: count('Blocked') + count('Paused'),
+      blocked: count('Blocked'),
+      paused: count('Paused'),
     });
   }
 }

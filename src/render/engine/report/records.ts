@@ -24,26 +24,24 @@ export function encodeService({ name, at, revision, restored, ...latest }: SrvRe
     name,
     at,
     revision,
-    status,
     result: RESULTS[status],
     reason,
     output,
-    steps: steps.map((step) => ({ ...step, kind: STEPS[step.type] })),
+    steps: steps.map(({ type, ...step }) => ({ ...step, kind: STEPS[type] })),
     restored: undefined,
   });
   return { ...encode(latest), restored: restored && encode(restored) };
 }
 
-export function encodePass({ reason, ...pass }: Pass, dest: string): api.RenderPass {
-  const isInterrupted = pass.outcome === 'stopped';
+export function encodePass({ reason, trigger, outcome, ...pass }: Pass, dest: string): api.RenderPass {
+  const isInterrupted = outcome === 'stopped';
   const problem = reason === undefined || isInterrupted ? undefined : encodeReason(reason, dest);
   return {
     ...pass,
-    reason: problem?.message ?? '',
-    startedBy: TRIGGERS[pass.trigger],
+    startedBy: TRIGGERS[trigger],
     state: encodeState(isInterrupted ? 'Pending' : stateOf(reason)),
     problem,
-    written: pass.outcome === 'written',
+    written: outcome === 'written',
   };
 }
 

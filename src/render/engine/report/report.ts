@@ -8,6 +8,7 @@ import type {
 import { inSubtrees } from '../../backends/index.js';
 import { type ConfigError, mayRead } from '../config/config-errors.js';
 import type { Reason } from '../core/reasons.js';
+import { stateOf } from '../core/status.js';
 import type { KeysChanged } from '../keys/changes.js';
 import type { KeyEvent, KeyFeed } from '../keys/feed.js';
 import { serviceWarning } from '../pass/activate/refusals.js';
@@ -209,7 +210,13 @@ export class Report {
       if (isNews) emit({ type: 'failed', resource: name, dest, revision, error: message, retryInMs });
     } else if (status === 'held' && isNews) {
       log.warn({ dest, resource: name, because: target.history.because(due) }, message);
-      emit({ type: 'held', resource: name, dest, reason: message });
+      emit({
+        type: 'held',
+        resource: name,
+        dest,
+        state: stateOf(reason) === 'Paused' ? 'paused' : 'blocked',
+        reason: message,
+      });
     } else if (status === 'written') this.#milestones.wrote();
     else if (status === 'in sync' && (isFirst || isNews))
       emit({ type: 'in sync', resource: name, dest, revision });

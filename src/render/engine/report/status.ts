@@ -11,7 +11,6 @@ import type { Agenda } from '../schedule/agenda.js';
 import { CUT_OFF_TWICE, waitsForChange } from '../schedule/owed-reload.js';
 import type { ReloadGroup } from '../schedule/reload-group.js';
 import { encodeStatus } from '../status/encode.js';
-import { describeReason } from '../status/messages.js';
 import type { Target } from '../target/target.js';
 import { encodeCommand, encodeService } from './records.js';
 
@@ -28,12 +27,9 @@ interface Around {
 /** The status of a target, as shown by `render status`. */
 export function statusOf(target: Target, around: Around): ResourceStatus {
   const { resource, state } = target;
-  const pending = pendingOf(target, around);
-  const current = legacyState(target, pending);
   const reason = reasonOf(target, around);
   const warnings = warningsOf(target, around);
   const { dest } = resource;
-  const lastError = target.reason ?? reloadFailure(target);
   const settled = target.phase === 'UpToDate' && target.unsettledFrom === undefined;
   const matched = target.phase === 'UpToDate' || target.phase === 'Pending' ? target.matchedRevision : 0;
   const rendered = target.appliedRevision || (state.applied?.revision ?? 0);
@@ -43,20 +39,12 @@ export function statusOf(target: Target, around: Around): ResourceStatus {
     name: resource.name,
     src: resource.src,
     dest: resource.dest,
-    state: current,
-    waiting: current === 'pending' ? describeReason(waitingOf(target, around), dest) : '',
-    appliedRevision,
     wantedRevision: around.revision,
     check: state.check && encodeCommand(state.check),
     reload: state.lastReload && encodeCommand(state.lastReload),
-    lastError: lastError === undefined ? '' : describeReason(lastError, dest),
-    pending,
     renders: target.renders,
     swaps: target.swaps,
     drifts: target.drifts,
-    warning: [...warnings, ...(reason?.code === 'RolloutWait' ? [reason] : [])]
-      .map((one) => `${one.code === 'ReloadLoop' ? `${dest}: ` : ''}${describeReason(one, dest)}`)
-      .join('; '),
     reloads: target.reloads,
     failedReloads: target.failedReloads,
     swappedAt: target.swappedAtMs,
@@ -139,38 +127,4 @@ function runningCommand({ command, resource }: Target, clock: Clock): RunningCom
   const { CHECK, VERIFY, RELOAD, SERVICE } = RunningCommand_Kind;
   const kinds = { check: CHECK, verify: VERIFY, reload: resource.service === undefined ? RELOAD : SERVICE };
   return { kind: kinds[command.kind], durationMs: clock.monotonicMs() - command.sinceMs };
-}
-
-function legacyState({ phase }: Target, pending: string): string {
-  if (phase === 'UpToDate') return pending === '' ? 'in_sync' : 'pending';
-  return phase === 'Pending' ? 'pending' : phase === 'Failed' ? 'failed' : 'held';
-}
-
-/** A command that has been running for this long may hang. */
-const LONG_COMMAND_MS = 2_000;
-
-/** Describes what is still to be done. */
-function pendingOf(target: Target, { group, agenda, clock }: Around): string {
-  const parts: string[] = [];
-  const waitMs = target.phase === 'Pending' ? agenda.inMs(target) : undefined;
-  if (waitMs !== undefined) return `write in ${seconds(waitMs)}`;
-  if (!target.tried || target.unsettledFrom !== undefined) parts.push('render');
-  const { command } = target;
-  const runningMs = command === undefined ? 0 : clock.monotonicMs() - command.sinceMs;
-  if (command !== undefined && runningMs >= LONG_COMMAND_MS) {
-    const isService = command.kind === 'reload' && target.resource.service !== undefined;
-    parts.push(`${isService ? 'reload' : `${command.kind}_cmd`} running for ${seconds(runningMs)}`);
-  }
-  const reloadMs = target.state.reload === 'pending' ? agenda.inMs(group) : undefined;
-  const isPutOff = reloadMs !== undefined && group.failures === 0;
-  if (waitsForChange(target)) parts.push('reload at the next change');
-  else if (isPutOff) parts.push(`reload in ${seconds(reloadMs)}`);
-  else if (target.state.reload === 'pending') parts.push('reload');
-  const retryMs = agenda.inMs(target) ?? (isPutOff ? undefined : reloadMs);
-  if (retryMs !== undefined) parts.push(`retry in ${seconds(retryMs)}`);
-  return parts.join(', ');
-}
-
-function seconds(ms: number): string {
-  return `${Math.ceil(ms / 1000)}s`;
 }

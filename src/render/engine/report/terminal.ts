@@ -65,10 +65,10 @@ export function terminal({ write, color, cwd }: TerminalOptions): (event: Render
         line(short(event.dest), c.yellow('warning'), event.message);
         return;
       case 'held':
-        line(short(event.dest), c.yellow('held'), event.reason);
+        line(short(event.dest), c.yellow(event.state), event.reason);
         return;
       case 'restored':
-        line(shorts(event.dests), c.red('restored'), `${event.command}: ${event.outcome}`);
+        line(shorts(event.dests), c.red('failed, rolled back'), `${event.command}: ${event.outcome}`);
         return;
       case 'reload':
         // The lines of its files say what the service did.
@@ -102,9 +102,10 @@ export function terminal({ write, color, cwd }: TerminalOptions): (event: Render
         return;
       case 'ready': {
         const said = [
-          [event.inSync, 'in sync', c.green],
+          [event.upToDate, 'up to date', c.green],
           [event.failed, 'failed', c.red],
-          [event.held, 'held', c.yellow],
+          [event.blocked, 'blocked', c.yellow],
+          [event.paused, 'paused', c.yellow],
         ] as const;
         for (const [count, word, paint] of said) {
           if (count > 0)

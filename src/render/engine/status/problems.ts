@@ -38,16 +38,10 @@ export function encodeProblems(
     others.length <= MAX_NOTICES
       ? others
       : others.toSorted((a, b) => rank(a) - rank(b)).slice(0, MAX_NOTICES);
-  const encoded = {
+  return {
     problems: failures.map(encodeProblem),
     notices: listed.map(encodeProblem),
     moreNotices: others.length - listed.length,
-  };
-  const more = encoded.moreNotices > 0 ? [`and ${encoded.moreNotices} more`] : [];
-  return {
-    ...encoded,
-    errors: encoded.problems.map(lineOf),
-    warnings: [...encoded.notices.map(lineOf), ...more],
   };
 }
 
@@ -68,9 +62,4 @@ function encodeProblem(problem: Problem): RenderProblem {
   return 'reason' in problem
     ? { dest, state: encodeState(stateOf(problem.reason)), reason: encodeReason(problem.reason, dest) }
     : { dest, state: Status_State.UNSPECIFIED, reason: encodeReason(problem.warning, dest) };
-}
-
-function lineOf({ dest, state, reason }: RenderProblem): string {
-  const isHeld = state === Status_State.BLOCKED || state === Status_State.PAUSED;
-  return `${dest === '' ? '' : `${dest}: `}${isHeld ? 'held: ' : ''}${reason?.message}`;
 }

@@ -4,7 +4,7 @@ import { Rig, resource, sourceOf } from './rig.js';
 describe('answers', () => {
   it('waits until a revision is applied, and says what changed and how long it took', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
-    const waiting = rig.renderer.wait(2, 1000);
+    const waiting = rig.wait(2, 1000);
     rig.source.put({ '/a': '2' }, rig.clock.monotonicMs() - 5);
     expect(await waiting).toEqual({
       files: [{ dest: '/out/x', revision: 2, latencyMs: 5 }],
@@ -18,13 +18,13 @@ describe('answers', () => {
     });
     // Late, and about the past.
     await rig.put({ '/a': '3' });
-    expect((await rig.renderer.wait(2, 1000)).files).toEqual([{ dest: '/out/x', revision: 2, latencyMs: 5 }]);
+    expect((await rig.wait(2, 1000)).files).toEqual([{ dest: '/out/x', revision: 2, latencyMs: 5 }]);
   });
 
   it('answers at once where nothing depends on the revision, and times out where it never comes', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     await rig.put({ '/other': '1' });
-    expect(await rig.renderer.wait(2, 1000)).toEqual({
+    expect(await rig.wait(2, 1000)).toEqual({
       problems: [],
       notices: [],
       moreNotices: 0,
@@ -34,7 +34,7 @@ describe('answers', () => {
       errors: [],
       warnings: [],
     });
-    const waiting = rig.renderer.wait(99, 1000);
+    const waiting = rig.wait(99, 1000);
     rig.clock.advance(1000);
     expect(await waiting).toMatchObject({ timedOut: true });
   });
@@ -43,7 +43,7 @@ describe('answers', () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a $/b');
     rig.onRun = () => 3;
     await rig.start(resource('x', { reloadCmd: 'reload' }), resource('y'));
-    const waiting = rig.renderer.wait(2, 1000);
+    const waiting = rig.wait(2, 1000);
     rig.source.put({ '/a': '2' });
     expect(await waiting).toMatchObject({
       files: [{ dest: '/out/x', revision: 2 }],
@@ -58,13 +58,13 @@ describe('answers', () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }, 12) }).template('x', '$/a').template('y', '$/a');
     await rig.start(resource('x'), resource('y'));
     expect(rig.events.filter(({ type }) => type === 'ready')).toEqual([
-      { type: 'ready', revision: 12, inSync: 0, written: 2, failed: 0, held: 0 },
+      { type: 'ready', revision: 12, upToDate: 0, written: 2, failed: 0, blocked: 0, paused: 0 },
     ]);
     const again = new Rig({ source: rig.source, files: rig.files.reboot('all') });
     await again.start(resource('x'), resource('y'));
     await again.put({ '/a': '2' });
     expect(again.events.filter(({ type }) => type === 'ready')).toEqual([
-      { type: 'ready', revision: 12, inSync: 2, written: 0, failed: 0, held: 0 },
+      { type: 'ready', revision: 12, upToDate: 2, written: 0, failed: 0, blocked: 0, paused: 0 },
     ]);
   });
 

@@ -121,14 +121,14 @@ it('whatever happens in between: once nothing fails any more, every file is the 
       const list = ['/s/1', '/s/2'].flatMap((key) => rig.source.keys.get(key) ?? []).join(',');
       const files = ['x end', `y ${list}`, 'z end'];
       expect([rig.out('x'), rig.out('y'), rig.out('z')]).toEqual(files);
-      const { resources } = rig.renderer.status();
+      const resources = rig.statuses();
       expect(resources.map(({ state, pending }) => [state, pending])).toEqual(
         resources.map(() => ['in_sync', '']),
       );
       expect(seen.get('reload xy')?.slice(0, 2)).toEqual(files.slice(0, 2));
       expect(seen.get('reload z')?.[2]).toBe(files[2]);
       expect(rig.files.paths('/out')).toEqual(['/out/x', '/out/y', '/out/z']);
-      expect((await rig.renderer.wait(rig.source.revision, 1)).timedOut).toBe(false);
+      expect((await rig.wait(rig.source.revision, 1)).timedOut).toBe(false);
       await rig.renderer.shutdown();
       expect(rig.clock.timers).toBe(0);
     }),

@@ -46,7 +46,7 @@ describe('a reload that the end of confetd cuts off', () => {
       expect(last?.log.join()).toContain('does the command restart confetd?');
       // The key is written again, with the same value: the file is as wanted, but not in use.
       const again = await last?.put({ '/a': '1' });
-      const { errors } = (await last?.renderer.wait(again ?? 0, 1)) ?? {};
+      const { errors } = (await last?.wait(again ?? 0, 1)) ?? {};
       expect(errors?.join()).toContain('does the command restart confetd?');
       await last?.put({ '/a': '2' });
       expect(last?.commands).toEqual(['restart confetd']);

@@ -29,10 +29,7 @@ describe('for_each', () => {
     expect(files(rig)).toEqual(['a.conf', 'b.conf']);
     expect(rig.out('a.conf')).toBe('/sites/a 80');
     expect(rig.commands).toEqual(['reload']);
-    expect(rig.renderer.status().resources.map(({ name }) => name)).toEqual([
-      'web[/sites/a]',
-      'web[/sites/b]',
-    ]);
+    expect(rig.statuses().map(({ name }) => name)).toEqual(['web[/sites/a]', 'web[/sites/b]']);
     expect(rig.events.filter(({ type }) => type === 'ready')).toMatchObject([{ written: 2 }]);
   });
 
@@ -40,7 +37,7 @@ describe('for_each', () => {
     const rig = await rigOf({ '/sites/a/x': '1', '/port': '80' });
     const revision = await rig.put({ '/sites/c/x': '1', '/sites/c/y': '1' });
     expect(files(rig)).toEqual(['a.conf', 'c.conf']);
-    expect((await rig.renderer.wait(revision, 1)).files).toMatchObject([{ dest: '/out/c.conf', revision }]);
+    expect((await rig.wait(revision, 1)).files).toMatchObject([{ dest: '/out/c.conf', revision }]);
     await rig.put({ '/sites/c/x': null });
     expect(files(rig)).toEqual(['a.conf', 'c.conf']);
     const before = rig.commands.length;
@@ -48,7 +45,7 @@ describe('for_each', () => {
     expect(files(rig)).toEqual(['a.conf']);
     expect(rig.commands.slice(before)).toEqual(['reload']);
     expect(rig.events.filter(({ type }) => type === 'pruned')).toMatchObject([{ dest: '/out/c.conf' }]);
-    expect(rig.renderer.status().resources).toHaveLength(1);
+    expect(rig.statuses()).toHaveLength(1);
     expect(rig.files.paths('/state')).toHaveLength(1);
     await rig.put({ '/sites/c/x': '1' });
     expect(files(rig)).toEqual(['a.conf', 'c.conf']);
@@ -63,7 +60,7 @@ describe('for_each', () => {
     const rig = new Rig({ source: sourceOf({ '/sites/a/host': 'a', '/sites/b/host': 'b' }) });
     await rig.template('web', '~host').start(sites(more, { prune }));
     const revision = await rig.put({ '/sites/a/host': null });
-    expect(await rig.renderer.wait(revision, 1)).toMatchObject({ errors: [], timedOut: false });
+    expect(await rig.wait(revision, 1)).toMatchObject({ errors: [], timedOut: false });
     expect(rig.lines).not.toContainEqual(expect.objectContaining({ level: 'error' }));
     expect(files(rig)).toEqual(prune ? ['b.conf'] : ['a.conf', 'b.conf']);
   });
@@ -79,7 +76,7 @@ describe('for_each', () => {
     await rig.files.remove('/out/b.conf');
     await rig.put({ '/sites/b': null });
     expect(rig.commands).toEqual(['reload', 'reload']);
-    expect(rig.renderer.status().resources).toHaveLength(1);
+    expect(rig.statuses()).toHaveLength(1);
   });
 
   it('removes after a restart what an earlier process made, and only that', async () => {
@@ -105,7 +102,7 @@ describe('for_each', () => {
       '/out/a.conf is no longer wanted, but stays: it was there before confetd first wrote it',
     );
     expect(rig.log).toContain('/out/b.conf is no longer wanted, but stays: it was edited by hand');
-    expect(rig.renderer.status().resources).toEqual([]);
+    expect(rig.statuses()).toEqual([]);
   });
 
   it('also knows a file as its own that a crash has cut off', async () => {
@@ -188,7 +185,7 @@ describe('for_each', () => {
     const behind = new Rig({ source: sourceOf({ '/port': '80' }, 5), files: rig.files.reboot('all') });
     await behind.start(sites());
     expect(files(behind)).toEqual(['a.conf', 'b.conf']);
-    expect(behind.renderer.status().resources).toMatchObject([{ state: 'held' }, { state: 'held' }]);
+    expect(behind.statuses()).toMatchObject([{ state: 'held' }, { state: 'held' }]);
   });
 
   it('leaves the files of a resource that is no longer declared', async () => {
@@ -277,19 +274,19 @@ describe('a key whose name is not allowed', () => {
       { glob: '/my apps/*/*', root: '/my apps' },
     );
     const rig = await rigOf({ '/my apps/a;b/x': '1', '/my apps/a/x': '1', '/port': '80' }, declared);
-    expect(rig.renderer.status().resources).toMatchObject([{ dest: '/out/my apps/a/x', state: 'in_sync' }]);
+    expect(rig.statuses()).toMatchObject([{ dest: '/out/my apps/a/x', state: 'in_sync' }]);
     expect(warnings(rig)).toEqual([expect.stringContaining('"/my apps/a;b/x": rename it')]);
   });
 
   it('is reported once, to whoever waits for it, and until it is deleted', async () => {
     const rig = await rigOf({ '/sites/a': '1', '/port': '80' });
     const revision = await rig.put({ '/sites/a b/x': '1' });
-    expect(await rig.renderer.wait(revision, 1_000, '/sites/a b/x')).toMatchObject({
+    expect(await rig.wait(revision, 1_000, '/sites/a b/x')).toMatchObject({
       errors: [],
       warnings: [expect.stringContaining('"/sites/a b"')],
     });
     const next = await rig.put({ '/sites/b': '1' });
-    expect(await rig.renderer.wait(next, 1_000, '/sites/b')).toMatchObject({ errors: [], warnings: [] });
+    expect(await rig.wait(next, 1_000, '/sites/b')).toMatchObject({ errors: [], warnings: [] });
     expect(rig.events.filter(({ type }) => type === 'warning')).toHaveLength(1);
     await rig.put({ '/sites/a b/x': null });
     expect(warnings(rig)).toEqual([]);

@@ -216,7 +216,7 @@ describe('holding back', () => {
     await rig.renderer.lookForEdits();
     expect(rig.status('x').state).toBe('pending');
     // Whoever waits for any change is answered when the file is back.
-    expect(await rig.renderer.wait(1, 1000)).toMatchObject({ timedOut: false });
+    expect(await rig.wait(1, 1000)).toMatchObject({ timedOut: false });
     expect(rig.out('x')).toBe('1');
     expect(rig.status('x')).toMatchObject({ state: 'in_sync', drifts: 1 });
     expect(rig.commands).toEqual(['reload', 'reload']);

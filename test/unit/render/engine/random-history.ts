@@ -248,7 +248,7 @@ class RandomHistory {
   }
 
   #describe(): readonly string[] {
-    return this.#rig.renderer.status().resources.map((file) => {
+    return this.#rig.statuses().map((file) => {
       const { name, state, dest, swaps, reloads, failedReloads, drifts } = file;
       // Delays are partly random.
       const pending = file.pending.replace(/in \d+s/, 'later');
@@ -277,7 +277,7 @@ class RandomHistory {
       wanted: of((name) => `${this.#source.keys.get(`/${name}`)} `),
       written: of((name) => this.#files.text(`/out/${name}`)),
       reloaded: of((name) => this.#reloaded[`/out/${name}`]),
-      states: this.#rig.renderer.status().resources.map(({ state, pending }) => `${state}${pending}`),
+      states: this.#rig.statuses().map(({ state, pending }) => `${state}${pending}`),
     };
     await this.#ended(this.#rig.renderer.shutdown(0));
     return end;

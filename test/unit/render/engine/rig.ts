@@ -20,6 +20,7 @@ import type { RenderEvent } from '../../../../src/render/engine/report/events.js
 import type { Lookup, LookupResults, Resolver } from '../../../../src/render/template/lookups.js';
 import { MemoryFiles } from './memory-files.js';
 import { SimulatedService } from './simulated-service.js';
+import { summarizeStatus, summarizeWait } from './summaries.js';
 import { WordEngine } from './word-engine.js';
 
 /** Time that moves only when told to. */
@@ -317,7 +318,15 @@ export class Rig {
   status(name: string) {
     const found = this.renderer.status().resources.find((one) => one.name === name);
     if (found === undefined) throw new Error(`no resource ${name}`);
-    return found;
+    return summarizeStatus(found, this.clock.wallMs());
+  }
+
+  statuses() {
+    return this.renderer.status().resources.map((file) => summarizeStatus(file, this.clock.wallMs()));
+  }
+
+  async wait(...args: Parameters<Renderer['wait']>) {
+    return summarizeWait(await this.renderer.wait(...args));
   }
 
   async #run(spec: CommandSpec, options: CommandOptions): Promise<CommandResult> {

@@ -16,7 +16,7 @@ describe('changes that come sooner than min_reload_interval after a reload', () 
     const rig = await started();
     const first = await rig.put({ '/a': '2' });
     let isAnswered = false;
-    const answer = rig.renderer.wait(first, 60_000).finally(() => {
+    const answer = rig.wait(first, 60_000).finally(() => {
       isAnswered = true;
     });
     expect(rig.out('x')).toBe('1');

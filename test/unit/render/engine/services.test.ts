@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { ServiceStatus_Result, ServiceStep_Kind } from '../../../../src/proto/generated/render.js';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import { renderOnce } from '../../../../src/render/engine/onetime.js';
 import type { PassOptions } from '../../../../src/render/engine/pass/context.js';
@@ -31,25 +32,28 @@ describe('a service', () => {
     );
     expect(rig.status('x')).toMatchObject({
       service: {
-        status: 'rejected',
-        steps: [{ type: 'reload', ok: false }],
-        restored: { status: 'active', steps: [{ type: 'reload', ok: true }] },
+        result: ServiceStatus_Result.REJECTED,
+        steps: [{ kind: ServiceStep_Kind.RELOAD, ok: false }],
+        restored: {
+          result: ServiceStatus_Result.ACTIVE,
+          steps: [{ kind: ServiceStep_Kind.RELOAD, ok: true }],
+        },
       },
       lines: { added: 1, removed: 1 },
       cause: { revision, count: 1, keys: [{ key: '/a' }] },
     });
-    const { errors, files, timedOut } = await rig.renderer.wait(revision, 1);
+    const { errors, files, timedOut } = await rig.wait(revision, 1);
     expect([errors.length, files, timedOut]).toEqual([2, [], false]);
   });
 
   it('that is stopped is a warning for those who wait for its file', async () => {
     const rig = await started();
     rig.service.status = 'is stopped';
-    expect(await rig.renderer.wait(await rig.put({ '/a': '2' }), 1)).toMatchObject({
+    expect(await rig.wait(await rig.put({ '/a': '2' }), 1)).toMatchObject({
       errors: [],
       warnings: ['/out/x: web: it was stopped. It reads the file when it starts'],
     });
-    expect((await rig.renderer.wait(await rig.put({ '/other': '2' }), 1)).warnings).toEqual([]);
+    expect((await rig.wait(await rig.put({ '/other': '2' }), 1)).warnings).toEqual([]);
   });
 
   it('must answer the probe of the file that has changed', async () => {

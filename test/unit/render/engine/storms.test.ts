@@ -180,7 +180,7 @@ describe('min_reload_interval', () => {
     rig.onRun = () => (rig.out('a') === '3' ? 1 : 0);
     const answers: unknown[] = [];
     const wait = (revision: number) =>
-      rig.renderer.wait(revision, 30_000).then(({ files, errors, timedOut }) => {
+      rig.wait(revision, 30_000).then(({ files, errors, timedOut }) => {
         answers.push({ revision, files: files.map(({ dest }) => dest), errors, timedOut });
       });
     const waiting = [wait(await rig.put({ '/a': '2' })), wait(await rig.put({ '/a': '3' }))];
@@ -201,7 +201,7 @@ describe('min_reload_interval', () => {
   it('answers those who wait where the file is paused before its reload', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('a', '$/a');
     await rig.start(resource('a', { ...reload, minReloadIntervalMs: 1000 }));
-    const waiting = rig.renderer.wait(await rig.put({ '/a': '2' }), 30_000);
+    const waiting = rig.wait(await rig.put({ '/a': '2' }), 30_000);
     await rig.renderer.pause('/out/a', 0);
     await rig.advance(1000);
     expect((await waiting).problems).toMatchObject([

@@ -14,7 +14,7 @@ describe('a change of a template that no watcher has reported', () => {
     rig.template('x', 'new $/a');
     const revision = await rig.put({ '/a': '2' });
     expect(rig.out('x')).toBe('new 2');
-    expect((await rig.renderer.wait(revision, 1)).files).toHaveLength(1);
+    expect((await rig.wait(revision, 1)).files).toHaveLength(1);
   });
 
   it('is used at the next resync', async () => {

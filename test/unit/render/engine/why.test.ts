@@ -1,5 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { RenderWhyResponse } from '../../../../src/proto/generated/render.js';
+import {
+  Status_State as State,
+  RenderPass_Trigger as Trigger,
+} from '../../../../src/proto/generated/render.js';
 import { type Lookup, MissingLookups } from '../../../../src/render/template/lookups.js';
 import type { RenderContext } from '../../../../src/render/template/types.js';
 import { Rig, resource, sourceOf } from './rig.js';
@@ -134,7 +138,7 @@ describe('what caused the last render', () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     const answer = await ask(rig);
     expect(answer.cause).toBeUndefined();
-    expect(answer.passes).toMatchObject([{ trigger: 'start', outcome: 'written', revision: 1, times: 1 }]);
+    expect(answer.passes).toMatchObject([{ startedBy: Trigger.START, written: true, revision: 1, times: 1 }]);
   });
 
   it('a put or a delete of a key that it reads, with revision and time; not one that it does not read', async () => {
@@ -162,7 +166,7 @@ describe('what caused the last render', () => {
       count: 1,
       keys: [{ key: '/w/b', revision: 3, deleted: true }],
     });
-    expect(caused).toMatchObject({ trigger: 'change', outcome: 'written', revision: 3 });
+    expect(caused).toMatchObject({ startedBy: Trigger.CHANGE, written: true, revision: 3 });
   });
 
   it('with the difference that it made, or would have made', async () => {
@@ -173,7 +177,7 @@ describe('what caused the last render', () => {
     expect(await ask(rig)).toMatchObject({
       diff: expect.stringContaining('@@ -7,4 +7,4 @@\n same\n same\n same\n-1\n+2\n'),
       diffIsPrivate: false,
-      passes: [{ cause: { key: '/a', revision: 2 } }, { trigger: 'start', cause: undefined }],
+      passes: [{ cause: { key: '/a', revision: 2 } }, { startedBy: Trigger.START, cause: undefined }],
     });
     rig.onRun = () => 1;
     await rig.put({ '/a': '3' });
@@ -208,11 +212,11 @@ describe('what caused the last render', () => {
     for (let times = 0; times < 20; times++) await rig.renderer.reconcileNow();
     const { cause, caused, passes } = await ask(rig);
     expect(cause?.revision).toBe(2);
-    expect(caused).toMatchObject({ outcome: 'written' });
-    expect(passes.map(({ trigger, times }) => [trigger, times])).toEqual([
-      ['reconcile', 20],
-      ['change', 1],
-      ['start', 1],
+    expect(caused).toMatchObject({ written: true });
+    expect(passes.map(({ startedBy, times }) => [startedBy, times])).toEqual([
+      [Trigger.RESYNC, 20],
+      [Trigger.CHANGE, 1],
+      [Trigger.START, 1],
     ]);
   });
 
@@ -223,25 +227,29 @@ describe('what caused the last render', () => {
     rig.onRun = () => 1;
     await rig.put({ '/a': '2' });
     const failed = await ask(rig);
-    expect(failed.status).toMatchObject({ state: 'failed' });
+    expect(failed.status).toMatchObject({ status: { state: State.FAILED } });
     expect(failed.caused).toMatchObject({
-      outcome: 'failed',
-      reason: expect.stringContaining('check failed'),
+      state: State.FAILED,
+      problem: { message: expect.stringContaining('check failed') },
     });
     rig.onRun = () => 0;
     rig.clock.advance(2_000);
     await rig.renderer.idle();
     const { caused, status } = await ask(rig);
-    expect(caused).toMatchObject({ trigger: 'retry', outcome: 'written' });
+    expect(caused).toMatchObject({ startedBy: Trigger.RETRY, written: true });
     expect(status?.check).toMatchObject({ ok: true });
-    expect(status).toMatchObject({ state: 'in_sync', failures: 1, succeededAt: rig.clock.wallMs() });
+    expect(status).toMatchObject({
+      status: { state: State.UP_TO_DATE },
+      failures: 1,
+      succeededAt: rig.clock.wallMs(),
+    });
   });
 
   it('names a pause as the cause of the pass that it makes', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     await rig.renderer.pause('/out/x', 0);
     await rig.renderer.idle();
-    expect((await ask(rig)).passes[0]).toMatchObject({ trigger: 'pause', outcome: 'held' });
+    expect((await ask(rig)).passes[0]).toMatchObject({ startedBy: Trigger.PAUSE, state: State.PAUSED });
   });
 
   it('a changed template, a resumption, and an acceptance are told apart', async () => {
@@ -256,9 +264,9 @@ describe('what caused the last render', () => {
     await rig.renderer.accept('/out/x');
     await rig.renderer.idle();
     const { passes } = await ask(rig);
-    expect(passes[0]).toMatchObject({ trigger: 'accept' });
-    expect(passes[1]).toMatchObject({ trigger: 'resume' });
-    expect(passes.some(({ trigger, outcome }) => trigger === 'configuration' && outcome === 'written')).toBe(
+    expect(passes[0]).toMatchObject({ startedBy: Trigger.ACCEPT });
+    expect(passes[1]).toMatchObject({ startedBy: Trigger.RESUME });
+    expect(passes.some(({ startedBy, written }) => startedBy === Trigger.CONFIGURATION && written)).toBe(
       true,
     );
   });

@@ -33,9 +33,9 @@ describe('an existing file whose keys the store lacks', () => {
     const rig = await wiped().start(resource('x', { subtrees: ['/s'] }));
     const held = expect.stringMatching(/^\/out\/x: held: none of the keys/);
     const near = await rig.put({ '/s/a/deeper': '1' });
-    expect(await rig.renderer.wait(near, 1)).toMatchObject({ errors: [held], warnings: [] });
+    expect(await rig.wait(near, 1)).toMatchObject({ errors: [held], warnings: [] });
     const far = await rig.put({ '/t': '1' });
-    expect(await rig.renderer.wait(far, 1)).toMatchObject({ errors: [], warnings: [held] });
+    expect(await rig.wait(far, 1)).toMatchObject({ errors: [], warnings: [held] });
   });
 
   it.each([
@@ -68,7 +68,7 @@ describe('an existing file whose keys the store lacks', () => {
     const forEach = { glob: '/sites/*', root: '/sites', subtrees: ['/s'], prune: true };
     await rig.start(resource('x', { dest: '/out/{{name}}', subtrees: ['/sites', '/s'], forEach }));
     expect(rig.out('x')).toBe('servers: 10.0.0.1');
-    expect(rig.renderer.status().resources).toMatchObject([{ dest: '/out/x', state: 'held' }]);
+    expect(rig.statuses()).toMatchObject([{ dest: '/out/x', state: 'held' }]);
   });
 });
 

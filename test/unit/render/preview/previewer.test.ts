@@ -137,7 +137,11 @@ describe('a preview', () => {
     const { files } = await preview(rig, [declared], { stateDirectory: '/state' });
     const differences = files.map((file) => compareWithDisk(file, { context: 3 }));
     expect(differences).toMatchObject([
-      { dest: '/out/x', status: 'held', problem: { reason: { code: 'Paused', until: expect.any(Number) } } },
+      {
+        dest: '/out/x',
+        status: 'blocked',
+        problem: { reason: { code: 'Paused', until: expect.any(Number) } },
+      },
       {
         dest: '/out/y',
         status: 'would be removed',
@@ -175,7 +179,7 @@ describe('compareWithDisk', () => {
   it('shows changes of the mode, owner and group', async () => {
     const rig = createRig();
     rig.files.put('/out/x', '1\n', 0o640);
-    expect(await compare(rig)).toMatchObject({ status: 'in sync', attributes: [], diff: '' });
+    expect(await compare(rig)).toMatchObject({ status: 'up to date', attributes: [], diff: '' });
     expect(await compare(rig, { mode: 0o600, owner: 'www', gid: 7 })).toMatchObject({
       status: 'would change',
       attributes: ['mode 0640 becomes 0600', 'owner 0 becomes 33', 'group 0 becomes 7'],
@@ -202,7 +206,7 @@ describe('compareRevisions', () => {
     const difference = compareRevisions(before, after, [put('/a'), put('/b')], options);
     expect(difference).toMatchObject({ status: 'would change', keys: [put('/a')], moreKeys: 0 });
     const same = compareRevisions(before, before, [put('/b')], options);
-    expect(same).toMatchObject({ status: 'in sync', keys: [] });
+    expect(same).toMatchObject({ status: 'up to date', keys: [] });
     expect(compareRevisions(undefined, undefined, [], options)).toBeUndefined();
   });
 

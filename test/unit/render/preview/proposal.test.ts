@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { PreviewedFile_Effect as Effect } from '../../../../src/proto/generated/render.js';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import { Previewer } from '../../../../src/render/preview/previewer.js';
 import { type ProposedKey, previewProposedKeys } from '../../../../src/render/preview/proposal.js';
@@ -21,7 +22,9 @@ test('shows which files a value would change, and how', async () => {
   const resources = [resource('a', web), resource('b', web), resource('db', { subtrees: ['/db'] })];
   const found = await proposal(rig, resources, { key: '/web/a', value: '8' });
   expect(found).toMatchObject({ revision: 7, more: 0, errors: [] });
-  expect(found.files).toMatchObject([{ dest: '/out/a', status: 'changed', reason: '', subtrees: ['/web'] }]);
+  expect(found.files).toMatchObject([
+    { dest: '/out/a', effect: Effect.CHANGED, problem: undefined, subtrees: ['/web'] },
+  ]);
   expect(found.files[0]?.diff).toContain('-a 1\n');
   expect(found.files[0]?.diff).toContain('+a 8\n');
   expect((await proposal(rig, resources, { key: '/web/a', value: '1' })).files).toEqual([]);
@@ -40,7 +43,7 @@ test('shows what an earlier revision has changed', async () => {
     [{ key: '/web/a', value: undefined }],
     5,
   );
-  expect(files).toMatchObject([{ dest: '/out/a', status: 'changed', diffIsPrivate: false }]);
+  expect(files).toMatchObject([{ dest: '/out/a', effect: Effect.CHANGED, diffIsPrivate: false }]);
   expect(files[0]?.diff?.split('\n')).toEqual(expect.arrayContaining(['-a at 4', '+a at 5']));
 });
 
@@ -50,8 +53,8 @@ test('says why a file could not be rendered', async () => {
     key: '/web/a',
     value: undefined,
   });
-  expect(found.files).toMatchObject([{ dest: '/out/a', status: 'failed' }]);
-  expect(found.files[0]?.reason).toContain('/web/a');
+  expect(found.files).toMatchObject([{ dest: '/out/a', effect: Effect.FAILED }]);
+  expect(found.files[0]?.problem?.message).toContain('/web/a');
 });
 
 test('shows the files that an item would add or remove', async () => {
@@ -64,14 +67,14 @@ test('shows the files that an item would add or remove', async () => {
     { key: '/web/a', value: undefined },
     { key: '/web/c', value: '3' },
   );
-  expect(found.files.map(({ dest, status }) => [dest, status])).toEqual([
-    ['/out/c', 'new'],
-    ['/out/a', 'removed'],
+  expect(found.files.map(({ dest, effect }) => [dest, effect])).toEqual([
+    ['/out/c', Effect.NEW],
+    ['/out/a', Effect.REMOVED],
   ]);
 });
 
 test('finds the files whose keys are selected by text, as with the file, env and consul backends', async () => {
   const rig = new Rig({ source: sourceOf(KEYS) }).template('a', 'a $/web/a');
   const found = await proposal(rig, [resource('a', { subtrees: ['/we//'] })], { key: '/web/a', value: '8' });
-  expect(found.files).toMatchObject([{ dest: '/out/a', status: 'changed' }]);
+  expect(found.files).toMatchObject([{ dest: '/out/a', effect: Effect.CHANGED }]);
 });

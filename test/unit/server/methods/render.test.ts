@@ -19,6 +19,7 @@ import { MemberGate } from '../../../../src/server/methods/method.js';
 import { type RenderMethods, renderMethods } from '../../../../src/server/methods/render.js';
 import type { RenderControl } from '../../../../src/server/methods/render-control.js';
 import { ANONYMOUS_CALLER, type Caller } from '../../../../src/store/auth/types.js';
+import { failed } from '../../../support/file-status.js';
 import { FakeMember } from '../fake-member.js';
 
 const FILES = { '/etc/web': ['/web'], '/etc/db': ['/db'], '/etc/all': [''], '/etc/none': [] };
@@ -100,15 +101,23 @@ describe('in a cluster with users', () => {
       files: [{ dest: '/etc/db' }, { dest: '/etc/web' }],
       problems: [
         { dest: '/etc/web', reason: { output: 'secret' } },
-        { dest: '/etc/db', reason: { code: Reason_Code.UNSPECIFIED, output: '' } },
-        { dest: '', reason: { code: Reason_Code.UNSPECIFIED } },
+        {
+          dest: '/etc/db',
+          reason: {
+            code: Reason_Code.UNSPECIFIED,
+            output: '',
+            message: 'there is an error, which this user may not see',
+          },
+        },
+        {
+          dest: '',
+          reason: {
+            code: Reason_Code.UNSPECIFIED,
+            message: 'conf.d or a template has an error, which this user may not see',
+          },
+        },
       ],
       notices: [{ dest: '/etc/web' }],
-      errors: [
-        '/etc/web: exit 1',
-        '/etc/db: there is an error, which this user may not see',
-        'conf.d or a template: there is an error, which this user may not see',
-      ],
     });
     await expect(
       methods.why({ dest: '/etc/db', resource: '', limit: 1, reveal: false }, as('web')),
@@ -262,11 +271,13 @@ test('without a member, nobody can read files through a preview', async () => {
 
 test('health checks learn which files are not ready, but not why', async () => {
   const status = RenderStatusResponse.fromPartial({
-    resources: [{ dest: '/etc/web', state: 'failed', lastError: 'exit 1: password=secret' }],
+    resources: [
+      { dest: '/etc/web', status: failed({ message: 'exit 1: password=secret', output: 'secret' }) },
+    ],
     configErrors: ['db.toml:1: wrong'],
   });
   const ready = renderReadiness({ status: async () => status }, new NodeClock());
   const shown = await ready(new URLSearchParams());
-  expect(shown).toMatchObject({ resources: [{ dest: '/etc/web', state: 'failed' }] });
+  expect(shown).toMatchObject({ resources: [{ dest: '/etc/web', status: { state: failed().state } }] });
   expect(JSON.stringify(shown)).not.toMatch(/secret|db.toml/);
 });

@@ -11,6 +11,7 @@ import { commandRunner } from '../../../../../src/lib/subprocess/run.js';
 import { RendererConnection } from '../../../../../src/main/threads/renderer/connection.js';
 import type { RendererSettings } from '../../../../../src/main/threads/renderer/protocol.js';
 import { serveRenderer } from '../../../../../src/main/threads/renderer/server.js';
+import { Status_State } from '../../../../../src/proto/generated/render.js';
 import { hostAccounts } from '../../../../../src/render/engine/ports/accounts.js';
 import { NodeRenderFiles } from '../../../../../src/render/engine/ports/node-files.js';
 import type { RenderEvent } from '../../../../../src/render/engine/report/events.js';
@@ -18,6 +19,7 @@ import { HookSet } from '../../../../../src/render/hooks/hook-set.js';
 import { HandlebarsEngine } from '../../../../../src/render/template/engines/handlebars/engine.js';
 import { nodeResolver } from '../../../../../src/render/template/resolver.js';
 import { FeedStore } from '../../../render/backends/embedded/feed-store.js';
+import { summarizeWait } from '../../../render/engine/summaries.js';
 
 const clock = new NodeClock();
 let directory: string;
@@ -102,10 +104,13 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     store.put({ '/app/v': '1' });
     const connection = connect();
     expect(await connection.call('start', settings())).toEqual([]);
-    expect(await connection.call('wait', 1, 10_000, '')).toMatchObject({ timedOut: false, errors: [] });
+    expect(summarizeWait(await connection.call('wait', 1, 10_000, ''))).toMatchObject({
+      timedOut: false,
+      errors: [],
+    });
     expect(await out('a')).toBe('v=1\n');
     store.put({ '/app/v': '2', '/elsewhere': 'x' });
-    expect(await connection.call('wait', 2, 10_000, '')).toMatchObject({
+    expect(summarizeWait(await connection.call('wait', 2, 10_000, ''))).toMatchObject({
       files: [{ dest: join(directory, 'a.out'), revision: 2 }],
       timedOut: false,
       errors: [],
@@ -117,8 +122,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     expect(resources).toMatchObject([
       {
         name: 'a',
-        state: 'in_sync',
-        appliedRevision: 2,
+        status: { state: Status_State.UP_TO_DATE, appliedRevision: 2 },
         wantedRevision: 2,
         check: { ok: true },
         reload: { ok: true },
@@ -134,11 +138,11 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     store.put({ '/app/v': '1' });
     const connection = connect();
     await connection.call('start', settings());
-    await connection.call('wait', 1, 10_000, '');
+    summarizeWait(await connection.call('wait', 1, 10_000, ''));
     // The revision of a put at another member, which this member has yet to apply.
     const waiting = connection.call('wait', 3, 10_000, '');
     store.put({ '/app/v': '2' });
-    await connection.call('wait', 2, 10_000, '');
+    summarizeWait(await connection.call('wait', 2, 10_000, ''));
     expect(await Promise.race([waiting, connection.call('wait', 2, 10_000, '').then(() => 'open')])).toBe(
       'open',
     );
@@ -160,13 +164,13 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     store.put({ '/app/v': '1' });
     const connection = connect();
     await connection.call('start', settings());
-    await connection.call('wait', 1, 10_000, '');
+    summarizeWait(await connection.call('wait', 1, 10_000, ''));
     await declare('b', 'b {{getv "/app/v"}}');
     await writeFile(join(directory, 'conf.d/hook.toml'), '[[hook]]\ncommand = "true"');
     await writeFile(join(directory, 'conf.d/a.toml'), 'src = = 1');
     await connection.call('reload');
     store.put({ '/app/v': '2' });
-    await connection.call('wait', 2, 10_000, '');
+    summarizeWait(await connection.call('wait', 2, 10_000, ''));
     expect([await out('a'), await out('b')]).toEqual(['2', 'b 2']);
     const { configErrors } = await connection.call('status');
     expect(configErrors).toHaveLength(1);
@@ -191,14 +195,14 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     store.put({ '/app/v': '1' });
     let connection = connect();
     await connection.call('start', settings());
-    await connection.call('wait', 1, 10_000, '');
+    summarizeWait(await connection.call('wait', 1, 10_000, ''));
     await rm(join(directory, 'templates/part.hbs'));
     await writeFile(join(directory, 'conf.d/b.toml'), 'mode = 0644');
     await writeFile(join(directory, 'templates/b.hbs'), 'b2 {{getv "/app/v"}}');
     for (const value of ['2', '3']) {
       connection = await restarted(connection);
       store.put({ '/app/v': value });
-      const { errors } = await connection.call('wait', store.revision, 10_000, '/app/v');
+      const { errors } = summarizeWait(await connection.call('wait', store.revision, 10_000, '/app/v'));
       expect([await out('a'), await out('b')]).toEqual([`part ${value}`, `b2 ${value}`]);
       expect(errors).toEqual([
         expect.stringContaining('conf.d/b.toml:1:'),
@@ -210,7 +214,9 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     await rm(join(directory, 'conf.d/b.toml'));
     await connection.call('reload');
     store.put({ '/app/v': '4' });
-    expect(await connection.call('wait', store.revision, 10_000, '')).toMatchObject({ errors: [] });
+    expect(summarizeWait(await connection.call('wait', store.revision, 10_000, ''))).toMatchObject({
+      errors: [],
+    });
     expect([await out('a'), await out('b')]).toEqual(['new 4', 'b2 3']);
     await connection.shutdown(1000);
   });
@@ -224,11 +230,11 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     store.put({ '/app/v': '1' });
     let connection = connect();
     await connection.call('start', settings());
-    await connection.call('wait', 1, 10_000, '');
+    summarizeWait(await connection.call('wait', 1, 10_000, ''));
     await writeFile(join(directory, 'templates/a.hbs'), '{{#if}}');
     connection = await restarted(connection);
     store.put({ '/app/v': '2', '/app/w': '1' });
-    const { errors } = await connection.call('wait', 2, 10_000, '');
+    const { errors } = summarizeWait(await connection.call('wait', 2, 10_000, ''));
     expect(errors).toEqual([expect.stringContaining('a.hbs:1:')]);
     expect([await out('v'), await out('w')]).toEqual(['v 2', 'w 1']);
     await connection.shutdown(1000);
@@ -242,21 +248,24 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     await writeFile(join(directory, 'templates/a.hbs'), '{{#if}}');
     await connection.call('reload');
     const error = expect.stringContaining('templates/a.hbs:1:');
-    expect(await connection.call('wait', 1, 10_000, '/app/other')).toMatchObject({
+    expect(summarizeWait(await connection.call('wait', 1, 10_000, '/app/other'))).toMatchObject({
       errors: [error],
       warnings: [],
     });
-    expect(await connection.call('wait', 1, 10_000, '/elsewhere')).toMatchObject({
+    expect(summarizeWait(await connection.call('wait', 1, 10_000, '/elsewhere'))).toMatchObject({
       errors: [],
       warnings: [error],
     });
-    expect(await connection.call('wait', 1, 10_000, '')).toMatchObject({ errors: [error], warnings: [] });
+    expect(summarizeWait(await connection.call('wait', 1, 10_000, ''))).toMatchObject({
+      errors: [error],
+      warnings: [],
+    });
     const { resources } = await connection.call('status');
-    expect(resources).toMatchObject([{ state: 'in_sync', configError: error }]);
+    expect(resources).toMatchObject([{ status: { state: Status_State.UP_TO_DATE }, configError: error }]);
     // The keys of a file that was never valid are unknown.
     await writeFile(join(directory, 'conf.d/new.toml'), 'broken');
     await connection.call('reload');
-    expect((await connection.call('wait', 1, 10_000, '/elsewhere')).errors).toEqual([
+    expect(summarizeWait(await connection.call('wait', 1, 10_000, '/elsewhere')).errors).toEqual([
       expect.stringContaining('new.toml:1:'),
     ]);
     await connection.shutdown(1000);
@@ -276,7 +285,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     store.put({ '/app/v': '1' });
     const connection = connect();
     await connection.call('start', settings({ watchFiles: true }));
-    await connection.call('wait', 1, 10_000, '');
+    summarizeWait(await connection.call('wait', 1, 10_000, ''));
     const rewritten = new Promise<void>((resolve) => {
       const look = setInterval(() => {
         if (events.filter(({ type }) => type === 'written').length < 2) return;
@@ -309,7 +318,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
       'start',
       settings({ source: { type: 'file', paths: [join(directory, 'keys.yaml')] } }),
     );
-    await connection.call('wait', 1, 10_000, '');
+    summarizeWait(await connection.call('wait', 1, 10_000, ''));
     expect(await out('a')).toBe('from a file');
     await connection.shutdown(1000);
   });

@@ -69,12 +69,12 @@ describe('what the terminal shows', () => {
   });
 
   it('one line after a restart', () => {
-    expect(shown({ type: 'ready', revision: 12, inSync: 2, written: 0, failed: 0, held: 0 })).toBe(
-      '2 files in sync at rev 12\n',
-    );
-    expect(shown({ type: 'ready', revision: 12, inSync: 1, written: 3, failed: 1, held: 0 })).toBe(
-      '1 file in sync at rev 12\n1 file failed at rev 12\n',
-    );
+    expect(
+      shown({ type: 'ready', revision: 12, upToDate: 2, written: 0, failed: 0, blocked: 0, paused: 0 }),
+    ).toBe('2 files up to date at rev 12\n');
+    expect(
+      shown({ type: 'ready', revision: 12, upToDate: 1, written: 3, failed: 1, blocked: 0, paused: 0 }),
+    ).toBe('1 file up to date at rev 12\n1 file failed at rev 12\n');
   });
 
   it('failures with what comes next', () => {

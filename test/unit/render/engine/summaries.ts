@@ -1,0 +1,52 @@
+// Flattens the renderer's responses into a few strings, which tests compare more easily than nested messages.
+
+import {
+  Reason_Code,
+  type RenderProblem,
+  type RenderWaitResponse,
+  type ResourceStatus,
+  Status_State,
+} from '../../../../src/proto/generated/render.js';
+import { isProblem, stateName } from '../../../../src/proto/render-status.js';
+
+const STATES = {
+  up_to_date: 'in_sync',
+  pending: 'pending',
+  blocked: 'held',
+  paused: 'held',
+  failed: 'failed',
+};
+
+export function summarizeStatus(file: ResourceStatus, nowMs: number) {
+  const { reason, warnings = [], appliedRevision = 0 } = file.status ?? {};
+  const state = stateName(file.status);
+  return {
+    ...file,
+    state: STATES[state],
+    appliedRevision,
+    lastError: isProblem(state) ? (reason?.message ?? '') : '',
+    waiting: state === 'pending' ? (reason?.message ?? '') : '',
+    warning: warnings.map(({ message }) => message).join('; '),
+    pending: nextSteps(file, nowMs),
+  };
+}
+
+/** Such as `reload, retry in 4s`. */
+function nextSteps({ status, reloadDue }: ResourceStatus, nowMs: number): string {
+  const delay = status?.retryAt ? `in ${Math.ceil((status.retryAt - nowMs) / 1000)}s` : '';
+  if (stateName(status) === 'pending') {
+    if (delay === '') return reloadDue ? 'reload' : 'render';
+    return `${reloadDue ? 'reload' : 'write'} ${delay}`;
+  }
+  if (status?.reason?.code === Reason_Code.RELOAD_INTERRUPTED && delay === '')
+    return 'reload at the next change';
+  return [...(reloadDue ? ['reload'] : []), ...(delay === '' ? [] : [`retry ${delay}`])].join(', ');
+}
+
+export function summarizeWait(response: RenderWaitResponse) {
+  const line = ({ dest, state, reason }: RenderProblem): string => {
+    const isHeld = state === Status_State.BLOCKED || state === Status_State.PAUSED;
+    return `${dest === '' ? '' : `${dest}: `}${isHeld ? 'held: ' : ''}${reason?.message}`;
+  };
+  return { ...response, errors: response.problems.map(line), warnings: response.notices.map(line) };
+}
