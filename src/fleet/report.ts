@@ -125,6 +125,7 @@ export function buildReport(status: ReportedStatus, revision: number): HostRepor
   const waiting = status.resources.filter((file) => stateName(file.status) === 'pending').map(summarizeFile);
   const warnings = status.resources
     .flatMap(({ dest, status }) => (status?.warnings ?? []).map((warning) => ({ dest, warning })))
+    .sort((a, b) => Number(isUnverified(b.warning)) - Number(isUnverified(a.warning)))
     .slice(0, MAX_WARNINGS)
     .map(({ dest, warning }) => ({ dest, reason: summarizeReason(warning) }));
   const subtrees = [...new Set(status.resources.flatMap((resource) => resource.subtrees))].sort();
@@ -169,6 +170,11 @@ export function fingerprint({ files, waiting, warnings = [], errors, ...rest }: 
 /** Falls back to the subtree of all keys if there are more than `count` subtrees. */
 function limitSubtrees(count: number, subtrees: readonly string[]): readonly string[] {
   return subtrees.length > count ? [''] : subtrees;
+}
+
+/** Other warnings must not displace this one, because it qualifies the state of the file. */
+function isUnverified({ code }: ReasonFields): boolean {
+  return reasonName(code) === 'Unverified';
 }
 
 function summarizeFile({ dest, name, status }: ReportedFile): PendingFile {

@@ -114,6 +114,18 @@ test('a file that has failed is reported although many others are paused', () =>
   expect(files[0]).toMatchObject({ dest: '/z', state: 'failed' });
 });
 
+test('an unverified file is reported although many others have warnings', () => {
+  const warnings = [{ code: Reason_Code.KEYS_SKIPPED }];
+  const many = Array.from({ length: 50 }, (_, index) =>
+    file(`/${index}`, { status: upToDate({ warnings }) }),
+  );
+  const report = buildReport(
+    status([...many, file('/z', { status: upToDate({ warnings: [UNVERIFIED] }) })]),
+    7,
+  );
+  expect(report.warnings?.map(({ dest }) => dest)).toEqual(['/z', '/0', '/1', '/2', '/3']);
+});
+
 test('a report has a limited size', () => {
   const message = `begin ${'x'.repeat(100_000)} end`;
   const resources = Array.from({ length: 2_000 }, (_, index) =>
