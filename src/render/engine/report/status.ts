@@ -65,7 +65,9 @@ export function statusOf(target: Target, around: Around): ResourceStatus {
 
 /** Why a file has failed, or is blocked or paused; undefined if it is none of these. */
 export function problemOf(target: Target): Reason | undefined {
-  return target.waitsFor === undefined ? (target.reason ?? reloadFailure(target)) : undefined;
+  if (target.waitsFor === undefined) return target.reason ?? reloadFailure(target);
+  // After a restart, the saved failure applies until the first attempt has ended.
+  return target.tried ? undefined : reloadFailure(target);
 }
 
 function reasonOf(target: Target, around: Around): Reason | undefined {

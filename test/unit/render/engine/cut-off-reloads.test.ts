@@ -39,7 +39,7 @@ describe('a reload that the end of confetd cuts off', () => {
       expect(lives.map(({ commands }) => commands.length)).toEqual([1, 1, 0, 0, 0]);
       const last = lives.at(-1);
       expect(last?.status('x')).toMatchObject({
-        state: 'pending',
+        state: 'failed',
         pending: 'reload at the next change',
         lastError: expect.stringContaining('does the command restart confetd?'),
       });

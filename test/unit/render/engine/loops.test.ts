@@ -34,7 +34,7 @@ describe('a reload that triggers itself', () => {
     expect(Math.max(...gaps)).toBeLessThanOrEqual(60_200);
     expect(gaps.at(-1)).toBeGreaterThan(59_000);
     expect(rig.status('x')).toMatchObject({ state: 'pending', pending: expect.stringMatching(/^reload in/) });
-    expect(rig.status('x').warning).toMatch(/^\/out\/x: reload_cmd seems to trigger itself.* \/h changes/);
+    expect(rig.status('x').warning).toMatch(/^reload_cmd seems to trigger itself.* \/h changes/);
     expect(rig.log.filter((line) => line.includes('trigger itself'))).toHaveLength(1);
   });
 

@@ -1,13 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { commandRunner } from '../../../../src/lib/subprocess/run.js';
+import { RunningCommand_Kind } from '../../../../src/proto/generated/render.js';
 import { Rig, resource, sourceOf } from './rig.js';
 
 describe('check, verify and reload', () => {
   it.each([
-    ['check', { checkCmd: 'hangs' }, 'render, check_cmd running for 5s'],
-    ['reload', { reloadCmd: 'hangs' }, 'render, reload_cmd running for 5s, reload'],
-  ])('says that a %s command is still running', async (_kind, more, pending) => {
+    ['check', { checkCmd: 'hangs' }, RunningCommand_Kind.CHECK],
+    ['reload', { reloadCmd: 'hangs' }, RunningCommand_Kind.RELOAD],
+  ])('says that a %s command is still running', async (_kind, more, kind) => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     let end = (_exitCode: number): void => {};
     const running = new Promise<void>((started) => {
@@ -20,7 +21,7 @@ describe('check, verify and reload', () => {
     const started = rig.start(resource('x', more));
     await running;
     rig.clock.advance(5_000);
-    expect(rig.status('x').pending).toBe(pending);
+    expect(rig.status('x')).toMatchObject({ state: 'pending', running: { kind, durationMs: 5_000 } });
     end(0);
     await started;
     expect(rig.status('x')).toMatchObject({ state: 'in_sync', pending: '' });
@@ -187,7 +188,7 @@ describe('check, verify and reload', () => {
     rig.onRun = () => 1;
     await rig.start(resource('x', { reloadCmd: 'reload' }));
     expect(rig.status('x')).toMatchObject({
-      state: 'pending',
+      state: 'failed',
       pending: 'reload, retry in 1s',
       reload: { ok: false },
     });

@@ -45,10 +45,10 @@ it('a change that is undone while its host waits leaves no warning', async () =>
   const rig = await started(slots);
   slots.answer = WAIT;
   await rig.put({ '/a': '2' });
-  expect(rig.status('x').warning).toBe('waits until m1 has changed');
+  expect(rig.status('x').waiting).toBe('waits until m1 has changed');
   expect(rig.out('x')).toBe('1');
   await rig.put({ '/a': '1' });
-  expect(rig.status('x')).toMatchObject({ state: 'in_sync', warning: '' });
+  expect(rig.status('x')).toMatchObject({ state: 'in_sync', waiting: '', warning: '' });
 });
 
 it('a file that was held says that it waits for its turn, and no longer when it has it', async () => {

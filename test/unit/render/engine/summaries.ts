@@ -1,7 +1,6 @@
 // Flattens the renderer's responses into a few strings, which tests compare more easily than nested messages.
 
 import {
-  Reason_Code,
   type RenderProblem,
   type RenderWaitResponse,
   type ResourceStatus,
@@ -38,8 +37,7 @@ function nextSteps({ status, reloadDue }: ResourceStatus, nowMs: number): string
     if (delay === '') return reloadDue ? 'reload' : 'render';
     return `${reloadDue ? 'reload' : 'write'} ${delay}`;
   }
-  if (status?.reason?.code === Reason_Code.RELOAD_INTERRUPTED && delay === '')
-    return 'reload at the next change';
+  if (stateName(status) === 'failed' && reloadDue && delay === '') return 'reload at the next change';
   return [...(reloadDue ? ['reload'] : []), ...(delay === '' ? [] : [`retry ${delay}`])].join(', ');
 }
 
