@@ -48,6 +48,15 @@ groups:
           summary: 'Nothing shows that the service on {{ $labels.instance }} has loaded {{ $labels.dest }}'
           description: 'The file is up to date, but the service may use the old one, or be unhealthy. `confetctl render why {{ $labels.dest }}` on this host says which proof is missing.'
 
+      - alert: ConfetdHookFailed
+        expr: confetd_hook_state{state="failed"} == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The hook {{ $labels.hook }} on {{ $labels.instance }} fails'
+          description: 'Its changes are kept, and it is retried. `confetctl render status` on this host shows the output of its command, and how to skip the changes that it fails on.'
+
       - alert: ConfetdConfigError
         expr: confetd_render_config_errors > 0
         for: 5m

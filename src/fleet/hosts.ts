@@ -41,25 +41,29 @@ export function parseHosts(values: ReadonlyMap<string, string>): readonly FleetH
 /** A host has the states of its files, or is offline: it no longer reports. */
 export type HostState = State | 'offline';
 
-/** Returns the most severe state of a host's files. An error of its configuration or its source is a failure. */
+/** Returns the most severe state of a host's files and hooks. An error of its configuration or its source is a failure. */
 export function hostState({ isAlive, report }: FleetHost): HostState {
   if (!isAlive || report === undefined) return 'offline';
-  return problemState(report, report.files) ?? (report.pending > 0 ? 'pending' : 'up_to_date');
+  const hooks = (report.hooks ?? []).filter(({ state }) => state !== 'up_to_date');
+  return problemState(report, [...report.files, ...hooks]) ?? (report.pending > 0 ? 'pending' : 'up_to_date');
 }
 
-function problemState({ errors }: HostReport, files: readonly ProblemFile[]): State | undefined {
+function problemState(
+  { errors }: HostReport,
+  files: readonly { readonly state: State }[],
+): State | undefined {
   return errors.length > 0 ? 'failed' : STATES.find((state) => files.some((file) => file.state === state));
 }
 
 /**
  * Returns a host's state with regard to a change.
  * `newest` is the revision of the newest change that affects the host's files. `behind` lists the failed, blocked
- * and paused files that lack their newest change.
+ * and paused files, and the hooks, that lack their newest change.
  */
 export function hostProgress(
   { isAlive, report }: FleetHost,
   newest: number,
-  behind: readonly ProblemFile[],
+  behind: readonly { readonly state: State }[],
 ): HostState {
   if (!isAlive) return 'offline';
   if (report === undefined || report.revision < newest) return 'pending';
@@ -70,7 +74,7 @@ export function hostProgress(
 
 /** A problem of a file, or an error, that one or more hosts have in common. */
 export interface FleetProblem {
-  /** Undefined if the error is that of the host's configuration or source. */
+  /** Undefined if the error is that of the host's configuration, its source or a hook. */
   readonly dest: string | undefined;
   /** The name of the file's resource, as the first of `hosts` reports it. */
   readonly name: string | undefined;
@@ -93,6 +97,11 @@ export function groupProblems(hosts: readonly FleetHost[]): readonly FleetProble
     const hostProblems: readonly (Pick<FleetProblem, 'state' | 'reason'> & Partial<FleetProblem>)[] = [
       ...report.errors.map(
         (message) => ({ state: 'failed', reason: { code: 'Unspecified', message } }) as const,
+      ),
+      ...(report.hooks ?? []).flatMap(({ name: hook, state, reason }) =>
+        state === 'failed' && reason
+          ? [{ state, reason: { ...reason, message: `${hook}: ${reason.message}` } }]
+          : [],
       ),
       ...report.files,
       ...report.waiting.map((file) => ({ ...file, state: 'pending' as const })),

@@ -40,6 +40,7 @@ export {
   type PendingFile,
   type ProblemFile,
   type ReasonFields,
+  type ReportedHook,
   type ReportedReason,
   type ReportedStatus,
 } from './report.js';

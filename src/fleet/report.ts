@@ -1,12 +1,19 @@
 import * as v from 'valibot';
 import { parseJson, withoutVolatile } from '../lib/text/index.js';
-import type { Reason, RenderStatusResponse, ResourceStatus, Status } from '../proto/generated/render.js';
+import type {
+  HookStatus,
+  Reason,
+  RenderStatusResponse,
+  ResourceStatus,
+  Status,
+} from '../proto/generated/render.js';
 import { isProblem, reasonName, reasonNames, STATES, stateName } from '../proto/index.js';
 
 /** The part of a host's status that is reported. */
 export interface ReportedStatus
   extends Pick<RenderStatusResponse, 'configErrors' | 'sourceError' | 'sensitiveSubtrees'> {
   readonly resources: readonly ReportedFile[];
+  readonly hooks?: readonly ReportedHookStatus[];
 }
 
 interface ReportedFile extends Pick<ResourceStatus, 'name' | 'dest' | 'subtrees' | 'cause'> {
@@ -17,6 +24,9 @@ interface ReportedFile extends Pick<ResourceStatus, 'name' | 'dest' | 'subtrees'
       })
     | undefined;
 }
+
+type ReportedHookStatus = Pick<HookStatus, 'name' | 'wantedRevision' | 'subtrees'> &
+  Pick<ReportedFile, 'status'>;
 
 /** The fields of a reason that are reported. The others, such as the output of a command, are quoted in its message. */
 export type ReasonFields = Pick<
@@ -79,6 +89,18 @@ const ProblemFileSchema = v.object({
 });
 export type ProblemFile = Readonly<v.InferOutput<typeof ProblemFileSchema>>;
 
+const ReportedHookSchema = v.object({
+  name: v.string(),
+  state: v.picklist(STATES),
+  /** It has processed the changes up to this revision. */
+  revision: v.number(),
+  /** The revision of the newest change that it has received; 0 if there was none since the host's start. */
+  wanted: v.number(),
+  reason: v.optional(ReportedReasonSchema),
+  subtrees: StringsSchema,
+});
+export type ReportedHook = Readonly<v.InferOutput<typeof ReportedHookSchema>>;
+
 const HostReportSchema = v.object({
   /** Every change up to this revision that affects the host's files has been applied, or is explained below. */
   revision: v.number(),
@@ -96,14 +118,17 @@ const HostReportSchema = v.object({
   pending: v.number(),
   /** The first warnings of files, such as `Unverified`; absent if there are none. */
   warnings: v.optional(list(FileWarningSchema)),
+  /** The hooks, the most severe state first, truncated to MAX_HOOKS; absent if there are none. */
+  hooks: v.optional(list(ReportedHookSchema)),
   /** The first errors of conf.d, the templates and the source of the keys. */
   errors: StringsSchema,
 });
 /** The state of a host's files, as it is stored under `hosts/NAME`. */
 export type HostReport = Readonly<v.InferOutput<typeof HostReportSchema>>;
 
-/** Bounds for the size of a report: about 90 KB in the worst case. */
+/** Bounds for the size of a report: about 120 KB in the worst case. */
 const MAX_FILES = 20;
+const MAX_HOOKS = 20;
 const MAX_ERRORS = 5;
 const MAX_WARNINGS = 5;
 const MAX_TEXT_LENGTH = 1_000;
@@ -128,6 +153,10 @@ export function buildReport(status: ReportedStatus, revision: number): HostRepor
     .sort((a, b) => Number(isUnverified(b.warning)) - Number(isUnverified(a.warning)))
     .slice(0, MAX_WARNINGS)
     .map(({ dest, warning }) => ({ dest, reason: summarizeReason(warning) }));
+  const hooks = (status.hooks ?? [])
+    .map(summarizeHook)
+    .sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state))
+    .slice(0, MAX_HOOKS);
   const subtrees = [...new Set(status.resources.flatMap((resource) => resource.subtrees))].sort();
   const errors = [...status.configErrors, ...(status.sourceError === '' ? [] : [status.sourceError])];
   return {
@@ -147,6 +176,7 @@ export function buildReport(status: ReportedStatus, revision: number): HostRepor
     waiting: limitJsonLength(MAX_PENDING_LENGTH, waiting),
     pending: waiting.length,
     ...(warnings.length > 0 && { warnings }),
+    ...(hooks.length > 0 && { hooks }),
     errors: errors.slice(0, MAX_ERRORS).map(truncateMiddle),
   };
 }
@@ -155,7 +185,14 @@ export function buildReport(status: ReportedStatus, revision: number): HostRepor
  * Returns a string that is equal for equivalent reports. It omits what varies when a failure repeats, such as
  * timestamps.
  */
-export function fingerprint({ files, waiting, warnings = [], errors, ...rest }: HostReport): string {
+export function fingerprint({
+  files,
+  waiting,
+  warnings = [],
+  hooks = [],
+  errors,
+  ...rest
+}: HostReport): string {
   const stable = (reason: ReportedReason) => ({ ...reason, message: withoutVolatile(reason.message) });
   return JSON.stringify({
     ...rest,
@@ -163,6 +200,8 @@ export function fingerprint({ files, waiting, warnings = [], errors, ...rest }: 
     // A file that only waits for its reload has the store's latest revision, which writing a report would raise again.
     waiting: waiting.map(({ dest, reason }) => [dest, reason]),
     warnings: warnings.map(({ dest, reason }) => [dest, stable(reason)]),
+    // The revision of an idle hook follows that of the store, too.
+    hooks: hooks.map(({ revision: _revision, reason, ...hook }) => [hook, reason && stable(reason)]),
     errors: errors.map(withoutVolatile),
   });
 }
@@ -179,6 +218,17 @@ function isUnverified({ code }: ReasonFields): boolean {
 
 function summarizeFile({ dest, name, status }: ReportedFile): PendingFile {
   return { dest, name, revision: status?.appliedRevision ?? 0, reason: summarizeReason(status?.reason) };
+}
+
+function summarizeHook({ name, status, wantedRevision, subtrees }: ReportedHookStatus): ReportedHook {
+  return {
+    name,
+    state: stateName(status),
+    revision: status?.appliedRevision ?? 0,
+    wanted: wantedRevision,
+    ...(status?.reason && { reason: summarizeReason(status.reason) }),
+    subtrees: limitSubtrees(MAX_FILE_SUBTREES, subtrees),
+  };
 }
 
 function summarizeReason(reason: ReasonFields | undefined): ReportedReason {

@@ -86,6 +86,8 @@ export enum Reason_Code {
   RATE_LIMITED = 3,
   RELOAD_LOOP = 4,
   ROLLOUT_WAIT = 5,
+  HOOK_RUNNING = 15,
+  HOOK_WAITING = 16,
   /** PAUSED - Paused. */
   PAUSED = 20,
   ROLLOUT_PAUSED = 21,
@@ -121,6 +123,7 @@ export enum Reason_Code {
   CONFIG_IGNORED = 103,
   KEYS_SKIPPED = 104,
   NONDETERMINISTIC = 105,
+  HOOK_GAP = 120,
   KEYS_DELETED = 106,
   OTHER_WRITER = 107,
 }
@@ -404,7 +407,10 @@ export interface RenderResumeResponse {
 }
 
 export interface RenderAcceptRequest {
-  /** Empty: every file that is blocked because of its source. */
+  /**
+   * A file, or the name of a failed hook, which then skips the changes of its first failed run.
+   * Empty: every file that is blocked because of its source.
+   */
   dest: string;
 }
 
@@ -414,7 +420,7 @@ export interface RenderAcceptResponse {
 }
 
 export interface RenderRetryRequest {
-  /** Empty: every file that has failed. */
+  /** A file, or the name of a hook. Empty: every file and hook that has failed. */
   dest: string;
 }
 
@@ -454,6 +460,31 @@ export interface RenderStatusResponse {
   sensitiveSubtrees: string[];
   /** The name of this host in `confetctl fleet status`; empty: it doesn't report now. */
   reportedAs: string;
+  hooks: HookStatus[];
+  /** Hooks that the response leaves out, because the user may not read all of their keys. */
+  hiddenHooks: number;
+}
+
+export interface HookStatus {
+  /** Its file in conf.d and its number there, such as notify#1. */
+  name: string;
+  status:
+    | Status
+    | undefined;
+  /** The keys whose changes it gets; '' is every key. */
+  subtrees: string[];
+  /** Of the newest change of these keys since the renderer's start; 0: there was none. */
+  wantedRevision: number;
+  /** The number of changes that it has yet to process. */
+  backlog: number;
+  /**
+   * Since the renderer's start: its runs on this host, those that failed, how often it was told that changes may be
+   * missing, and the changes that an operator has skipped.
+   */
+  runs: number;
+  failures: number;
+  gaps: number;
+  skipped: number;
 }
 
 export interface RegistrationStatus {
@@ -633,10 +664,12 @@ export interface RenderWaitResponse {
   notices: RenderProblem[];
   /** Further notices, which were left out because there are too many. */
   moreNotices: number;
+  /** The hooks that have processed the revision. One that has failed on it is among the problems. */
+  hooks: string[];
 }
 
 export interface RenderProblem {
-  /** Empty for conf.d and templates. */
+  /** A file, or the name of a hook. Empty for conf.d and templates. */
   dest: string;
   /** UNSPECIFIED if the reason is a warning. */
   state: Status_State;
@@ -3124,6 +3157,8 @@ function createBaseRenderStatusResponse(): RenderStatusResponse {
     hidden: 0,
     sensitiveSubtrees: [],
     reportedAs: "",
+    hooks: [],
+    hiddenHooks: 0,
   };
 }
 
@@ -3176,6 +3211,12 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     }
     if (message.reportedAs !== "") {
       writer.uint32(130).string(message.reportedAs);
+    }
+    for (const v of message.hooks) {
+      HookStatus.encode(v!, writer.uint32(162).fork()).join();
+    }
+    if (message.hiddenHooks !== 0) {
+      writer.uint32(168).int32(message.hiddenHooks);
     }
     return writer;
   },
@@ -3289,6 +3330,18 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
             message.reportedAs = reader.string();
             continue;
           }
+          case 20: {
+            if (tag !== 162) throw wrongWireType(tag);
+
+            message.hooks.push(HookStatus.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 21: {
+            if (tag !== 168) throw wrongWireType(tag);
+
+            message.hiddenHooks = reader.int32();
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -3320,6 +3373,151 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     message.hidden = object.hidden ?? 0;
     message.sensitiveSubtrees = object.sensitiveSubtrees?.map((e) => e) || [];
     message.reportedAs = object.reportedAs ?? "";
+    message.hooks = object.hooks?.map((e) => HookStatus.fromPartial(e)) || [];
+    message.hiddenHooks = object.hiddenHooks ?? 0;
+    return message;
+  },
+};
+
+function createBaseHookStatus(): HookStatus {
+  return {
+    name: "",
+    status: undefined,
+    subtrees: [],
+    wantedRevision: 0,
+    backlog: 0,
+    runs: 0,
+    failures: 0,
+    gaps: 0,
+    skipped: 0,
+  };
+}
+
+export const HookStatus: MessageFns<HookStatus> = {
+  encode(message: HookStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.status !== undefined) {
+      Status.encode(message.status, writer.uint32(18).fork()).join();
+    }
+    for (const v of message.subtrees) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.wantedRevision !== 0) {
+      writer.uint32(32).int64(message.wantedRevision);
+    }
+    if (message.backlog !== 0) {
+      writer.uint32(40).int64(message.backlog);
+    }
+    if (message.runs !== 0) {
+      writer.uint32(48).int64(message.runs);
+    }
+    if (message.failures !== 0) {
+      writer.uint32(56).int64(message.failures);
+    }
+    if (message.gaps !== 0) {
+      writer.uint32(64).int64(message.gaps);
+    }
+    if (message.skipped !== 0) {
+      writer.uint32(72).int64(message.skipped);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HookStatus {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = reader.depth;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    reader.depth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHookStatus();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) throw wrongWireType(tag);
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) throw wrongWireType(tag);
+
+            message.status = Status.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) throw wrongWireType(tag);
+
+            message.subtrees.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) throw wrongWireType(tag);
+
+            message.wantedRevision = reader.int64Number();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) throw wrongWireType(tag);
+
+            message.backlog = reader.int64Number();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) throw wrongWireType(tag);
+
+            message.runs = reader.int64Number();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) throw wrongWireType(tag);
+
+            message.failures = reader.int64Number();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) throw wrongWireType(tag);
+
+            message.gaps = reader.int64Number();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) throw wrongWireType(tag);
+
+            message.skipped = reader.int64Number();
+            continue;
+          }
+        }
+        reader.skip(tag);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      reader.depth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<HookStatus>, I>>(base?: I): HookStatus {
+    return HookStatus.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<HookStatus>, I>>(object: I): HookStatus {
+    const message = createBaseHookStatus();
+    message.name = object.name ?? "";
+    message.status = (object.status !== undefined && object.status !== null)
+      ? Status.fromPartial(object.status)
+      : undefined;
+    message.subtrees = object.subtrees?.map((e) => e) || [];
+    message.wantedRevision = object.wantedRevision ?? 0;
+    message.backlog = object.backlog ?? 0;
+    message.runs = object.runs ?? 0;
+    message.failures = object.failures ?? 0;
+    message.gaps = object.gaps ?? 0;
+    message.skipped = object.skipped ?? 0;
     return message;
   },
 };
@@ -4363,7 +4561,7 @@ export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
 };
 
 function createBaseRenderWaitResponse(): RenderWaitResponse {
-  return { files: [], latencyMs: 0, timedOut: false, problems: [], notices: [], moreNotices: 0 };
+  return { files: [], latencyMs: 0, timedOut: false, problems: [], notices: [], moreNotices: 0, hooks: [] };
 }
 
 export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
@@ -4385,6 +4583,9 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
     }
     if (message.moreNotices !== 0) {
       writer.uint32(64).int64(message.moreNotices);
+    }
+    for (const v of message.hooks) {
+      writer.uint32(82).string(v!);
     }
     return writer;
   },
@@ -4438,6 +4639,12 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
             message.moreNotices = reader.int64Number();
             continue;
           }
+          case 10: {
+            if (tag !== 82) throw wrongWireType(tag);
+
+            message.hooks.push(reader.string());
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -4459,6 +4666,7 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
     message.problems = object.problems?.map((e) => RenderProblem.fromPartial(e)) || [];
     message.notices = object.notices?.map((e) => RenderProblem.fromPartial(e)) || [];
     message.moreNotices = object.moreNotices ?? 0;
+    message.hooks = object.hooks?.map((e) => e) || [];
     return message;
   },
 };

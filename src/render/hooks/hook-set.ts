@@ -80,8 +80,8 @@ export class HookSet {
     const concerned = workers.filter(({ hook }) => key === '' || isHookKey(hook.subtrees, key));
     const outcomes = concerned.map(async (worker) => {
       const outcome = await worker.wait(revision, signal);
-      if (outcome === 'delivered' && worker.newestEventRevision < revision) return [];
-      return [{ outcome, report: worker.report() }];
+      const report = worker.report();
+      return outcome === 'delivered' && report.wantedRevision < revision ? [] : [{ outcome, report }];
     });
     return (await Promise.all(outcomes)).flat();
   }

@@ -31,7 +31,9 @@ export interface HookReport {
   readonly state: HookState;
   /** All changes up to this revision have been delivered or skipped. */
   readonly deliveredRevision: number;
-  /** The number of changes that haven't. */
+  /** The revision of the newest event since the start; 0 if there was none. */
+  readonly wantedRevision: number;
+  /** The number of changes that have yet to be delivered. */
   readonly backlog: number;
   readonly lastRun: HookRun | undefined;
   /** Counts since the start. `skipped` counts changes. */

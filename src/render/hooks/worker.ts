@@ -19,6 +19,8 @@ const POLL_BACKOFF: Backoff = { initialMs: 50, maxMs: 1_000 };
 const LOCK_MARGIN_MS = 30_000;
 /** How often a checkpoint is saved that has moved without a run, so that compaction doesn't overtake it. */
 const IDLE_SAVE_MS = 30_000;
+/** The same for the cluster's position. Much rarer, because each save creates a revision, which moves other hooks. */
+const IDLE_PUBLISH_MS = 600_000;
 
 export interface HookWorkerDeps {
   readonly source: Source;
@@ -69,6 +71,7 @@ export class HookWorker {
   #lastRun: HookRun | undefined;
   #newestEventRevision = 0;
   #idleSave: Timer | undefined;
+  #idlePublish: Timer | undefined;
   /** Ends the current sleep of the main loop. */
   #wakeUp = new AbortController();
   /** Terminates the current run. */
@@ -91,16 +94,12 @@ export class HookWorker {
     return this.#checkpoint;
   }
 
-  /** The revision of the newest event that this worker has received. */
-  get newestEventRevision(): number {
-    return this.#newestEventRevision;
-  }
-
   report(): HookReport {
     return {
       hook: this.#hook,
       state: this.#state(),
       deliveredRevision: this.#checkpoint?.revision ?? 0,
+      wantedRevision: this.#newestEventRevision,
       backlog: this.#backlog.count,
       lastRun: this.#lastRun,
       totals: { ...this.#totals },
@@ -171,6 +170,7 @@ export class HookWorker {
     await this.#done;
     await this.#subscription?.close();
     this.#idleSave?.cancel();
+    this.#idlePublish?.cancel();
     this.#checkWaiters();
   }
 
@@ -191,7 +191,10 @@ export class HookWorker {
     // The revisions of a source without history aren't those that the caller knows.
     const wanted = this.#deps.source.canResume === true ? revision : received;
     if (received !== undefined && wanted !== undefined) {
-      if ((this.#checkpoint?.revision ?? 0) >= wanted && this.#activity.is !== 'Starting') return 'delivered';
+      const own = this.#checkpoint;
+      const isDelivered =
+        own !== undefined && own.origin === this.#feed?.checkpoint?.origin && own.revision >= wanted;
+      if (isDelivered && this.#activity.is !== 'Starting') return 'delivered';
       if (this.#failure !== undefined && received >= wanted) {
         if (this.#failure.through >= Math.min(wanted, this.#newestEventRevision)) return 'failed';
         // The change may be the correction, so the caller needn't wait for the backoff.
@@ -320,9 +323,13 @@ export class HookWorker {
     this.#idleSave ??= this.#deps.clock.schedule(IDLE_SAVE_MS, () => {
       this.#idleSave = undefined;
       void this.#deps.save();
+    });
+    const id = this.#sharedId;
+    if (id === undefined) return;
+    this.#idlePublish ??= this.#deps.clock.schedule(IDLE_PUBLISH_MS, () => {
+      this.#idlePublish = undefined;
       // A failure is harmless: the next run saves the position too.
-      if (this.#sharedId !== undefined && this.#checkpoint !== undefined)
-        this.#deps.coordinator.advance(this.#sharedId, this.#checkpoint).catch(() => undefined);
+      this.#deps.coordinator.advance(id, this.#checkpoint ?? checkpoint).catch(() => undefined);
     });
   }
 
@@ -334,11 +341,12 @@ export class HookWorker {
     const own = this.#checkpoint;
     if (seen === undefined || own === undefined) return;
     if (shared?.origin === seen.origin) {
+      const { count } = this.#backlog;
       this.#backlog.discardThrough(shared.revision);
       if (!this.#backlog.wasAttempted) this.#failure = undefined;
       const revision = Math.min(shared.revision, seen.revision);
       if (revision > own.revision) this.#checkpoint = { ...own, origin: seen.origin, revision };
-      this.#checkWaiters();
+      if (this.#backlog.count < count) this.#notify();
     }
     const isUnpublished = this.#activity.is === 'Uncoordinated' || shared === undefined;
     if (isUnpublished && own.origin === seen.origin) await coordinator.advance(id, own);

@@ -1,13 +1,13 @@
 import { printable } from '../../lib/text/index.js';
 import type { RenderStatusResponse, ResourceStatus } from '../../proto/generated/render.js';
-import { reasonName, stateName } from '../../proto/index.js';
+import { isProblem, reasonName, stateName } from '../../proto/index.js';
 import { type Reply, text } from './response.js';
 
 /** Maximum number of lines in a response; the remaining ones are only counted. */
 const MAX_LINES = 1_000;
 
 /**
- * `/readyz/render`: status 200 if every file is up to date, the
+ * `/readyz/render`: status 200 if every file is up to date, no hook has failed, the
  * key source is reachable, and conf.d and the templates have no errors. Otherwise 503 with a line for each file that
  * isn't ready (path, state and reason, separated by tabs), for a lost source and for each error. `?dest=PATH` checks
  * only one file and its configuration, with status 404 if no resource has this destination; `?verbose` lists all files.
@@ -36,7 +36,10 @@ function evaluate(
   const { resources, filesKnown, configErrors } = status;
   const selected = dest === null ? resources : resources.filter((resource) => resource.dest === dest);
   const notReady = selected.filter((resource) => stateName(resource.status) !== 'up_to_date');
-  const shown = (verbose ? selected : notReady).map(formatResource);
+  // A hook that is running doesn't make the host less ready.
+  const hooks = dest === null ? status.hooks.map((hook) => ({ ...hook, dest: `hook ${hook.name}` })) : [];
+  const failedHooks = hooks.filter((hook) => isProblem(stateName(hook.status)));
+  const shown = (verbose ? [...selected, ...hooks] : [...notReady, ...failedHooks]).map(formatResource);
   const relevantErrors = dest === null ? configErrors : selected.map(({ configError }) => configError);
   const errors = relevantErrors
     .filter((error) => error !== '')
@@ -53,7 +56,8 @@ function evaluate(
     ...(starting ? [`the keys are not loaded yet${sourceErrorSuffix(status)}`] : []),
     ...errors,
   ];
-  if (notReady.length > 0 || starting || lost || errors.length > 0) return { status: 503, lines };
+  if (notReady.length + failedHooks.length > 0 || starting || lost || errors.length > 0)
+    return { status: 503, lines };
   return { status: 200, lines: [...lines, 'ok'] };
 }
 
@@ -62,7 +66,7 @@ function sourceErrorSuffix({ sourceError }: RenderStatusResponse): string {
 }
 
 /** Health checks are public, so this has only the code of the reason: its message may quote keys and files. */
-function formatResource({ dest, status }: ResourceStatus): string {
+function formatResource({ dest, status }: Pick<ResourceStatus, 'dest' | 'status'>): string {
   const reason = status?.reason === undefined ? [] : [reasonName(status.reason.code)];
   return [tsvField(dest), stateName(status), ...reason].join('\t');
 }

@@ -167,6 +167,10 @@ function redactErrors(status: RenderStatusResponse): RenderStatusResponse {
       status: resource.status && redactStatus(resource.status, REDACTED),
       configError: redact(resource.configError),
     })),
+    hooks: status.hooks.map((hook) => ({
+      ...hook,
+      status: hook.status && redactStatus(hook.status, REDACTED),
+    })),
     configErrors: status.configErrors.map(redact),
     sourceError: (authError === null ? '' : `${authError[0]}: `) + redact(status.sourceError),
   };

@@ -21,10 +21,10 @@ export interface RenderControl {
   /**
    * Releases a file that is blocked because its key source can't be trusted (it is another cluster, is older than the
    * file, or has none of its keys) or because it was edited by hand; for '', every file that is blocked because of the
-   * source. Returns the paths of the released files.
+   * source. Returns the paths of the released files. Given the name of a failed hook, skips the changes it has failed on.
    */
   accept(dest: string): Promise<readonly string[]>;
-  /** Retries a file now, or all failed files for ''. Returns their paths. */
+  /** Retries a file or a hook now, or all failed ones for ''. Returns their paths and names. */
   retry(dest: string): Promise<readonly string[]>;
   /**
    * Resolves when all files affected by changes up to `revision` have been applied or have failed, or after `timeoutMs`

@@ -26,7 +26,7 @@ export type RenderMethods = ServiceMethods<typeof RenderService>;
 /**
  * The Render service. Access to a file follows access to its keys: a user who may read them may see what is rendered
  * from them, and a user who may write them may also pause the file. Responses omit all other files, except for the
- * names of those that a change affects.
+ * names of those that a change affects. The same goes for hooks.
  */
 export function renderMethods(render: RenderControl, authorizer: RenderAuthorizer): RenderMethods {
   const canRead = (principal: Principal, { subtrees }: Pick<ResourceStatus, 'subtrees'>): boolean =>
@@ -70,10 +70,22 @@ export function renderMethods(render: RenderControl, authorizer: RenderAuthorize
         const registrations = status.registrations.filter(({ key }) =>
           canRead(principal, { subtrees: [key] }),
         );
+        const hooks = readable(principal, status.hooks);
+        const hiddenHooks = status.hooks.length - hooks.length;
         // The error may name this daemon's user and its key range.
         const showsSourceError = status.sourceError === '' || authorizer.authenticatesCallers();
         const sourceError = showsSourceError ? status.sourceError : 'this user may not see the reason';
-        return { ...status, resources, hidden, registrations, sourceError, configErrors: [], warnings: [] };
+        return {
+          ...status,
+          resources,
+          hidden,
+          hooks,
+          hiddenHooks,
+          registrations,
+          sourceError,
+          configErrors: [],
+          warnings: [],
+        };
       },
     }),
     wait: authorizer.method({
@@ -84,8 +96,11 @@ export function renderMethods(render: RenderControl, authorizer: RenderAuthorize
         const isRevealed = reveal && (await mayReveal(principal, caller));
         const result = await render.wait(revision, limitMs, byteText(key), isRevealed);
         if (canReadAll(principal)) return result;
-        const { resources } = await render.status();
-        const dests = new Set(readable(principal, resources).map(({ dest }) => dest));
+        const { resources, hooks } = await render.status();
+        const dests = new Set([
+          ...readable(principal, resources).map(({ dest }) => dest),
+          ...readable(principal, hooks).map(({ name }) => name),
+        ]);
         const isReadable = ({ dest }: RenderProblem): boolean => dests.has(dest);
         // One entry stands for all hidden errors of a file, or of the configuration.
         const hidden = new Map(
@@ -183,8 +198,10 @@ function checkPreview({ keys, revision }: RenderPreviewRequest): void {
     throw new ConfetdError('invalid_argument', `confetd: a preview has at most ${MAX_PREVIEW_KEYS} keys`);
 }
 
-/** Returns the subtrees that a file's template may read; none if there is no such file. */
+/** Returns the subtrees that a hook or a file's template may read; none if there is no such hook or file. */
 async function fileSubtrees(render: RenderControl, dest: string): Promise<readonly string[]> {
+  const hook = (await render.status()).hooks.find(({ name }) => name === dest);
+  if (hook !== undefined) return hook.subtrees;
   try {
     return (await render.why(dest, '', 0)).subtrees;
   } catch (error) {

@@ -4,6 +4,7 @@ import { Reason_Code, type RenderStatusResponse, type ResourceStatus } from '../
 import { reasonName, STATES, stateName } from '../../proto/index.js';
 import type { RenderControl } from '../methods/render-control.js';
 import { StatusPoller } from '../methods/render-status.js';
+import { registerHookMetrics } from './hooks.js';
 import { registerHistogram, registerSeries } from './series.js';
 
 /**
@@ -40,6 +41,7 @@ export function registerRenderMetrics(registry: Registry, render: RenderControl,
   });
   registerResourceMetrics(registry, poller);
   registerStates(registry, poller);
+  registerHookMetrics(registry, poller);
   registerDurations(registry, poller);
   const byState = {
     name: 'confetd_render_resources',

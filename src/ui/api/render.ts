@@ -8,6 +8,7 @@ import {
   type RenderPreviewResponse,
   type RenderStatusResponse,
   type RenderWhyResponse,
+  type Status,
   Status_State,
 } from '../../proto/generated/render.js';
 import { type State, stateName } from '../../proto/index.js';
@@ -30,15 +31,16 @@ export async function fetchRenderStatus(): Promise<LocalStatus> {
     sourceError: status.source_error ?? '',
     configErrors: [...(status.config_errors ?? [])],
     sensitiveSubtrees: [...(status.sensitive_subtrees ?? [])],
+    hooks: (status.hooks ?? []).map((hook) => ({
+      name: hook.name ?? '',
+      status: toStatus(hook.status),
+      wantedRevision: toNumber(hook.wanted_revision),
+      subtrees: [...(hook.subtrees ?? [])],
+    })),
     resources: (status.resources ?? []).map((resource) => ({
       dest: resource.dest ?? '',
       name: resource.name ?? '',
-      status: {
-        state: toEnum(Status_State, resource.status?.state),
-        appliedRevision: toNumber(resource.status?.applied_revision),
-        reason: resource.status?.reason && toReason(resource.status.reason),
-        warnings: (resource.status?.warnings ?? []).map(toReason),
-      },
+      status: toStatus(resource.status),
       subtrees: [...(resource.subtrees ?? [])],
       cause: resource.cause && {
         revision: toNumber(resource.cause.revision),
@@ -53,6 +55,15 @@ export async function fetchRenderStatus(): Promise<LocalStatus> {
 /** Returns the state of a file, or that in which an attempt has left it. */
 export function toState(status: { readonly state?: string | undefined } | undefined): State {
   return stateName({ state: toEnum(Status_State, status?.state) });
+}
+
+function toStatus(status: GatewayJson<Status> | undefined) {
+  return {
+    state: toEnum(Status_State, status?.state),
+    appliedRevision: toNumber(status?.applied_revision),
+    reason: status?.reason && toReason(status.reason),
+    warnings: (status?.warnings ?? []).map(toReason),
+  };
 }
 
 function toReason(reason: GatewayJson<Reason>): ReasonFields {

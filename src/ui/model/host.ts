@@ -35,7 +35,8 @@ export function localHostView(name: string, status: LocalStatus): HostView {
 /** Returns the badge of the host itself; undefined if the host has applied everything. */
 export function hostBadge({ host, isBehind }: HostView): Badge | undefined {
   if (!host.isAlive) return 'offline';
-  if ((host.report?.errors.length ?? 0) > 0) return 'failed';
+  const { errors = [], hooks = [] } = host.report ?? {};
+  if (errors.length > 0 || hooks.some(({ state }) => state === 'failed')) return 'failed';
   return isBehind ? 'pending' : undefined;
 }
 

@@ -12,7 +12,7 @@ import { capitalize, formatList } from './text.js';
 /** One error, which may affect several files on several hosts. */
 export interface Problem {
   readonly badge: Badge;
-  /** The paths of the affected files; empty for an error in the configuration or the backend. */
+  /** The paths of the affected files; empty for an error in the configuration, the backend or a hook. */
   readonly dests: readonly string[];
   readonly hosts: readonly string[];
   readonly reason: ReportedReason;
@@ -90,6 +90,8 @@ function toProblem(group: readonly FleetProblem[], views: readonly HostView[]): 
 export function problemAdvice(problem: Problem): string {
   const { badge, dests, hosts, updatedHosts, blockedHosts, reason } = problem;
   const hostList = formatList(hosts);
+  if (reason.code === 'HookFailed')
+    return `Its changes are kept. Correct its command on ${hostList}, or skip the changes that it fails on.`;
   if (dests.length === 0)
     return `Correct the configuration on ${hostList}. Until then, the last valid version stays in use.`;
   if (reason.code === 'Modified')
@@ -133,7 +135,9 @@ export function summarizeFleet(
       `${files} ${noun}${statePredicate(badgeKind, files)} on ${describeHosts(matching)}${rolloutNote}`,
     );
   }
-  const configErrors = problems.filter(({ dests }) => dests.length === 0);
+  const hooks = problems.filter(({ reason }) => reason.code === 'HookFailed');
+  if (hooks.length > 0) parts.push(`a hook fails on ${describeHosts(hooks)}`);
+  const configErrors = problems.filter((problem) => problem.dests.length === 0 && !hooks.includes(problem));
   if (configErrors.length > 0) parts.push(`the configuration has an error on ${describeHosts(configErrors)}`);
   if (offline.length > 0)
     parts.push(

@@ -93,6 +93,7 @@ describe('a daemon with failing resources', () => {
       'conf.d/reload.toml': resource('reload', 'reload_cmd = "false"'),
       'conf.d/service.toml': resource('service', 'service = "refuses"'),
       'conf.d/broken.toml': resource('broken', 'chek_cmd = "true"'),
+      'conf.d/hook.toml': '[[hook]]\ncommand = "false"\n',
       'services/refuses.toml': `programs = ["sleep"]
 reload_cmd = "false"
 proof = { exit = true }

@@ -108,6 +108,29 @@ describe.skipIf(peer('etcd') === undefined)('with etcd', () => {
     expect((await logUntil('put /h/4')).slice(5)).toEqual(['gap replaced', 'put /h/4']);
     await daemon.end('SIGTERM');
   });
+
+  test('once = "cluster": three hosts deliver each change once', async () => {
+    const { directory, path } = hookDirectory('once = "cluster"\n');
+    const etcd = await startEtcd();
+    onTestFinished(() => etcd.stop());
+    const args = ['--backend', 'etcdv3', '--node', etcd.endpoint, '--watch', '--confdir', directory];
+    const daemons = ['a', 'b', 'c'].map((name) =>
+      spawnConfetd([...args, '--name', name, '--state-dir', path(name)], { cwd: directory }),
+    );
+    await eventually(async () =>
+      expect((await ctl(etcd.endpoint, 'fleet', 'status')).match(/1 hook/g)).toHaveLength(3),
+    );
+    await Promise.all(['a', 'b', 'c'].map((name) => saved(path(name))));
+    const keys = Array.from({ length: 10 }, (_, at) => `/h/${at}`);
+    let revision = 0;
+    for (const key of keys) revision = await put(etcd.endpoint, key);
+    await eventually(async () => {
+      const { hosts } = JSON.parse(await ctl(etcd.endpoint, 'fleet', 'status', '-w', 'json'));
+      for (const { report } of hosts) expect(report.hooks[0].revision).toBeGreaterThanOrEqual(revision);
+    });
+    expect(readFileSync(path('log'), 'utf8')).toBe(keys.map((key) => `put ${key}\n`).join(''));
+    await Promise.all(daemons.map((daemon) => daemon.end('SIGTERM')));
+  });
 });
 
 test('once = "cluster": three hosts deliver each change once, also if one dies during a run', async () => {

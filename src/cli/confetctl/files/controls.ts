@@ -5,20 +5,27 @@ import { RenderService } from '../../../proto/generated/render.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { shortenPath } from './paths.js';
 import { callRenderer } from './renderer.js';
-import { argumentDests, FILE_HELP } from './selection.js';
+import { argumentDests, argumentHook, FILE_HELP } from './selection.js';
 
 /** In a request, the empty path stands for all files. */
 const ALL_FILES = [''];
 
 export const renderAccept = command({
-  synopsis: 'FILE | --all',
+  synopsis: 'FILE | HOOK | --all',
   description:
     'Renders a file from the current source although it is blocked, because the source is another cluster, is older than\n' +
-    `the file, or has none of its keys; or because the file was edited by hand (on_drift = "report").\n${FILE_HELP}`,
+    `the file, or has none of its keys; or because the file was edited by hand (on_drift = "report").\n${FILE_HELP}\n` +
+    'For a HOOK that has failed, such as notify#1, skips the changes of its first failed run; later ones are delivered.',
   flags: { all: flag.boolean('every file that is blocked because of its source') },
   async run(invocation, { all }) {
     if (all === invocation.args.length > 0)
       throw badArguments('render accept needs the path of a file, or --all');
+    const hook = await argumentHook(invocation);
+    if (hook !== undefined) {
+      await callRenderer(invocation.call(RenderService.accept, { dest: hook }, 'write'));
+      await printEach(invocation, [hook], 'has skipped the changes of its first failed run');
+      return;
+    }
     for (const dest of (await argumentDests(invocation, 'render accept')) ?? ALL_FILES) {
       const { dests } = await callRenderer(invocation.call(RenderService.accept, { dest }, 'write'));
       if (all && dests.length === 0) await invocation.print('no file is blocked because of its source\n');
@@ -28,12 +35,17 @@ export const renderAccept = command({
 });
 
 export const renderRetry = command({
-  synopsis: '[FILE]',
-  description: `Retries one file now, or every file that has failed, even if its service has rejected the same contents before.\n${FILE_HELP}`,
+  synopsis: '[FILE | HOOK]',
+  description: `Retries one file or hook now, or every one that has failed, even if its service has rejected the same contents before.\n${FILE_HELP}`,
   async run(invocation) {
-    for (const dest of (await argumentDests(invocation, 'render retry')) ?? ALL_FILES) {
+    const hook = await argumentHook(invocation);
+    const named = hook === undefined ? await argumentDests(invocation, 'render retry') : [hook];
+    for (const dest of named ?? ALL_FILES) {
       const { dests } = await callRenderer(invocation.call(RenderService.retry, { dest }, 'write'));
-      if (dests.length === 0) await invocation.print('no file has failed\n');
+      if (dests.length === 0)
+        await invocation.print(
+          hook === undefined ? 'no file has failed\n' : `${printableLine(hook)} has not failed\n`,
+        );
       await printEach(invocation, dests.map(shortenPath), 'is tried again: see confetctl render status');
     }
   },

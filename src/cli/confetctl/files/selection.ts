@@ -49,3 +49,12 @@ export async function argumentDests(
   if (hidden > 0 && matchFiles(resources, argument).length === 0) return [resolve(argument)];
   return requireFiles(resources, argument).map(({ dest }) => dest);
 }
+
+/** Returns the command's only argument if it is the name of a hook. A file of the same name can be given by its path. */
+export async function argumentHook(invocation: Invocation): Promise<string | undefined> {
+  const [argument, ...more] = invocation.args;
+  // The name of a hook ends with its number, so other arguments need no request.
+  if (argument === undefined || more.length > 0 || !/#\d+$/.test(argument)) return undefined;
+  const { hooks } = await callRenderer((await invocation.client()).renderStatus());
+  return hooks.find(({ name }) => name === argument)?.name;
+}

@@ -13,6 +13,7 @@ import {
 import { type State, stateName } from '../../../proto/index.js';
 import { INDENT, type Indicators, labeled, wrap } from '../../output/layout.js';
 import { formatAge, formatTimestamp } from '../../output/time.js';
+import { hookLines } from './hooks.js';
 import { shortenPath, shortenPathsIn } from './paths.js';
 
 /** Maximum number of changed keys that are named for a file. */
@@ -29,6 +30,7 @@ export function statusText(response: RenderStatusResponse, nowMs: number, indica
     ...(isHealthyLocalStore ? [] : wrap(sourceLine(response, nowMs), '')),
     ...resources.flatMap((resource) => fileStatusLines(resource, width, indicators, nowMs)),
     ...wrap(unlistedFilesNote(response), ''),
+    ...hookLines(response, indicators, nowMs),
     ...registrations.flatMap((registration) => registrationLines(registration, indicators)),
     ...configErrors.flatMap((error) => wrap(`config error: ${error}`, '')),
     ...warnings.flatMap((warning) => wrap(`warning: ${warning}`, '')),
@@ -98,9 +100,9 @@ export function describeNextStep({ status, running, reloadDue }: ResourceStatus,
 }
 
 /** Explains why no file is listed, or how many are hidden from this user. Empty if all files are listed. */
-export function unlistedFilesNote({ resources, hidden }: RenderStatusResponse): string {
+export function unlistedFilesNote({ resources, hidden, hooks }: RenderStatusResponse): string {
   if (hidden === 0)
-    return resources.length === 0
+    return resources.length + hooks.length === 0
       ? 'no file to render: conf.d has no resource, or no key matches a for_each'
       : '';
   const files = hidden === 1 ? '1 file is' : `${hidden} files are`;

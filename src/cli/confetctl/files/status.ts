@@ -11,6 +11,7 @@ import { listTable } from '../../output/table.js';
 import { goQuote } from '../../output/text.js';
 import { formatAge, formatTimestamp } from '../../output/time.js';
 import { command, type Invocation } from '../command.js';
+import { hookJson, hookSummary } from './hooks.js';
 import { commandJson, serviceJson, statusJson, timeJson } from './json.js';
 import { callRenderer, NO_RENDERER } from './renderer.js';
 import { FILE_HELP, requireFiles } from './selection.js';
@@ -25,7 +26,7 @@ import {
 export const renderStatus = command({
   synopsis: '[FILE…]',
   description:
-    'Shows whether each file, or each FILE, is up to date, and if not, why, on every host in --endpoints.\n' +
+    'Shows whether each file and hook, or each FILE, is up to date, and if not, why, on every host in --endpoints.\n' +
     `The exit code is 1 if something has failed or is blocked. -w table shows more columns.\n${FILE_HELP}`,
   async run(invocation) {
     const { clock } = invocation.deps;
@@ -52,17 +53,20 @@ export const renderStatus = command({
  */
 function needsAttention(response: RenderStatusResponse, { args }: Invocation): boolean {
   const { resources, sourceState, configErrors, registrations } = response;
-  const states = resources.map(({ status }) => stateName(status));
+  const states = [...resources, ...response.hooks].map(({ status }) => stateName(status));
   if (states.includes('failed') || states.includes('blocked') || sourceState === 'lost') return true;
   if (args.length > 0) return resources.some(({ configError }) => configError !== '');
   return configErrors.length > 0 || registrations.map(registrationState).includes('failed');
 }
 
-/** Keeps only the files that the arguments name; without arguments, keeps all. */
+/** Keeps only the files and hooks that the arguments name; without arguments, keeps all. */
 function selectFiles({ args }: Invocation, response: RenderStatusResponse): RenderStatusResponse {
   if (args.length === 0) return response;
-  const named = args.map((argument) => requireFiles(response.resources, argument));
-  return { ...response, resources: [...new Set(named.flat())] };
+  const hooks = response.hooks.filter(({ name }) => args.includes(name));
+  const named = args
+    .filter((argument) => !hooks.some(({ name }) => name === argument))
+    .map((argument) => requireFiles(response.resources, argument));
+  return { ...response, hooks, resources: [...new Set(named.flat())] };
 }
 
 /** The result for one of several endpoints. */
@@ -143,6 +147,7 @@ const formatTable: Format = (response, nowMs) => {
         ({ message }) => `${printableLine(`warning: ${dest}: ${oneLine(message)}`)}\n`,
       ),
     ),
+    ...response.hooks.map((hook) => `${printableLine(`hook ${oneLine(hookSummary(hook))}`)}\n`),
     ...registrations.map(({ key, text }) => `registration ${key}: ${text}\n`),
     ...configErrors.map((error) => `config error: ${error}\n`),
     ...warnings.map((warning) => `warning: ${warning}\n`),
@@ -159,6 +164,7 @@ function responseJson(response: RenderStatusResponse): GoJsonObject {
     registrations: response.registrations.map((registration) =>
       snakeCase(registration, 'key', 'state', 'text'),
     ),
+    hooks: response.hooks.map(hookJson),
     resources: response.resources.map((resource) => ({
       ...snakeCase(resource, 'name', 'src', 'dest'),
       ...statusJson(resource.status),
@@ -209,6 +215,7 @@ const formatFields: Format = (response, nowMs) => {
     fieldLine('SourceError', goQuote(response.sourceError)),
     ...response.configErrors.map((error) => fieldLine('ConfigError', goQuote(error))),
     ...response.warnings.map((warning) => fieldLine('Warning', goQuote(warning))),
+    ...response.hooks.map((hook) => fieldLine('Hook', goQuote(hookSummary(hook)))),
     ...response.registrations.map(({ key, text }) => fieldLine('Registration', goQuote(`${key}: ${text}`))),
     '\n',
     ...resources,

@@ -5,6 +5,7 @@ import { jsonLine } from '../../output/json-line.js';
 import { formatMilliseconds } from '../../output/time.js';
 import type { Invocation } from '../command.js';
 import { ifImplemented } from '../request.js';
+import { deliveredLines } from './hooks.js';
 import { printProblems, problemJson } from './problems.js';
 import { awaitRender, fileLines, filesJson } from './renderer.js';
 
@@ -39,15 +40,19 @@ export async function waitForRender(
 const STORED_WITHOUT_RENDERER =
   'the change is stored, but this server renders no files: --wait --fleet waits for the hosts that do, as soon as `confetctl fleet status` lists them';
 
-function formatText({ files, problems, timedOut, latencyMs }: RenderWaitResponse, key: string): string {
-  if (files.length > 0) return fileLines(files);
+function formatText(
+  { files, hooks, problems, timedOut, latencyMs }: RenderWaitResponse,
+  key: string,
+): string {
+  if (files.length + hooks.length > 0) return fileLines(files) + deliveredLines(hooks);
   if (problems.length > 0 || timedOut) return '';
   return `no file changed: none depends on ${key || 'these keys'}, or their contents are the same  ${formatMilliseconds(latencyMs)}\n`;
 }
 
-function formatJson({ files, problems, notices, timedOut, latencyMs }: RenderWaitResponse): string {
+function formatJson({ files, hooks, problems, notices, timedOut, latencyMs }: RenderWaitResponse): string {
   return jsonLine({
     files: filesJson(files),
+    hooks: hooks.length === 0 ? undefined : hooks,
     latency_ms: latencyMs,
     timed_out: timedOut,
     errors: problems.map(problemJson),

@@ -26,7 +26,7 @@ export const renderWait = command({
   description:
     'Returns when the daemon at the endpoint has rendered all changes up to REVISION, and prints the files that\n' +
     'REVISION changed, and those that earlier revisions changed during the wait. The default is the newest revision.\n' +
-    'The exit code is 1 if a file has failed or is blocked or paused, if conf.d or a template has an error, or on timeout.',
+    'The exit code is 1 if a file or a hook has failed or is blocked or paused, if conf.d or a template has an error, or on timeout.',
   flags: {
     timeout: flag.seconds('maximum time to wait', 30),
   },
@@ -43,6 +43,8 @@ export const renderWait = command({
     await printProblems(invocation, result.errors, result.warnings);
     if (result.timedOut) throw failure(timeoutMessage(result, timeout));
     if (result.errors.length > 0) {
+      if (result.failedCount === 0 && result.failedHooks > 0)
+        throw failure(`${plural(result.failedHooks, 'hook')} failed: see confetctl render status`);
       if (result.failedCount === 0)
         throw failure('conf.d or a template has errors: see confetctl render status');
       throw failure(
@@ -62,6 +64,7 @@ interface WaitResult {
   readonly warnings: readonly RenderProblem[];
   /** Number of files among `errors`. */
   readonly failedCount: number;
+  readonly failedHooks: number;
   /** Files that are still being processed. */
   readonly pending: readonly string[];
   /** The newest revision that the renderer has received. */
@@ -74,7 +77,7 @@ interface WaitResult {
  */
 function summarize(
   revision: number,
-  { files, latencyMs, timedOut, notices }: RenderWaitResponse,
+  { files, latencyMs, timedOut, problems, notices }: RenderWaitResponse,
   before: RenderStatusResponse,
   after: RenderStatusResponse,
 ): WaitResult {
@@ -89,6 +92,7 @@ function summarize(
     state: status?.state ?? Status_State.FAILED,
     reason: status?.reason,
   }));
+  const hookErrors = problems.filter(({ dest }) => after.hooks.some(({ name }) => name === dest));
   const configErrors = after.configErrors
     .filter((error) => !fileErrors.some(({ reason }) => reason?.message.includes(error)))
     .map((message) =>
@@ -110,9 +114,12 @@ function summarize(
     latencyMs,
     timedOut,
     failedCount: fileErrors.length,
-    errors: [...fileErrors, ...configErrors],
+    failedHooks: hookErrors.length,
+    errors: [...fileErrors, ...hookErrors, ...configErrors],
     warnings: notices.filter(isWarning),
-    pending: after.resources.filter(({ status }) => stateName(status) === 'pending').map(({ dest }) => dest),
+    pending: [...after.resources, ...after.hooks.map(({ name, status }) => ({ dest: name, status }))]
+      .filter(({ status }) => stateName(status) === 'pending')
+      .map(({ dest }) => dest),
     sourceRevision: after.sourceRevision,
   };
 

@@ -91,9 +91,10 @@ function summary({ isAlive, report, wantedRevision }: HostStatus): string {
   const { total, problemCount, pending, revision } = report;
   const files = plural(total, 'file');
   const state = problemCount + pending === 0 ? files : `${problemCount + pending} of ${files} not up to date`;
+  const hooks = report.hooks === undefined ? '' : `, ${plural(report.hooks.length, 'hook')}`;
   const reached = wantedRevision !== undefined && pending > 0 ? '' : `, rev ${revision}`;
   const lag = wantedRevision === undefined ? '' : `, wanted ${wantedRevision}`;
-  return `${isAlive ? '' : 'not running, or cut off; last report: '}${state}${reached}${lag}`;
+  return `${isAlive ? '' : 'not running, or cut off; last report: '}${state}${hooks}${reached}${lag}`;
 }
 
 function details({ report }: FleetHost): string[] {
@@ -107,6 +108,9 @@ function details({ report }: FleetHost): string[] {
       wrap(`${dest}, rev ${revision}: ${reason.message}`, INDENT),
     ),
     ...(omitted > 0 ? [`${INDENT}and ${omitted} more: see \`confetctl render status\` on this host`] : []),
+    ...(report.hooks ?? []).flatMap(({ name, revision, reason }) =>
+      reason === undefined ? [] : wrap(`hook ${name}, rev ${revision}: ${reason.message}`, INDENT),
+    ),
     ...warnings.flatMap(({ dest, reason }) => wrap(`warning: ${dest}: ${reason.message}`, INDENT)),
   ];
 }
@@ -140,6 +144,12 @@ function formatJson(hosts: readonly HostStatus[]): string {
               warnings: (report.warnings ?? []).map(({ dest, reason }) => ({
                 dest,
                 reason: reportedReasonJson(reason),
+              })),
+              hooks: report.hooks?.map(({ name, state, revision, reason }) => ({
+                name,
+                state,
+                revision,
+                reason: reason === undefined ? null : reportedReasonJson(reason),
               })),
               errors: report.errors,
             },

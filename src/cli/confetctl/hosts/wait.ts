@@ -1,10 +1,4 @@
-import {
-  type FleetHost,
-  type HostState,
-  hostProgress,
-  NewestChanges,
-  type ProblemFile,
-} from '../../../fleet/index.js';
+import { type FleetHost, type HostState, hostProgress, NewestChanges } from '../../../fleet/index.js';
 import { flag } from '../../../lib/flags/index.js';
 import { formatDuration } from '../../../lib/index.js';
 import { sleep } from '../../../lib/io/index.js';
@@ -95,8 +89,8 @@ export async function awaitHosts(
 
 interface HostResult {
   readonly host: FleetHost;
-  /** The failed, blocked or paused files that lack one of the awaited changes. */
-  readonly behind: readonly ProblemFile[];
+  /** The failed, blocked or paused files, and the hooks, that lack one of the awaited changes. */
+  readonly behind: readonly { readonly dest: string; readonly state: HostState }[];
   readonly progress: HostState;
 }
 
@@ -105,7 +99,14 @@ async function checkHost(host: FleetHost, changes: NewestChanges, revision: numb
   if (report === undefined) return { host, behind: [], progress: hostProgress(host, revision, []) };
   const { files, subtrees } = report;
   const newest = await Promise.all(files.map((file) => changes.in(file.subtrees)));
-  const behind = files.filter((file, index) => file.revision < (newest[index] ?? 0));
+  const hooks = await Promise.all(
+    (report.hooks ?? []).map(async ({ name, state, revision, subtrees }) =>
+      revision < (await changes.in(subtrees))
+        ? [{ dest: `hook ${name}`, state: state === 'up_to_date' ? ('pending' as const) : state }]
+        : [],
+    ),
+  );
+  const behind = [...files.filter((file, index) => file.revision < (newest[index] ?? 0)), ...hooks.flat()];
   return { host, behind, progress: hostProgress(host, await changes.in(subtrees), behind) };
 }
 
@@ -123,6 +124,7 @@ function describeProgress({ host: { report }, behind, progress }: HostResult): s
     }
     case 'pending':
       if (error !== undefined) return `pending at revision ${report?.revision}: ${error}`;
+      if (first === undefined && behind[0] !== undefined) return `pending: ${behind[0].dest}`;
       return first
         ? `pending: ${first.dest}: ${first.reason.message}`
         : `pending at revision ${report?.revision ?? 0}`;

@@ -63,10 +63,8 @@ function formatText(
 
 function describeProblem(problem: FleetProblem): string {
   const { dest, state, reason, hosts } = problem;
-  const heading =
-    dest === undefined
-      ? 'the configuration has an error'
-      : `${dest} ${state === 'failed' ? state : `is ${state}`}`;
+  const hostError = reason.code === 'HookFailed' ? 'a hook fails' : 'the configuration has an error';
+  const heading = dest === undefined ? hostError : `${dest} ${state === 'failed' ? state : `is ${state}`}`;
   const lines = reason.message.split('\n').map((line) => `    ${line}`);
   return [
     `${heading} on ${abbreviateList(hosts)}`,
@@ -78,8 +76,10 @@ function describeProblem(problem: FleetProblem): string {
     .join('');
 }
 
-function advice({ dest, state, hosts, others }: FleetProblem): string {
+function advice({ dest, state, reason, hosts, others }: FleetProblem): string {
   const [host = ''] = hosts;
+  if (reason.code === 'HookFailed')
+    return `to do: correct its command on ${abbreviateList(hosts)}, or skip the changes that it fails on`;
   if (dest === undefined) return `to do: correct conf.d or the template on ${abbreviateList(hosts)}`;
   if (state === 'pending') return 'to do: `confetctl fleet wait` returns when it is applied';
   if (state !== 'failed') return `to do: \`confetctl render status\` on ${host} says how to release it`;

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import type { Backoff } from '../../../lib/index.js';
 import { backoffMs, ConfetdError, Mutex, messageOf } from '../../../lib/index.js';
 import type { Timer } from '../../../lib/io/index.js';
-import { logTo } from '../../../lib/io/index.js';
+import { logTo, withDeadline } from '../../../lib/io/index.js';
 import type { Source } from '../../../render/backends/index.js';
 import { EmbeddedSource, openSource } from '../../../render/backends/index.js';
 import {
@@ -18,7 +18,7 @@ import {
 } from '../../../render/confdir/index.js';
 import { HookSet } from '../../../render/hooks/index.js';
 import type { RenderPorts, RolloutSlots } from '../../../render/index.js';
-import { Renderer, StateDirectory } from '../../../render/index.js';
+import { encodeHook, hookEvent, Renderer, StateDirectory, withHookOutcomes } from '../../../render/index.js';
 import { CurrentTemplate, Quarantine } from '../../../render/template/index.js';
 import { Rpc, type RpcPort } from '../rpc.js';
 import type { MainThreadMethods, RendererMethods, RendererSettings } from './protocol.js';
@@ -44,13 +44,33 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
       started = start(settings, quarantine);
       return (await started).problems;
     },
-    status: async () => (await rendererAfterEdits()).status(),
-    wait: async (...args) => (await rendererAfterEdits()).wait(...args),
+    status: async () => {
+      const { renderer, hooks } = await sessionAfterEdits();
+      return { ...renderer.status(), hooks: hooks.reports().map(encodeHook) };
+    },
+    wait: async (revision, timeoutMs, key, reveal) => {
+      const { renderer, hooks } = await sessionAfterEdits();
+      const results = await Promise.all([
+        renderer.wait(revision, timeoutMs, key, reveal),
+        withDeadline(deps.clock, timeoutMs, undefined, (signal) => hooks.wait(revision, key, signal)),
+      ]);
+      return withHookOutcomes(...results);
+    },
     why: async (...args) => (await session()).renderer.why(...args),
-    accept: async (dest) => (await session()).renderer.accept(dest),
+    accept: async (dest) => {
+      const { renderer, hooks } = await session();
+      if (!hooks.has(dest)) return await renderer.accept(dest);
+      if (await hooks.skip(dest)) return [dest];
+      throw new ConfetdError(
+        'failed_precondition',
+        `the hook ${dest} hasn't failed, so there is nothing to skip`,
+      );
+    },
     retry: async (dest) => {
+      const { renderer, hooks } = await session();
+      if (hooks.has(dest)) return hooks.retry(dest);
       quarantine?.releaseAll();
-      return (await session()).renderer.retry(dest);
+      return [...renderer.retry(dest), ...hooks.retry(dest)];
     },
     pause: async (...args) => (await session()).renderer.pause(...args),
     resume: async (dest) => (await session()).renderer.resume(dest),
@@ -64,10 +84,10 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
   }
 
   /** Files that were edited by hand must be detected first, so that the response reflects them. */
-  async function rendererAfterEdits(): Promise<Renderer> {
-    const { renderer } = await session();
-    await renderer.lookForEdits();
-    return renderer;
+  async function sessionAfterEdits(): Promise<RendererSession> {
+    const current = await session();
+    await current.renderer.lookForEdits();
+    return current;
   }
 
   async function start(settings: RendererSettings, quarantine: Quarantine): Promise<RendererSession> {
@@ -104,7 +124,7 @@ class RendererSession {
   readonly #source: Source;
   readonly #deps: RenderPorts;
   readonly renderer: Renderer;
-  readonly #hooks: HookSet;
+  readonly hooks: HookSet;
   readonly #main: Rpc<MainThreadMethods>;
   /** The configuration as it was last loaded from conf.d. */
   #generation: Generation = { ...NO_DEFINITIONS, problems: [] };
@@ -129,7 +149,7 @@ class RendererSession {
       pass: settings.pass,
       onEvent: (event) => main.notify('event', event),
     });
-    this.#hooks = new HookSet({
+    this.hooks = new HookSet({
       ...deps,
       source,
       notes: new StateDirectory(deps.files, settings.stateDirectory, deps.log, deps.clock),
@@ -140,7 +160,7 @@ class RendererSession {
         lockEnded: (id) => main.call('hookLockEnded', id),
         unlock: (id) => main.call('unlockHook', id),
       },
-      onChange: () => {},
+      onChange: (report, run) => main.notify('event', hookEvent(report, run)),
     });
     this.#main = main;
   }
@@ -201,7 +221,7 @@ class RendererSession {
     this.#hasLoaded = true;
     // With --strict, the daemon is about to exit because of these problems, so nothing may be rendered or run.
     if (isFirstLoad && this.#settings.pass.strict === true && this.#generation.problems.length > 0) return;
-    this.#hooks
+    this.hooks
       .setHooks(this.#generation.hooks)
       .catch((error) => this.#deps.log.error({}, `hooks: ${messageOf(error)}`));
     // Copying the source positions to the main thread would load the parser that looks them up.
@@ -216,7 +236,7 @@ class RendererSession {
     this.#isClosing = true;
     this.#retryTimer?.cancel();
     await this.#confdirWatcher?.close();
-    await Promise.all([this.renderer.shutdown(reloadTimeoutMs), this.#hooks.close()]);
+    await Promise.all([this.renderer.shutdown(reloadTimeoutMs), this.hooks.close()]);
     await this.#source.close();
   }
 }

@@ -20,6 +20,10 @@ export type PendingReason =
   /** `min_reload_interval` */
   | { readonly code: 'RateLimited' }
   | ReloadLoop
+  /** `host` is set if another host runs it. */
+  | { readonly code: 'HookRunning'; readonly host?: string | undefined }
+  /** The hook can't get its keys, or can't coordinate with other hosts. `detail` is unset while it starts. */
+  | { readonly code: 'HookWaiting'; readonly detail?: string | undefined }
   | { readonly code: 'RolloutWait'; readonly rollout: string; readonly detail: string };
 
 /** Each reload changes `keys`, which causes the next one. Without a `service`, it is `reload_cmd` that does. */
@@ -120,6 +124,8 @@ export type Warning =
   | { readonly code: 'CheckSkipped'; readonly program?: string | undefined }
   /** conf.d asks for something that is ignored, such as an owner that this host doesn't have. */
   | { readonly code: 'ConfigIgnored'; readonly detail: string }
+  /** The last run of a hook was told that changes may be missing from its input. */
+  | { readonly code: 'HookGap'; readonly gap: 'compacted' | 'no_history' | 'replaced' }
   /** The template has left out keys that it can't use. */
   | { readonly code: 'KeysSkipped'; readonly detail: string }
   /** The same keys give different texts, because the template calls `clock`, or because `lookups` keep changing. */

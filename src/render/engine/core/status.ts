@@ -19,6 +19,8 @@ const STATES: Readonly<Record<Reason['code'], Exclude<State, 'UpToDate'>>> = {
   RateLimited: 'Pending',
   ReloadLoop: 'Pending',
   RolloutWait: 'Pending',
+  HookRunning: 'Pending',
+  HookWaiting: 'Pending',
 
   Paused: 'Paused',
   RolloutPaused: 'Paused',

@@ -8,6 +8,15 @@ interface FileEvent<Type> {
   readonly revision: number;
 }
 
+interface HookRunEvent {
+  readonly revision: number;
+  readonly durationMs: number;
+  /** Why it has failed; undefined if it has succeeded. */
+  readonly error: string | undefined;
+  readonly warning: string | undefined;
+  readonly retryInMs: number | undefined;
+}
+
 /** Events of a renderer, for live output. Log messages are separate, see Log. */
 export type RenderEvent =
   | Notice
@@ -39,6 +48,8 @@ export type RenderEvent =
   | (ReloadOutcome & { readonly type: 'reload'; readonly retryInMs: number | undefined })
   /** The item that a file was made for is gone, so the file was removed. */
   | FileEvent<'pruned'>
+  /** The status of a hook has changed. `run` is set if that is because a run has ended. */
+  | { readonly type: 'hook'; readonly name: string; readonly run?: HookRunEvent | undefined }
   | { readonly type: 'source lost'; readonly source: string; readonly reason: string }
   | { readonly type: 'source back'; readonly source: string; readonly revision: number }
   /** Files of one reload group are in use: swapped, verified, and the reload was attempted. */

@@ -246,6 +246,8 @@ export class Report {
       registrations: [],
       reportedAs: '',
       hidden: 0,
+      hooks: [],
+      hiddenHooks: 0,
     };
   }
 
@@ -302,6 +304,7 @@ export class Report {
     const { problems, ...progress } = outcome;
     return {
       ...progress,
+      hooks: [],
       ...encodeProblems(
         [...problems, ...adoption.errors.filter((error) => mayRead(error, key)).map(ofConfig)],
         [

@@ -94,6 +94,16 @@ export function terminal({ write, color, cwd }: TerminalOptions): (event: Render
       case 'configuration':
         for (const problem of event.problems) line(c.red('error'), problem);
         return;
+      case 'hook': {
+        const { name, run } = event;
+        if (run === undefined) return;
+        if (run.warning !== undefined) line(`hook ${name}`, c.yellow('warning'), run.warning);
+        if (run.error === undefined)
+          line(`hook ${name}`, c.green('ran'), `rev ${run.revision}`, c.dim(duration(run.durationMs)));
+        else line(`hook ${name}`, c.red('failed'), retry(run.retryInMs));
+        write(indented(run.error ?? ''));
+        return;
+      }
       case 'source lost':
         line(c.yellow(`${event.source} lost`), event.reason);
         return;

@@ -69,6 +69,8 @@ const CODES: Readonly<Record<(Reason | Warning)['code'], api.Reason_Code>> = {
   RateLimited: api.Reason_Code.RATE_LIMITED,
   ReloadLoop: api.Reason_Code.RELOAD_LOOP,
   RolloutWait: api.Reason_Code.ROLLOUT_WAIT,
+  HookRunning: api.Reason_Code.HOOK_RUNNING,
+  HookWaiting: api.Reason_Code.HOOK_WAITING,
 
   Paused: api.Reason_Code.PAUSED,
   RolloutPaused: api.Reason_Code.ROLLOUT_PAUSED,
@@ -105,5 +107,6 @@ const CODES: Readonly<Record<(Reason | Warning)['code'], api.Reason_Code>> = {
   KeysSkipped: api.Reason_Code.KEYS_SKIPPED,
   KeysDeleted: api.Reason_Code.KEYS_DELETED,
   OtherWriter: api.Reason_Code.OTHER_WRITER,
+  HookGap: api.Reason_Code.HOOK_GAP,
   Nondeterministic: api.Reason_Code.NONDETERMINISTIC,
 };

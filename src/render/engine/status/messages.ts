@@ -17,6 +17,10 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
       const reload = reason.service === undefined ? 'reload_cmd' : `the reload of ${reason.service}`;
       return `${reload} seems to trigger itself, and is slowed down: each time it runs, ${reason.keys.join(', ')} changes, which the file is made from`;
     }
+    case 'HookRunning':
+      return reason.host === undefined ? 'is running' : `is running on ${reason.host || 'another host'}`;
+    case 'HookWaiting':
+      return reason.detail === undefined ? 'waits for its keys' : `waits for the store: ${reason.detail}`;
     case 'RolloutWait':
       return reason.detail;
 
@@ -64,7 +68,10 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
     case 'ReloadFailed':
       return `reload failed: ${commandText(reason)}${reason.rolledBack ? '; the previous file was restored' : ''}`;
     case 'HookFailed':
-      return `hook failed: ${commandText(reason)}`;
+      return lines(
+        `hook failed: ${commandText(reason)}`,
+        `It is tried again; confetctl render accept '${dest}' skips the changes that it has failed on`,
+      );
     case 'ReloadInterrupted':
       return reason.isRepeated
         ? 'confetd has stopped twice during this reload: does the command restart confetd? It runs again when the file or the command changes'
@@ -84,6 +91,8 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
       return `unverified: ${reason.service}: ${reason.detail}`;
     case 'NotRunning':
       return `${reason.service}: ${reason.detail}. It reads the file when it starts`;
+    case 'HookGap':
+      return `it may have missed changes, because ${GAP_CAUSES[reason.gap]}: it has run with CONFETD_GAP=${reason.gap}`;
     case 'CheckSkipped':
       return `check skipped: ${reason.program === undefined ? '--sync-only runs no commands' : `${reason.program} is not installed`}`;
     case 'ConfigIgnored':
@@ -106,6 +115,12 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
 export function describeSkip(exit: Exit, program: string): string {
   return program === '' ? `${describeExit(exit)}: is the service running?` : `${program} is not installed`;
 }
+
+const GAP_CAUSES = {
+  compacted: "the store's history was compacted",
+  no_history: 'the backend keeps no history',
+  replaced: "its saved revision doesn't belong to this store",
+};
 
 const NOT_RESTORED = "The previous one can't be restored: the log says why. This is tried again";
 

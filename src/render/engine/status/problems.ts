@@ -21,7 +21,7 @@ const MAX_NOTICES = 100;
 export function encodeProblems(
   problems: readonly Problem[],
   notices: readonly Problem[],
-): Omit<RenderWaitResponse, 'files' | 'latencyMs' | 'timedOut'> {
+): Omit<RenderWaitResponse, 'files' | 'hooks' | 'latencyMs' | 'timedOut'> {
   const fileErrors = new Set(problems.filter(({ dest }) => dest !== '').map(errorOf));
   const failures = problems.filter((problem) => problem.dest !== '' || !fileErrors.has(errorOf(problem)));
   const reported = new Set(failures.map((problem) => JSON.stringify(problem)));

@@ -46,6 +46,7 @@ function ProblemCard({ problem }: { readonly problem: Problem }) {
   const { badge, dests, hosts: names, reason, cause } = problem;
   const [dest] = dests;
   const [host] = names;
+  const hostError = reason.code === 'HookFailed' ? 'A hook fails' : 'The configuration has an error';
   const file =
     dest !== undefined && host !== undefined && dests.length * names.length === 1
       ? { host, dest }
@@ -59,7 +60,7 @@ function ProblemCard({ problem }: { readonly problem: Problem }) {
             dests.length > 1 ? (
               `${dests.length} files`
             ) : (
-              (dest ?? 'The configuration has an error')
+              (dest ?? hostError)
             )
           ) : (
             <a {...linkTo({ view: 'file', ...file })}>{dest}</a>

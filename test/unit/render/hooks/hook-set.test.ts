@@ -271,11 +271,11 @@ describe('once = "cluster"', () => {
   test('idle hosts keep the position ahead of compaction, and then stop writing', async () => {
     const { source, clock } = await cluster();
     await source.put('/b/1');
-    await clock.advance(31_000);
+    await clock.advance(601_000);
     source.compact();
     const { revision } = source.store;
     const added = await new Host(source).set(ONCE);
-    await clock.advance(300_000);
+    await clock.advance(3_600_000);
     expect([added.attempts, source.store.revision]).toEqual([[], revision]);
   });
 

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { hostBadge, toHostView } from '../../../../src/ui/model/host.js';
 import {
   findProblems,
   problemAdvice,
@@ -24,6 +25,16 @@ test.each([
   ['Host b is offline', [host('a', ['/x']), host('b', ['/x'], [], { isAlive: false })]],
 ])('the heading summarizes all hosts: %s', (heading, views) => {
   expect(headingFor(...views)).toBe(heading);
+});
+
+test('a failed hook is a problem of its host, but not an error of the configuration', () => {
+  const { host: healthy } = host('a', ['/x']);
+  const reason = { code: 'HookFailed', message: 'exit 1' } as const;
+  const hooks = [
+    { name: 'notify#1', state: 'failed', revision: 1, wanted: 2, reason, subtrees: [''] },
+  ] as const;
+  const view = toHostView({ ...healthy, report: healthy.report && { ...healthy.report, hooks } });
+  expect([headingFor(view), hostBadge(view)]).toEqual(['A hook fails on a', 'failed']);
 });
 
 test('files aren’t up to date while a host holds a rollout slot, although no report says so yet', () => {

@@ -96,3 +96,13 @@ describe('what the terminal shows', () => {
     ).toBe('reload failed  r  exit 1  retry in 900 ms\n  no such file\n');
   });
 });
+
+it('shows each run of a hook, with the error of a failed one', () => {
+  const run = { revision: 7, durationMs: 12, error: undefined, warning: undefined, retryInMs: undefined };
+  const event = { type: 'hook', name: 'notify#1' } as const;
+  expect(shown(event)).toBe('');
+  expect(shown({ ...event, run })).toBe('hook notify#1  ran  rev 7  12 ms\n');
+  expect(shown({ ...event, run: { ...run, error: 'exit 1: \u001b[2J', retryInMs: 2_000 } })).toMatch(
+    /^hook notify#1 {2}failed {2}retry in 2.0 s\n {2}exit 1: \ufffd\[2J\n$/,
+  );
+});

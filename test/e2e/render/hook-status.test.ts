@@ -1,0 +1,145 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+
+describe('hooks are as visible as files', () => {
+  const directory = scratch();
+  let daemon: Daemon;
+  const ctl = (...args: string[]) => daemon.confetctl(...args);
+  const get = async (path: string) => {
+    const response = await fetch(daemon.url + path);
+    return { status: response.status, text: await response.text() };
+  };
+
+  beforeAll(async () => {
+    const hook = (keys: string, more = '') =>
+      `[[hook]]\nkeys = ["${keys}"]\ncommand = ["sh", "${directory}/hook.sh"]\n${more}`;
+    writeFiles(directory, {
+      'hook.sh': `cd "${directory}"; input=$(cat)
+if test -e broken || echo "$input" | grep -q poison; then echo "rejected $ETCD_WATCH_VALUE"; exit 3; fi
+sleep 0.1; echo "$input" >> log
+`,
+      'conf.d/notify.toml': hook('/h'),
+      'conf.d/secret.toml': hook('/s', 'sensitive = true\n'),
+      'templates/.keep': '',
+    });
+    daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
+    await eventually(async () => expect((await ctl('render', 'wait')).code).toBe(0));
+    // The only member of a cluster reports only if another host does.
+    await ctl('put', '/_confetd/alive/other', '');
+  });
+  afterAll(() => daemon?.stop());
+
+  test('put --wait returns when the hook has run', async () => {
+    expect(await ctl('put', '--wait', '/h/a', 'first')).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('hook notify#1  ran\n'),
+    });
+    await waitForFile(join(directory, 'log'), (text) => text.includes('first'), { timeoutMs: 0 });
+    expect((await ctl('put', '--wait', '/elsewhere', 'v')).stdout).not.toContain('hook');
+    expect(await ctl('render', 'status')).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('hook notify#1'),
+    });
+  });
+
+  test('a failure shows in put --wait, the status, readiness, the metrics and the fleet', async () => {
+    expect(await ctl('put', '--wait', '/h/b', 'poison')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('notify#1: hook failed: exit 3: rejected poison'),
+    });
+    expect((await ctl('put', '--wait', '/elsewhere', 'v')).code).toBe(0);
+    expect(await ctl('render', 'wait')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('1 hook failed'),
+    });
+    expect(await ctl('render', 'status')).toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining('rejected poison'),
+    });
+    expect((await ctl('render', 'status', 'secret#1')).code).toBe(0);
+    expect(JSON.parse((await ctl('render', 'status', '-w', 'json')).stdout).hooks[0]).toMatchObject({
+      name: 'notify#1',
+      state: 'failed',
+      reason: { code: 'HookFailed' },
+      backlog: 1,
+    });
+    expect(await get('/readyz/render')).toEqual({
+      status: 503,
+      text: expect.stringContaining('hook notify#1\tfailed'),
+    });
+    expect((await get('/metrics')).text).toContain(
+      'confetd_hook_state{hook="notify#1",state="failed",reason="HookFailed"} 1',
+    );
+    await eventually(async () =>
+      expect(await ctl('fleet', 'status')).toMatchObject({
+        code: 1,
+        stdout: expect.stringContaining('rejected poison'),
+      }),
+    );
+    expect((await ctl('fleet', 'why')).stdout).toContain('a hook fails on ');
+    expect(await ctl('fleet', 'wait')).toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining('failed: hook notify#1'),
+    });
+  });
+
+  test('render accept skips the change that it fails on, and later ones are delivered', async () => {
+    expect((await ctl('put', '--wait', '/h/c', 'later')).code).toBe(1);
+    expect((await ctl('render', 'accept', 'notify#1')).code).toBe(0);
+    expect((await ctl('render', 'wait')).code).toBe(0);
+    expect(await waitForFile(join(directory, 'log'), (text) => text.includes('later'))).not.toContain(
+      'poison',
+    );
+    expect((await get('/readyz/render')).status).toBe(200);
+    expect((await get('/metrics')).text).toContain('confetd_hook_skipped_total{hook="notify#1"} 1');
+    await eventually(async () => expect((await ctl('fleet', 'wait')).code).toBe(0));
+    expect((await ctl('render', 'accept', 'notify#1')).stderr).toContain('nothing to skip');
+  });
+
+  test('the output of a sensitive hook is shown nowhere, and render retry runs it again', async () => {
+    writeFiles(directory, { broken: '' });
+    const put = await ctl('put', '--wait', '/s/a', 'hunter2');
+    const fleet = await eventually(async () => {
+      const result = await ctl('fleet', 'status');
+      expect(result.stdout).toContain('secret#1, rev');
+      return result;
+    });
+    const shown = JSON.stringify([put, fleet, await ctl('render', 'status'), await get('/readyz/render')]);
+    expect(put.code).toBe(1);
+    expect(shown + daemon.process.output).not.toContain('hunter2');
+    rmSync(join(directory, 'broken'));
+    expect((await ctl('render', 'retry', 'secret#1')).code).toBe(0);
+    await eventually(async () => expect((await ctl('render', 'status')).code).toBe(0));
+  });
+
+  test('a user sees only the hooks whose keys they may read, and skips only those they may write', async () => {
+    for (const command of [
+      'user add root:r',
+      'user grant-role root root',
+      'user add ann:a',
+      'role add app',
+      'user grant-role ann app',
+      'role grant-permission app read --prefix /h',
+      'role grant-permission app readwrite /s/one',
+      'auth enable',
+    ])
+      expect((await ctl(...command.split(' '))).code).toBe(0);
+    const ann = (...args: string[]) => ctl('--user', 'ann:a', ...args);
+    const root = (...args: string[]) => ctl('--user', 'root:r', ...args);
+    expect(await ann('put', '--wait', '/s/one', 'poison')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('secret#1: there is an error, which this user may not see'),
+    });
+    expect((await root('put', '--wait', '/h/d', 'poison')).code).toBe(1);
+    const { stdout } = await ann('render', 'status');
+    expect(stdout).toContain('rejected poison');
+    expect(stdout).toContain('1 hook not shown');
+    expect(stdout).not.toContain('secret#1');
+    expect(await get('/readyz/render')).toEqual({ status: 503, text: expect.not.stringContaining('poison') });
+    expect((await ann('render', 'accept', 'notify#1')).stderr).toContain('permission denied');
+    await root('role', 'grant-permission', 'app', 'readwrite', '--prefix', '/h');
+    expect((await ann('render', 'accept', 'notify#1')).code).toBe(0);
+  });
+});
