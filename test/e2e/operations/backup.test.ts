@@ -50,7 +50,11 @@ describe.skipIf(!canEnterMachine())(
         restore.block('check the cluster'),
         /(.*is healthy.*\n){3}(.*started.*\n){3}(.*\n)*\/app\/a\n/,
       );
-      await lan.expectOutput('a', 'confetctl render status', /^BLOCKED +\/etc\/app\.conf/m);
+      await lan.expectOutput(
+        'a',
+        'confetctl render status || echo "exit $?"',
+        /^BLOCKED +\/etc\/app\.conf.*^exit 1$/ms,
+      );
       expect(await lan.run('a', 'cat /etc/app.conf')).toBe('mistake \n');
       await lan.runOnAll(HOSTS, restore.block('release on each host'));
       for (const host of HOSTS) await lan.expectOutput(host, 'cat /etc/app.conf', /^1 \n$/);

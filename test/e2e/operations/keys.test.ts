@@ -81,7 +81,11 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: keys', { timeout: LAN_T
       for (const host of hosts) {
         await lan.append(host, here(section.block('the source')));
         await lan.run(host, section.block('switch each host'));
-        await lan.expectOutput(host, 'confetctl render status', /^BLOCKED +\/etc\/app\.conf/m);
+        await lan.expectOutput(
+          host,
+          'confetctl render status || echo "exit $?"',
+          /^BLOCKED +\/etc\/app\.conf.*^exit 1$/ms,
+        );
         const released = await lan.run(host, here(section.block('release each host')));
         expect(released).toContain('/app/a\n\n/app/b\n');
       }
