@@ -8,7 +8,7 @@ const page = readFileSync('docs/files.md', 'utf8');
 
 /** The rows of the tables under "Reasons", with the heading of each. */
 const rows = [...page.matchAll(/^### (\w+)\n(.*?)(?=^##)/gms)].flatMap(([, heading, section = '']) =>
-  [...section.matchAll(/^\| `(\w+)` \|/gm)].map(([, code]) => ({ code, heading })),
+  [...section.matchAll(/^\| `(\w+)` \|/gm)].map(([, code = '']) => ({ code, heading })),
 );
 
 test('docs/files.md explains every state', () => {

@@ -2,7 +2,7 @@ import type { ComponentChild } from 'preact';
 import { authorText } from '../../../lib/text/index.js';
 import { toNumber } from '../../api/gateway.js';
 import { fetchHistory } from '../../api/history.js';
-import type { FileDetails } from '../../api/render.js';
+import { type FileDetails, toState } from '../../api/render.js';
 import { displayLine, encodeUtf8 } from '../../model/bytes.js';
 import { useAsync } from '../hooks.js';
 import { KeyLink } from '../key-link.js';
@@ -12,7 +12,7 @@ import { Time } from '../time.js';
 export function FileDependencies({ details }: { readonly details: FileDetails }) {
   const { keys, globs, directories, others, template_files: templates = [], file = '', line = 0 } = details;
   const causes = (details.cause?.keys ?? []).map(({ key }) => key);
-  const hasFailed = details.status?.state === 'failed';
+  const hasFailed = toState(details.status?.status) === 'failed';
   const noteUnlessCause = (name: string, note: ComponentChild) =>
     hasFailed && causes.includes(name) ? <span class="failed">this change</span> : note;
   const groups = [keys, globs, directories, others];
