@@ -46,16 +46,32 @@ export function codeOfStatus(status: number): ErrorCode {
   return codes.find((code) => GRPC_STATUS[code] === status) ?? 'unknown';
 }
 
+/** A place in a file. Lines start at 1; a column of 0 may be unknown. Go templates name a file by its base name. */
+export interface ErrorPosition {
+  readonly file: string;
+  readonly line: number;
+  readonly column: number;
+}
+
+interface ConfetdErrorOptions {
+  readonly cause?: unknown;
+  readonly summary?: string;
+  readonly position?: ErrorPosition | undefined;
+}
+
 /** The base class of errors that users see: a code for programs, a message for users, and the cause. */
 export class ConfetdError extends Error {
   override readonly name = 'ConfetdError';
   readonly code: ErrorCode;
   /** For a message that may quote values of keys: where the error occurred, without those values. */
   readonly summary: string | undefined;
+  /** The position that the message names, for programs. */
+  readonly position: ErrorPosition | undefined;
 
-  constructor(code: ErrorCode, message: string, options?: { cause?: unknown; summary?: string }) {
+  constructor(code: ErrorCode, message: string, options?: ConfetdErrorOptions) {
     super(message, options);
     this.summary = options?.summary;
+    this.position = options?.position;
     this.code = code;
   }
 }
@@ -68,6 +84,11 @@ export function messageOf(error: unknown): string {
 /** The code of any thrown value; undefined if it isn't a {@link ConfetdError}. */
 export function codeOf(error: unknown): ErrorCode | undefined {
   return error instanceof ConfetdError ? error.code : undefined;
+}
+
+/** The position of any thrown value; undefined if it has none. */
+export function positionOf(error: unknown): ErrorPosition | undefined {
+  return error instanceof ConfetdError ? error.position : undefined;
 }
 
 /** Creates an error like Node.js's system errors, with a `code` such as ENOENT. */

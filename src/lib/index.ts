@@ -32,9 +32,11 @@ export {
   codeOf,
   codeOfStatus,
   type ErrorCode,
+  type ErrorPosition,
   GRPC_STATUS,
   isErrorCode,
   messageOf,
+  positionOf,
   systemCode,
   systemError,
 } from './errors.js';

@@ -720,6 +720,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"source","number":2,"type":"string"},
     {"name":"source_revision","jsonName":"sourceRevision","number":3,"type":"int64"},
     {"name":"source_error","jsonName":"sourceError","number":4,"type":"string"},
+    {"name":"source_auth_error","jsonName":"sourceAuthError","number":19,"type":"string"},
     {"name":"config_errors","jsonName":"configErrors","number":5,"type":"string","repeated":true},
     {"name":"source_state","jsonName":"sourceState","number":6,"type":"string"},
     {"name":"source_since","jsonName":"sourceSince","number":7,"type":"int64"},

@@ -438,6 +438,8 @@ export interface RenderStatusResponse {
   source: string;
   sourceRevision: number;
   sourceError: string;
+  /** If the store denies access: its own message, which names no user and no key. */
+  sourceAuthError: string;
   /** What is wrong with conf.d or templates now; the last valid version of what has an error stays in force. */
   configErrors: string[];
   /** idle (no key is wanted), connecting, connected or lost; since when, in Unix milliseconds; and the endpoint or place that is, or was, followed. */
@@ -3145,6 +3147,7 @@ function createBaseRenderStatusResponse(): RenderStatusResponse {
     source: "",
     sourceRevision: 0,
     sourceError: "",
+    sourceAuthError: "",
     configErrors: [],
     sourceState: "",
     sourceSince: 0,
@@ -3175,6 +3178,9 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     }
     if (message.sourceError !== "") {
       writer.uint32(34).string(message.sourceError);
+    }
+    if (message.sourceAuthError !== "") {
+      writer.uint32(154).string(message.sourceAuthError);
     }
     for (const v of message.configErrors) {
       writer.uint32(42).string(v!);
@@ -3256,6 +3262,12 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
             if (tag !== 34) throw wrongWireType(tag);
 
             message.sourceError = reader.string();
+            continue;
+          }
+          case 19: {
+            if (tag !== 154) throw wrongWireType(tag);
+
+            message.sourceAuthError = reader.string();
             continue;
           }
           case 5: {
@@ -3361,6 +3373,7 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     message.source = object.source ?? "";
     message.sourceRevision = object.sourceRevision ?? 0;
     message.sourceError = object.sourceError ?? "";
+    message.sourceAuthError = object.sourceAuthError ?? "";
     message.configErrors = object.configErrors?.map((e) => e) || [];
     message.sourceState = object.sourceState ?? "";
     message.sourceSince = object.sourceSince ?? 0;

@@ -82,9 +82,10 @@ export interface SourceListener {
   connected(description: string): void;
   /**
    * The connection is lost; the source keeps retrying with backoff. Called once per outage. `sinceMs` is Clock.wallMs()
-   * at its beginning, if that wasn't just now.
+   * at its beginning, if that wasn't just now. `authError` is set if the store has denied access: the store's own fixed
+   * message, which unlike `reason` names no user and no key.
    */
-  disconnected(reason: string, sinceMs?: number): void;
+  disconnected(reason: string, sinceMs?: number, authError?: string): void;
 }
 
 export interface SourceSubscription {

@@ -3,7 +3,7 @@ import type { Problem, Resource } from '../confdir/index.js';
 import { stateOf } from '../engine/index.js';
 import { type Difference, explainProblem } from './compare.js';
 import type { KeyChange } from './key-changes.js';
-import { locateError } from './locate-error.js';
+import { locateReason } from './locate-error.js';
 import type { PreviewFile } from './previewer.js';
 
 type DocumentProblem = Omit<Problem, 'severity'>;
@@ -60,7 +60,7 @@ export function fileDocument(
         }),
     errors:
       problem !== undefined && hasFailed
-        ? documentProblems([locateError(problem.message, resource)], 'error')
+        ? documentProblems([locateReason(problem.reason, problem.message, resource)], 'error')
         : [],
   };
 }

@@ -1,28 +1,25 @@
-import { basename } from 'node:path';
+import { basename, isAbsolute } from 'node:path';
+import type { ErrorPosition } from '../../lib/index.js';
 import type { Problem, Resource } from '../confdir/index.js';
+import type { Reason } from '../engine/index.js';
 
-/**
- * Matches `FILE:LINE:COLUMN: message`, as the Handlebars engine and the conf.d reader write it; the column is optional.
- */
-const POSITION_PREFIX = /^(\/[^\n]*?):(\d+)(?::(\d+))?: (.*)$/s;
-/** Matches errors of Go templates, which name a template by its base name. */
-const GO_POSITION = /(?:^|[\s,])template: ([^\s:]+):(\d+)(?::(\d+))?: /;
+type Place = Pick<Resource, 'position' | 'srcPath'>;
 
-/** Converts an error message to a problem at the position that it names, or at the resource if it names none. */
-export function locateError(
-  message: string,
-  { position, srcPath }: Pick<Resource, 'position' | 'srcPath'>,
-): Problem {
-  const severity = 'error';
-  const positioned = POSITION_PREFIX.exec(message);
-  if (positioned !== null) {
-    const [, file = '', line, column = '0', text = ''] = positioned;
-    return { severity, file, line: Number(line), column: Number(column), message: text };
-  }
-  const go = GO_POSITION.exec(message);
-  const [, name, line, column = '0'] = go ?? [];
-  // For an included file, only the base name is known.
-  if (name === basename(srcPath))
-    return { severity, file: srcPath, line: Number(line), column: Number(column), message };
-  return { severity, ...position, message };
+/** Converts an error to a problem at its position, or at the resource if it has none. */
+export function locateError(message: string, position: ErrorPosition | undefined, resource: Place): Problem {
+  if (position === undefined) return problemAt(resource.position, message);
+  if (isAbsolute(position.file)) return problemAt(position, message);
+  // Of a file that a Go template includes, only the base name is known.
+  const isMain = position.file === basename(resource.srcPath);
+  return problemAt(isMain ? { ...position, file: resource.srcPath } : resource.position, message);
+}
+
+export function locateReason(reason: Reason, message: string, resource: Place): Problem {
+  return locateError(message, reason.code === 'TemplateFailed' ? reason.position : undefined, resource);
+}
+
+/** A problem is printed after its position, so a message that begins with the same one doesn't repeat it. */
+export function problemAt({ file, line, column }: ErrorPosition, message: string): Problem {
+  const prefix = [`${file}:${line}:${column}: `, `${file}:${line}: `].find((one) => message.startsWith(one));
+  return { severity: 'error', file, line, column, message: message.slice(prefix?.length) };
 }

@@ -2,7 +2,7 @@ import { basename, join } from 'node:path';
 import { mapConcurrently } from '../../lib/index.js';
 import type { Snapshot } from '../backends/index.js';
 import { Mirror } from '../backends/index.js';
-import type { Resource } from '../confdir/index.js';
+import type { Problem, Resource } from '../confdir/index.js';
 import { reservedDirectories } from '../confdir/index.js';
 import type { Activity, RenderFiles, RenderPorts } from '../engine/index.js';
 import {
@@ -25,6 +25,7 @@ import {
   Templates,
 } from '../engine/index.js';
 import type { Dependencies } from '../template/index.js';
+import { problemAt } from './locate-error.js';
 import { readOnly } from './read-only-files.js';
 
 export interface PreviewOptions {
@@ -69,6 +70,8 @@ interface RenderOptions {
   readonly ignoreGroups?: boolean;
 }
 
+const NOWHERE = { file: '', line: 0, column: 0 };
+
 /** Maximum number of concurrent renders and comparisons. */
 const RENDER_CONCURRENCY = 16;
 
@@ -108,6 +111,8 @@ export class RevisionPreview {
   readonly errors: readonly string[];
   /** Warnings about keys that a `for_each` skips, in the same format. */
   readonly warnings: readonly string[];
+  /** The same errors and warnings, with their positions. */
+  readonly problems: readonly Problem[];
   readonly #context: PassContext;
   readonly #templates: Templates;
   /** Can write, but is only used to stage files for checks. */
@@ -122,6 +127,12 @@ export class RevisionPreview {
     this.resources = resources;
     this.errors = errors.map(({ message }) => message);
     this.warnings = warnings.map(({ message }) => message);
+    const locate = ({ position = NOWHERE, message }: Expanded['errors'][number]) =>
+      problemAt(position, message);
+    this.problems = [
+      ...errors.map(locate),
+      ...warnings.map((one): Problem => ({ ...locate(one), severity: 'warning' })),
+    ];
     this.#context = context;
     this.#templates = templates;
     this.#staging = staging;
@@ -191,7 +202,9 @@ export class RevisionPreview {
     const keptBecause = observed && reasonToKeep(target, observed);
     if (keptBecause !== undefined) blocked ??= { code: 'NotPruned', detail: keptBecause };
     if (isGuard(thrown)) blocked ??= reasonOf(thrown);
-    const failure = thrown === undefined || isGuard(thrown) ? undefined : reasonOf(thrown);
+    let failure = thrown === undefined || isGuard(thrown) ? undefined : reasonOf(thrown);
+    if (failure?.code === 'TemplateFailed' && template.template === undefined)
+      failure = { ...failure, position: template.errorPosition };
     const isPrivate = target.inputs.isPrivate || observed === undefined;
     return {
       resource,

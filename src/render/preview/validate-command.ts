@@ -21,7 +21,7 @@ import {
 } from '../confdir/index.js';
 import type { FileDocument } from './document.js';
 import { documentHeader, documentProblems, fileDocument } from './document.js';
-import { locateError } from './locate-error.js';
+import { locateReason } from './locate-error.js';
 import { printDocument } from './output.js';
 import type { Previewer, PreviewFile, PreviewOptions, RevisionPreview } from './previewer.js';
 import { validateTemplates } from './validation.js';
@@ -135,9 +135,6 @@ export interface MockData {
   readonly runsCheckCommands: boolean;
 }
 
-/** Placeholder for messages that don't belong to a resource. */
-const NO_RESOURCE = { position: { file: '', line: 0, column: 0 }, srcPath: '' };
-
 /** Renders the resources with mock keys, ignoring the files on disk, and checks the output. */
 export async function checkMockOutput(
   previewer: Previewer,
@@ -147,9 +144,7 @@ export async function checkMockOutput(
   const preview = await previewer.at(keys, resources);
   const rendered = await preview.render(() => true, { disk: false, ignoreGroups: true });
   const files: FileDocument[] = [];
-  const problems = preview.errors.map((message) => locateError(message, NO_RESOURCE));
-  for (const message of preview.warnings)
-    problems.push({ ...locateError(message, NO_RESOURCE), severity: 'warning' });
+  const problems = [...preview.problems];
   for (const file of rendered) {
     const check = runsCheckCommands ? await runCheckCommand(preview, file) : undefined;
     const fileProblems = renderedFileProblems(file, check);
@@ -176,7 +171,7 @@ function renderedFileProblems(
 ): readonly Problem[] {
   const { dest, position } = resource;
   const problems: Problem[] = [];
-  if (failure !== undefined) problems.push(locateError(describeReason(failure, dest), resource));
+  if (failure !== undefined) problems.push(locateReason(failure, describeReason(failure, dest), resource));
   else if (blocked !== undefined)
     problems.push({ severity: 'warning', ...position, message: describeReason(blocked, dest) });
   else if (check?.ok === false)

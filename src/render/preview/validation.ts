@@ -1,5 +1,5 @@
 import { basename, extname, join } from 'node:path';
-import { messageOf, systemCode } from '../../lib/index.js';
+import { messageOf, positionOf, systemCode } from '../../lib/index.js';
 import { fileProblem, type Problem, type Resource } from '../confdir/index.js';
 import type { RenderFiles, RenderPorts } from '../engine/index.js';
 import { Templates } from '../engine/index.js';
@@ -39,10 +39,10 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
   /** For each file, the resources that include it. */
   const resourcesByFile = new Map<string, Resource[]>();
   for (const resource of resources) {
-    const { template, error } = await templates.compile(resource.srcPath);
+    const { template, error, errorPosition } = await templates.compile(resource.srcPath);
     if (error !== undefined) {
       failed.add(resource);
-      problems.push(locateError(error, resource));
+      problems.push(locateError(error, errorPosition, resource));
     }
     for (const file of template?.files ?? [resource.srcPath])
       resourcesByFile.set(file, [...(resourcesByFile.get(file) ?? []), resource]);
@@ -59,7 +59,12 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
         const engine = await ports.engine(extname(path));
         await engine?.compile(path, directory, 'partial');
       } catch (error) {
-        problems.push(locateError(messageOf(error), { position: fileProblem(path, ''), srcPath: path }));
+        problems.push(
+          locateError(messageOf(error), positionOf(error), {
+            position: fileProblem(path, ''),
+            srcPath: path,
+          }),
+        );
       }
     }
   }

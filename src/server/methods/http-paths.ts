@@ -156,10 +156,7 @@ export function publicStatus(
 const REDACTED = 'see confetctl render status';
 
 function redactErrors(status: RenderStatusResponse): RenderStatusResponse {
-  // These messages of etcd quote no data, and show that this daemon lacks a user or a permission.
-  const authError = /etcdserver: (user name is empty|permission denied|authentication failed)/.exec(
-    status.sourceError,
-  );
+  const { sourceAuthError, sourceError } = status;
   return {
     ...status,
     resources: status.resources.map((resource) => ({
@@ -172,7 +169,7 @@ function redactErrors(status: RenderStatusResponse): RenderStatusResponse {
       status: hook.status && redactStatus(hook.status, REDACTED),
     })),
     configErrors: status.configErrors.map(redact),
-    sourceError: (authError === null ? '' : `${authError[0]}: `) + redact(status.sourceError),
+    sourceError: (sourceAuthError === '' ? '' : `${sourceAuthError}: `) + redact(sourceError),
   };
 }
 

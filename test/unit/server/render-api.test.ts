@@ -23,6 +23,7 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
           sourceSince: 0,
           sourceWhere: 'h:2379',
           sourceError,
+          sourceAuthError: '',
           configErrors: [],
           filesKnown: true,
           histograms: [],

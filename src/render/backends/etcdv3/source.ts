@@ -255,7 +255,7 @@ async function listAndWatch(
     // An outage is reported once, unless it turns into an authorization error, which needs an operator.
     if (reason === outage || (outage !== undefined && authError === undefined)) return;
     outage = reason;
-    listener.disconnected(reason);
+    listener.disconnected(reason, undefined, ETCD_AUTH_ERROR.exec(message)?.[0]);
   }
 
   /** Resolves with the reason when the watch can't continue, or with undefined if it was closed. */
@@ -338,6 +338,9 @@ async function catchUp(
     if (newest !== undefined && current === position()) current?.progress(newest);
   }
 }
+
+/** etcd's API identifies its errors by their text. */
+const ETCD_AUTH_ERROR = /etcdserver: (?:user name is empty|permission denied|authentication failed)/;
 
 /**
  * Returns etcd's message for an authentication or permission error, together with advice on how to fix it. Returns

@@ -1,4 +1,4 @@
-import { isWithin } from '../../../lib/index.js';
+import { type ErrorPosition, isWithin } from '../../../lib/index.js';
 import type { Subtree } from '../../backends/index.js';
 import { inSubtrees, outermostSubtrees } from '../../backends/index.js';
 import type { Generation, Resource } from '../../confdir/index.js';
@@ -9,6 +9,8 @@ export interface ConfigError {
   readonly message: string;
   /** The file or directory with the error; undefined if no resource is affected as a whole. */
   readonly file?: string | undefined;
+  /** For an error of a `for_each`: where its resource is declared. */
+  readonly position?: ErrorPosition;
   /** The keys that the affected files may depend on. */
   readonly subtrees: readonly Subtree[];
 }

@@ -298,5 +298,5 @@ function errorsOf(parent: Parent): readonly ConfigError[] {
 
 /** An error of a single item; the resource's other files aren't affected. */
 function errorAt({ position, subtrees }: Resource, what: string): ConfigError {
-  return { message: `${position.file}:${position.line}: ${what}`, subtrees };
+  return { message: `${position.file}:${position.line}: ${what}`, position, subtrees };
 }

@@ -115,6 +115,7 @@ function skipWarnings(resource: Resource, skipped: readonly string[]): readonly 
     resource: name,
     dest,
     message: `${position.file}:${position.line}: for_each skips ${what}`,
+    position,
     subtrees: [subtree],
   });
   const named = skipped.slice(0, MAX_NAMED).map((key) => {

@@ -1,6 +1,6 @@
 import { extname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { ConfetdError, messageOf } from '../../../lib/index.js';
+import { ConfetdError, type ErrorPosition, messageOf, positionOf } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
 import type { Template } from '../../template/index.js';
 import type { RenderPorts } from '../ports/ports.js';
@@ -11,6 +11,7 @@ export interface Usable {
   /** The newest version, or the last valid one if that has an error. */
   readonly template?: Template | undefined;
   readonly error?: string | undefined;
+  readonly errorPosition?: ErrorPosition | undefined;
 }
 
 interface Kept {
@@ -78,21 +79,21 @@ export class Templates {
       this.#kept.set(path, { template, versions: known, isEmpty });
       return { template };
     } catch (error) {
-      return { error: messageOf(error) };
+      return { error: messageOf(error), errorPosition: positionOf(error) };
     }
   }
 
   /** Like {@link compile}, but falls back to the last valid version of a template that has an error. */
   async usable(path: string): Promise<Usable> {
     const before = await this.#versionsByFile(this.#kept.get(path)?.template.files ?? [path]);
-    const { template, error } = await this.compile(path);
+    const { template, ...failure } = await this.compile(path);
     const kept = this.#kept.get(path);
     if (template !== undefined && kept !== undefined) {
       this.#attempted.set(path, new Map(template.files.map((file, at) => [file, kept.versions[at] ?? ''])));
       return { template };
     }
     this.#attempted.set(path, before);
-    return { template: kept?.template ?? (await this.#fromCopy(path)), error };
+    return { template: kept?.template ?? (await this.#fromCopy(path)), ...failure };
   }
 
   /** Whether a file of one of the templates has changed since {@link usable} was last called for it. */

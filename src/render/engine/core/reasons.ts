@@ -1,4 +1,4 @@
-import { codeOf, messageOf, systemCode } from '../../../lib/index.js';
+import { codeOf, type ErrorPosition, messageOf, positionOf, systemCode } from '../../../lib/index.js';
 import type { Exit } from '../../../lib/subprocess/index.js';
 
 /**
@@ -77,7 +77,11 @@ export type FailureReason =
   /** conf.d has an error, or asks for something that this host can't do. */
   | { readonly code: 'ConfigInvalid'; readonly detail: string }
   /** The template can't be loaded or rendered, or its text isn't valid in its `output_format`. */
-  | { readonly code: 'TemplateFailed'; readonly detail: string }
+  | {
+      readonly code: 'TemplateFailed';
+      readonly detail: string;
+      readonly position?: ErrorPosition | undefined;
+    }
   /** The destination can't be read or replaced. `errno` is a code such as ENOSPC, if the system has given one. */
   | { readonly code: 'WriteFailed'; readonly errno?: string | undefined; readonly detail: string }
   /** The file's record in the state directory can't be read or saved. */
@@ -158,7 +162,7 @@ export function reasonOf(error: unknown): Reason {
   const detail = messageOf(error);
   switch (codeOf(error)) {
     case 'template':
-      return { code: 'TemplateFailed', detail };
+      return { code: 'TemplateFailed', detail, position: positionOf(error) };
     case 'config':
       return { code: 'ConfigInvalid', detail };
     case 'data_dir':

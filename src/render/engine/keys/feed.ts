@@ -84,8 +84,9 @@ export class KeyFeed {
       connected: (where) => {
         if (this.#isLive(next) && this.state.found(where)) this.#notify({ type: 'back', where });
       },
-      disconnected: (reason, sinceMs) => {
-        if (this.#isLive(next) && this.state.lost(reason, sinceMs)) this.#notify({ type: 'lost', reason });
+      disconnected: (reason, sinceMs, authError) => {
+        if (this.#isLive(next) && this.state.lost(reason, sinceMs, authError))
+          this.#notify({ type: 'lost', reason });
       },
     });
     next.following = following;

@@ -22,6 +22,7 @@ export class SourceState {
       sourceSince: clock.wallMs(),
       sourceWhere: '',
       sourceError: '',
+      sourceAuthError: '',
     };
   }
 
@@ -35,13 +36,15 @@ export class SourceState {
     const wasLost = this.fields.sourceState === 'lost';
     this.fields.sourceWhere = where;
     this.fields.sourceError = '';
+    this.fields.sourceAuthError = '';
     this.#enter('connected');
     return wasLost;
   }
 
   /** The connection is lost. Returns false if that was known already. */
-  lost(reason: string, sinceMs?: number): boolean {
+  lost(reason: string, sinceMs?: number, authError = ''): boolean {
     this.fields.sourceError = reason;
+    this.fields.sourceAuthError = authError;
     return this.#enter('lost', sinceMs);
   }
 

@@ -136,7 +136,7 @@ function taken(service: Taken | undefined): string {
   if (service === undefined) return '';
   const { name, status, reason, durationMs } = service;
   if (status === 'active') return ` · ${name} took it after ${duration(durationMs)}`;
-  return status === 'stopped' ? ` · ${name} isn't running` : ` · ${name}: ${reason}`;
+  return status === 'stopped' ? ` · ${name} isn't running` : ` · unverified: ${name}: ${reason}`;
 }
 
 function retry(ms: number | undefined): string {

@@ -1,4 +1,4 @@
-import { ConfetdError, codeOf, messageOf } from '../../../lib/index.js';
+import { ConfetdError, codeOf, messageOf, positionOf } from '../../../lib/index.js';
 import { substitute } from '../../../lib/subprocess/index.js';
 import type { Generation, Resource } from '../../confdir/index.js';
 import { discard, type Redact, type Redactions } from './redactions.js';
@@ -66,7 +66,7 @@ export class Sensitivity {
 
   /**
    * For an error in making the text of a file, which is a `template` error unless it has another code. Of a sensitive
-   * file's error, only the code and the summary remain.
+   * file's error, only the code, the summary and the position remain.
    */
   redactError(resource: Resource, error: unknown): unknown {
     if (!this.isSensitive(resource))
@@ -77,6 +77,7 @@ export class Sensitivity {
     return new ConfetdError(
       codeOf(error) ?? 'template',
       this.#redactor(resource.dest)(messageOf(error), summary),
+      { position: positionOf(error) },
     );
   }
 

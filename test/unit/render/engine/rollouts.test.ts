@@ -51,6 +51,19 @@ it('a change that is undone while its host waits leaves no warning', async () =>
   expect(rig.status('x')).toMatchObject({ state: 'in_sync', waiting: '', warning: '' });
 });
 
+it('an unverified change stays in place, and halts the rollout', async () => {
+  const slots = new FakeSlots();
+  const rig = await started(slots);
+  rig.service.status = 'shows nothing';
+  await rig.put({ '/a': '2' });
+  expect(rig.out('x')).toBe('2');
+  expect(slots.ended).toEqual(['/out/x: unverified: web: nothing to see']);
+  // The warning that remains on the first file says nothing about a later change of another one.
+  rig.service.status = 'runs';
+  await rig.put({ '/b': '2' });
+  expect(slots.ended.slice(1)).toEqual(['']);
+});
+
 it('a file that was held says that it waits for its turn, and no longer when it has it', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);

@@ -8,19 +8,34 @@ const resource = {
 
 describe('locateError', () => {
   it.each([
-    ['/c/templates/p.hbs:4:2: unknown function x', '/c/templates/p.hbs', 4, 2],
-    ['/c/conf.d/a.toml:7: dest /x is claimed', '/c/conf.d/a.toml', 7, 0],
-    ['template: a.tmpl:2:5: executing "a.tmpl" at <getv "/x">: error', '/c/templates/a.tmpl', 2, 5],
+    ['a partial', { file: '/c/templates/p.hbs', line: 4, column: 2 }, '/c/templates/p.hbs', 4, 2],
+    ['a Go template', { file: 'a.tmpl', line: 2, column: 5 }, '/c/templates/a.tmpl', 2, 5],
     [
-      'Unable to process template /c/templates/a.tmpl, template: a.tmpl:9: unexpected EOF',
-      '/c/templates/a.tmpl',
-      9,
-      0,
+      'a file that a Go template includes',
+      { file: 'other.tmpl', line: 2, column: 5 },
+      '/c/conf.d/a.toml',
+      3,
+      1,
     ],
-    // For an included file, only the base name is known.
-    ['template: other.tmpl:2:5: executing', '/c/conf.d/a.toml', 3, 1],
-    ['a.hbs: line 2, column 3 of the text for /x is not json', '/c/conf.d/a.toml', 3, 1],
-  ])('%s', (message, file, line, column) => {
-    expect(locateError(message, resource)).toMatchObject({ severity: 'error', file, line, column });
+    ['an error without a position', undefined, '/c/conf.d/a.toml', 3, 1],
+  ])('%s', (_name, position, file, line, column) => {
+    expect(locateError('wrong', position, resource)).toEqual({
+      severity: 'error',
+      file,
+      line,
+      column,
+      message: 'wrong',
+    });
+  });
+
+  it('doesn’t repeat the position', () => {
+    const position = { file: '/c/p.hbs', line: 4, column: 2 };
+    expect(locateError('/c/p.hbs:4:2: wrong', position, resource).message).toBe('wrong');
+    expect(locateError('/c/conf.d/a.toml:3: wrong', undefined, resource).message).toBe('wrong');
+  });
+
+  it('takes no position from the text, which may come from a key', () => {
+    const message = '/etc/other:7:1: template: a.tmpl:9: wrong';
+    expect(locateError(message, undefined, resource)).toMatchObject({ ...resource.position, message });
   });
 });

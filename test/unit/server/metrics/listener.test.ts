@@ -211,7 +211,13 @@ describe('--metrics-addr', () => {
 it('a daemon that logs in to its store shows no text of an error on any path', async () => {
   const sourceError = 'the user secret needs read access to "/secret" (etcdserver: permission denied)';
   const resources = [ResourceStatus.fromPartial({ dest: '/a', status: failed('secret') })];
-  let status = async () => ({ sourceState: 'lost', sourceError, resources, filesKnown: true });
+  let status = async () => ({
+    sourceState: 'lost',
+    sourceError,
+    sourceAuthError: 'etcdserver: permission denied',
+    resources,
+    filesKnown: true,
+  });
   const get = await open(
     renderer(() => status()),
     undefined,

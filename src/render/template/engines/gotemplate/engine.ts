@@ -127,10 +127,14 @@ export class GoTemplateEngine implements TemplateEngine {
 
 /** Wraps Go's error message in confd's. */
 function confdError(path: string, reason: string, cause: unknown): ConfetdError {
-  return new ConfetdError('template', `Unable to process template ${path}, ${reason}`, { cause });
+  const position = cause instanceof ParseError ? cause.position : undefined;
+  return new ConfetdError('template', `Unable to process template ${path}, ${reason}`, { cause, position });
 }
 
 function includeError({ source, offset }: IncludeCall, reason: string, cause?: unknown): ConfetdError {
-  const position = `template: ${source.name}:${lineAt(source.text, offset)}`;
-  return new ConfetdError('template', `${position}: ${reason}`, { cause });
+  const position = { file: source.name, line: lineAt(source.text, offset), column: 0 };
+  return new ConfetdError('template', `template: ${position.file}:${position.line}: ${reason}`, {
+    cause,
+    position,
+  });
 }

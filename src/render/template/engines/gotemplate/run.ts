@@ -1,3 +1,4 @@
+import type { ErrorPosition } from '../../../../lib/index.js';
 import { bytesOf, byteText, goQuote, hasLoneBytes, truncated } from '../../../../lib/text/index.js';
 import { summaryAt } from '../../function.js';
 import { RenderRun } from '../../render-run.js';
@@ -14,10 +15,12 @@ export class ExecError extends Error {
   override readonly name = 'ExecError';
   /** See ConfetdError.summary. */
   readonly summary: string;
+  readonly position: ErrorPosition | undefined;
 
-  constructor(position: string, message: string, cause: unknown) {
-    super(`${position}: ${message}`, { cause });
-    this.summary = summaryAt(position, cause);
+  constructor(prefix: string, message: string, cause: unknown, position?: ErrorPosition) {
+    super(`${prefix}: ${message}`, { cause });
+    this.summary = summaryAt(prefix, cause);
+    this.position = position;
   }
 }
 
@@ -90,9 +93,14 @@ export class GoRun extends RenderRun {
     const column = Buffer.byteLength(
       source.text.slice(source.text.lastIndexOf('\n', offset - 1) + 1, offset),
     );
-    const position = `${source.name}:${lineAt(source.text, offset)}:${offset === 0 ? 0 : column}`;
+    const position = {
+      file: source.name,
+      line: lineAt(source.text, offset),
+      column: offset === 0 ? 0 : column,
+    };
     const code = truncated(formatNode(node), MAX_SHOWN_LENGTH);
-    return new ExecError(`template: ${position}: executing ${goQuote(name)} at <${code}>`, shown, cause);
+    const prefix = `template: ${position.file}:${position.line}:${position.column}: executing ${goQuote(name)} at <${code}>`;
+    return new ExecError(prefix, shown, cause, position);
   }
 
   protected abort(message: string): never {

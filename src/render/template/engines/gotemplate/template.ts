@@ -81,6 +81,7 @@ function toRenderError(run: GoRun, error: unknown): unknown {
     return new ConfetdError('template', wellFormed(error.message), {
       cause: error,
       summary: wellFormed(error.summary),
+      position: error.position,
     });
   }
   if (error instanceof FunctionError) return toRenderError(run, run.error(error.message, error));

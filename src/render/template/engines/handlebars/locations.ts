@@ -34,9 +34,14 @@ export class LocationTable {
 
 /** Creates a `template` error that begins with its position. */
 export function templateError(location: SourceLocation, message: string, cause?: unknown): ConfetdError {
-  const position = `${location.file}:${location.line}:${location.column}`;
+  const { file, line, column } = location;
+  const position = `${file}:${line}:${column}`;
   const summary = summaryAt(location.text === '' ? position : `${position}: ${location.text}`, cause);
-  return new ConfetdError('template', `${position}: ${message}`, { cause, summary });
+  return new ConfetdError('template', `${position}: ${message}`, {
+    cause,
+    summary,
+    position: { file, line, column },
+  });
 }
 
 /**

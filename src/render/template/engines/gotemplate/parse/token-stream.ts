@@ -1,3 +1,4 @@
+import type { ErrorPosition } from '../../../../../lib/index.js';
 import { truncated } from '../../../../../lib/text/index.js';
 import { tokenize } from './lexer.js';
 import { formatToken, type Token, type TokenType } from './tokens.js';
@@ -14,6 +15,12 @@ export const MAX_NESTING = 400;
 /** A syntax error, with Go's message, the file name and the line. */
 export class ParseError extends Error {
   override readonly name = 'ParseError';
+  readonly position: ErrorPosition;
+
+  constructor(file: string, line: number, message: string) {
+    super(`template: ${file}:${line}: ${message}`);
+    this.position = { file, line, column: 0 };
+  }
 }
 
 /** Maximum length of an error message. */
@@ -106,8 +113,6 @@ export class TokenStream {
 
   fail(message: string): never {
     const { name, text } = this.source;
-    throw new ParseError(
-      `template: ${name}:${lineAt(text, this.#lastRead.offset)}: ${truncated(message, MAX_SHOWN_LENGTH)}`,
-    );
+    throw new ParseError(name, lineAt(text, this.#lastRead.offset), truncated(message, MAX_SHOWN_LENGTH));
   }
 }
