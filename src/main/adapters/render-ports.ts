@@ -21,7 +21,8 @@ export function renderPorts(clock: Clock, log: Log): RenderPorts {
     resolver: nodeResolver,
     run,
     services: createServices(linuxHost(clock)),
-    env: process.env,
+    // Each render of an item copies the environment, which is slow for process.env itself.
+    env: { ...process.env },
     engine: async (extension, disk) => {
       if (extension === '.hbs') {
         // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand

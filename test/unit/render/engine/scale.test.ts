@@ -52,7 +52,10 @@ async function stepsWith(items: number, more: Partial<Resource>): Promise<Record
     ]),
   );
   for (const [target] of added.mock.calls)
-    Object.defineProperties(target, { fields: { value: { ...target } }, ...accessors });
+    Object.defineProperties(target, {
+      fields: { value: Object.fromEntries(Object.entries(target)) },
+      ...accessors,
+    });
   const spies = [
     ...(['get', 'children', 'withPrefix', 'scan'] as const).map((name) => vi.spyOn(Mirror.prototype, name)),
     ...(['resolve', 'list', 'version', 'step'] as const).map((name) => vi.spyOn(rig.files, name)),
