@@ -6,7 +6,15 @@ import { rangeQuery } from '../../store/mvcc/index.js';
 /** The part of a member that {@link memberFeed} needs. */
 export type FeedMember = Pick<
   Member,
-  'identity' | 'term' | 'leader' | 'nameOf' | 'caughtUp' | 'linearizable' | 'readApplied' | 'watch'
+  | 'identity'
+  | 'term'
+  | 'leader'
+  | 'nameOf'
+  | 'grantedTtl'
+  | 'caughtUp'
+  | 'linearizable'
+  | 'readApplied'
+  | 'watch'
 >;
 
 /**
@@ -22,6 +30,7 @@ export function memberFeed(member: FeedMember): EmbeddedFeed {
       return member.leader !== 0n;
     },
     nameOf: (id) => member.nameOf(id),
+    grantedTtl: (lease) => member.grantedTtl(lease),
     // A member that has never caught up may have only part of the cluster's keys, and files rendered from them would be
     // incomplete. The caller retries while there is no leader.
     ready: () => (member.caughtUp ? Promise.resolve() : member.linearizable()),

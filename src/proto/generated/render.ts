@@ -71,7 +71,7 @@ export interface Reason {
   all: boolean;
   /** The keys or directories of keys that it is about. */
   keys: string[];
-  /** TOO_FEW_KEYS: how many there are, and min_entries. */
+  /** TOO_FEW_KEYS: how many there are, and min_entries. KEYS_RETAINED: how many the file keeps. */
   count: number;
   minimum: number;
   /** WRITE_FAILED: the system's code, such as ENOSPC. */
@@ -123,9 +123,12 @@ export enum Reason_Code {
   CONFIG_IGNORED = 103,
   KEYS_SKIPPED = 104,
   NONDETERMINISTIC = 105,
-  HOOK_GAP = 120,
   KEYS_DELETED = 106,
   OTHER_WRITER = 107,
+  KEYS_UNUSED = 110,
+  KEYS_ABSENT = 111,
+  KEYS_RETAINED = 112,
+  HOOK_GAP = 120,
 }
 
 /** How a command ended, or why it didn't start. */

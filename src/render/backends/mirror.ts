@@ -176,7 +176,7 @@ export class Mirror {
         unclean.push(pair);
         continue;
       }
-      if (isHidden(pair.key)) continue;
+      if (isHiddenKey(pair.key)) continue;
       sorted &&= last < pair.key;
       last = pair.key;
       names.push(pair.key);
@@ -193,7 +193,7 @@ export class Mirror {
    */
   #set(key: string, pair: Pair | undefined): string | undefined {
     const name = cleanKey(key);
-    if (isHidden(name)) return undefined;
+    if (isHiddenKey(name)) return undefined;
     if (name !== key || this.#aliases.has(name)) return this.#setAlias(name, key, pair);
     if (pair === undefined) return this.#pairs.delete(name) ? name : undefined;
     this.#pairs.set(name, pair);
@@ -230,7 +230,7 @@ const AFTER_SLASH = '0';
 /**
  * Hides confetd's own keys, and keys with `..`: a template that joins such a name to a path would leave its directory.
  */
-function isHidden(name: string): boolean {
+export function isHiddenKey(name: string): boolean {
   return name.startsWith(RESERVED_DIRECTORY) || name.includes('/../') || name.endsWith('/..');
 }
 

@@ -10,6 +10,14 @@ export interface Pair {
   readonly value: string;
   /** 0 if the source has no revisions per key. */
   readonly modRevision: number;
+  /** Set if the key is deleted when a lease ends. */
+  readonly lease?: PairLease;
+}
+
+export interface PairLease {
+  readonly id: string;
+  /** The TTL that was granted; undefined if the source doesn't know it. */
+  readonly ttlMs?: number | undefined;
 }
 
 /**

@@ -13,6 +13,7 @@ import { type ConfdCopy, SavedConfiguration } from './config/saved-configuration
 import { Templates } from './config/templates.js';
 import type { KeysChanged } from './keys/changes.js';
 import { type KeyEvent, KeyFeed } from './keys/feed.js';
+import { KeyRetention } from './keys/retention.js';
 import { createContext, type PassContext, type PassOptions } from './pass/context.js';
 import { runPass } from './pass/pipeline.js';
 import { settle } from './pass/settle.js';
@@ -63,6 +64,7 @@ export class Renderer {
   readonly #stopping = new AbortController();
   readonly #ended = new AbortController();
   readonly #keys: KeyFeed;
+  readonly #retention: KeyRetention;
   readonly #targets = new Targets();
   readonly #agenda: Agenda;
   readonly #adoption: Adoption;
@@ -82,19 +84,33 @@ export class Renderer {
     this.#intervalMs = options.intervalMs;
     this.#watchFiles = options.watchFiles ?? true;
     this.#redactions = new Redactions(random);
+    this.#retention = new KeyRetention({
+      clock,
+      log,
+      readers: () =>
+        [...this.#targets].flatMap(({ resource: { dest, prefix }, dependencies }) =>
+          dependencies === undefined ? [] : { dest, prefix, dependencies },
+        ),
+      onChange: (dests) =>
+        this.#enqueue(
+          [...dests].flatMap((dest) => this.#targets.at(dest) ?? []),
+          'keys',
+        ),
+    });
     this.#context = createContext(ports, {
       pass: { postponesReloads: true, holdsWithoutKeys: true, logsDifferences: false, ...pass },
       stateDirectory,
       redactions: this.#redactions,
       mirror,
       history: source.history,
+      retention: this.#retention,
       stopping: this.#stopping.signal,
       ended: this.#ended.signal,
       report: reporter.report,
     });
     this.#templates = new Templates(options.templates, ports);
     this.#saved = new SavedConfiguration(this.#context.states, options.templates, log);
-    this.#keys = new KeyFeed(source, mirror, clock, (event) => this.#onKeyEvent(event));
+    this.#keys = new KeyFeed(source, mirror, this.#retention, clock, (event) => this.#onKeyEvent(event));
     this.#agenda = new Agenda(clock, random, () => this.#wake());
     ports.slots?.onAvailable((rollout) => this.#enqueue(this.#targets.waitingFor(rollout), 'retry'));
     const parts = { context: this.#context, targets: this.#targets, keys: this.#keys };
@@ -109,6 +125,7 @@ export class Renderer {
   async start(): Promise<readonly ConfdCopy[]> {
     await this.#context.states.open();
     await this.#context.pauses.load();
+    await this.#retention.open(this.#context.states);
     this.#awaitEndOfPause();
     const { files, templates } = await this.#saved.load();
     this.#templates.restore(templates);
@@ -370,15 +387,19 @@ export class Renderer {
 
   /**
    * Accepts the source for a destination, or for all if `dest` is '', even if it is behind the revision that the file
-   * was made from, or has none of its keys. Returns the destinations that were held for that reason. Fails with
-   * `not_found`.
+   * was made from, has none of its keys, or has lost all of its leased ones. Returns the destinations that a guard had
+   * protected from that. Fails with `not_found`.
    */
   async accept(dest: string): Promise<readonly string[]> {
-    const isHeld = ({ heldByKeys }: Target): boolean => heldByKeys === 'behind' || heldByKeys === 'none';
+    const retaining = new Set(this.#retention.outages.flatMap(({ dests }) => [...dests]));
+    const isHeld = ({ heldByKeys, resource }: Target): boolean =>
+      heldByKeys === 'behind' || heldByKeys === 'none' || retaining.has(resource.dest);
     const targets = this.#named(dest).filter((target) => dest !== '' || isHeld(target));
     const held = targets.filter(isHeld).map(({ resource }) => resource.dest);
     await mapConcurrently(targets, AT_ONCE, (target) => this.#acceptSource(target));
+    this.#retention.accept(new Set(held));
     this.#tryAgain(targets, 'accept');
+    await this.#retention.idle();
     return held;
   }
 
@@ -439,6 +460,7 @@ export class Renderer {
     const timer = this.#context.ports.clock.schedule(reloadTimeoutMs, () => this.#ended.abort());
     await this.#keys.close();
     await this.idle();
+    await this.#retention.idle();
     timer.cancel();
     this.#report.close();
   }

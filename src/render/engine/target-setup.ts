@@ -4,7 +4,7 @@ import { type ConfigError, ConfigErrorList } from './config/config-errors.js';
 import type { Templates, Usable } from './config/templates.js';
 import { StaleFiles } from './disk/stale-files.js';
 import type { PassContext } from './pass/context.js';
-import { scopeOf } from './pass/hold.js';
+import { scopeOf } from './pass/guard.js';
 import { repairGroup } from './pass/replace/restore.js';
 import { removeStale } from './pass/replace/stage.js';
 import type { Targets } from './schedule/targets.js';

@@ -183,6 +183,11 @@ export class Lessor {
     return remainingMs <= 0 ? undefined : { id, grantedTtl: lease.ttl, ttl: Math.floor(remainingMs / 1_000) };
   }
 
+  /** In seconds; undefined if there is no such lease. */
+  grantedTtl(id: bigint): number | undefined {
+    return this.#leases.get(id)?.ttl;
+  }
+
   /** The IDs of all leases that clients can use, sorted. */
   list(): bigint[] {
     return [...this.#leases.keys()].filter((id) => !isV2TtlLease(id)).sort((a, b) => (a < b ? -1 : 1));

@@ -270,6 +270,10 @@ export class Member implements MemberService {
     return this.#deps.leases.list();
   }
 
+  grantedTtl(lease: bigint): number | undefined {
+    return this.#deps.leases.grantedTtl(lease);
+  }
+
   nextLeaseKey(lease: bigint, from: ByteString): ByteString | undefined {
     return this.#deps.store.nextLeaseKey(lease, from);
   }

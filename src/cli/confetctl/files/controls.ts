@@ -14,7 +14,8 @@ export const renderAccept = command({
   synopsis: 'FILE | HOOK | --all',
   description:
     'Renders a file from the current source although it is blocked, because the source is another cluster, is older than\n' +
-    `the file, or has none of its keys; or because the file was edited by hand (on_drift = "report").\n${FILE_HELP}\n` +
+    `the file, or has none of its keys; or because the file was edited by hand (on_drift = "report").\n` +
+    `Also drops the keys that a file keeps because all of their leases have expired together.\n${FILE_HELP}\n` +
     'For a HOOK that has failed, such as notify#1, skips the changes of its first failed run; later ones are delivered.',
   flags: { all: flag.boolean('every file that is blocked because of its source') },
   async run(invocation, { all }) {

@@ -195,7 +195,7 @@ class Subscription implements FeedSink {
       if (kv.key === '' || !inKeyRanges(this.#byteSubtrees, kv.key)) continue;
       pending.changes.push(
         type === 'put'
-          ? { type, pair: decodePair(kv) }
+          ? { type, pair: decodePair(kv, this.#feed) }
           : { type, key: byteStringToUtf8(kv.key), modRevision: kv.modRevision },
       );
       pending.bytes += estimateBytes(kv);
@@ -241,7 +241,10 @@ class Subscription implements FeedSink {
         const bytes = page.pairs.reduce((sum, pair) => sum + estimateBytes(pair), 0);
         if (this.#closed) return;
         if (page.pairs.length > 0)
-          this.#send({ type: 'pairs', id: this.#id, pairs: page.pairs.map(decodePair) }, bytes);
+          this.#send(
+            { type: 'pairs', id: this.#id, pairs: page.pairs.map((pair) => decodePair(pair, this.#feed)) },
+            bytes,
+          );
         limit = Math.max(1, Math.min(PAGE_PAIRS, Math.floor((limit * PAGE_BYTES) / Math.max(1, bytes))));
         const last = page.pairs.at(-1);
         if (!page.more || last === undefined) break;
@@ -341,8 +344,14 @@ class Subscription implements FeedSink {
   }
 }
 
-function decodePair({ key, value, modRevision }: FeedPair): Pair {
-  return { key: byteStringToUtf8(key), value: byteText(value), modRevision };
+function decodePair(
+  { key, value, modRevision, lease }: FeedPair,
+  feed: Pick<EmbeddedFeed, 'grantedTtl'>,
+): Pair {
+  const pair = { key: byteStringToUtf8(key), value: byteText(value), modRevision };
+  if (lease === 0n) return pair;
+  const ttl = feed.grantedTtl(lease);
+  return { ...pair, lease: { id: String(lease), ttlMs: ttl && ttl * 1_000 } };
 }
 
 function estimateBytes({ key, value }: FeedPair): number {

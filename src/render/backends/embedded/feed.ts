@@ -10,6 +10,8 @@ export interface FeedPair {
   readonly key: ByteString;
   readonly value: Buffer;
   readonly modRevision: number;
+  /** 0n if there is none. */
+  readonly lease: bigint;
 }
 
 export interface FeedEvent {
@@ -60,6 +62,8 @@ export interface EmbeddedFeed {
   readonly leaderKnown: boolean;
   /** The name of a member of the cluster; its ID in hex if it has none. */
   nameOf(member: bigint): string;
+  /** The TTL in seconds with which a lease was granted; undefined if it has ended. */
+  grantedTtl(lease: bigint): number | undefined;
   /**
    * Resolves when the applied state may be rendered: immediately if the member has ever caught up with the cluster,
    * otherwise after a read index. Rejects if no leader responds in time; the caller may retry.

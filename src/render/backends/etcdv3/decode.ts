@@ -52,14 +52,21 @@ function decodePair(reader: BinaryReader, length: number): Pair {
   let key = '';
   let value = '';
   let modRevision = 0;
+  let lease = 0n;
   while (reader.pos < end) {
     const tag = reader.uint32();
     if (tag === KEY) key = readText(reader);
     else if (tag === VALUE) value = readText(reader);
     else if (tag === MOD_REVISION) modRevision = reader.int64Number();
+    else if (tag === LEASE) lease = reader.int64();
     else reader.skip(tag);
   }
-  return { key, value, modRevision };
+  return withLease({ key, value, modRevision }, lease);
+}
+
+/** The TTL stays unknown: it would cost each host a request to the leader for each lease. */
+export function withLease(pair: Pair, lease: bigint): Pair {
+  return lease === 0n ? pair : { ...pair, lease: { id: String(lease) } };
 }
 
 function readText(reader: BinaryReader): string {
@@ -80,3 +87,4 @@ const MORE = 3 << 3;
 const KEY = (1 << 3) | 2;
 const MOD_REVISION = 3 << 3;
 const VALUE = (5 << 3) | 2;
+const LEASE = 6 << 3;

@@ -4,6 +4,7 @@ import { byteText } from '../../../lib/text/index.js';
 import { type Event, Event_EventType } from '../../../proto/generated/etcd_kv.js';
 import type { Change, ChangeBatch, Snapshot, SourceListener, Subtree } from '../source.js';
 import { inKeyRanges, keyRanges } from '../subtree.js';
+import { withLease } from './decode.js';
 
 export const MAX_CONCURRENT_RANGES = 8;
 
@@ -49,7 +50,8 @@ export class WatchPosition {
         changes.push({ type: 'delete', key, modRevision });
         count--;
       } else {
-        changes.push({ type: 'put', pair: { key, value: byteText(kv.value), modRevision } });
+        const pair = withLease({ key, value: byteText(kv.value), modRevision }, kv.lease);
+        changes.push({ type: 'put', pair });
         if (kv.createRevision === modRevision) count++;
       }
     }

@@ -248,7 +248,7 @@ export class Expansion {
       return undefined;
     // A key that is skipped keeps the file that it may have got under other settings.
     const item = instantiate(resource, key);
-    // Whether a file is removed depends on the other items: see refuseAfterLoss.
+    // Whether a file is removed depends on the other items: see guardKeys.
     return item && { ...item, dest, subtrees: [resource.forEach.root], absent: true };
   }
 

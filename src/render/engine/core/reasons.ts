@@ -49,12 +49,52 @@ export type GuardReason =
   /** The file was edited by hand, and `on_drift` is `report`. */
   | { readonly code: 'Modified'; readonly detail: string }
   /** The keys are older than the file. This ends when the source catches up. */
-  | { readonly code: 'SourceBehind'; readonly detail: string }
+  | {
+      readonly code: 'SourceBehind';
+      readonly kind: 'older';
+      readonly needed: number;
+      readonly revision: number;
+    }
+  | { readonly code: 'SourceBehind'; readonly kind: 'changedWhileStopped' }
   /** The keys belong to another history than the file. This lasts until an operator accepts them. */
-  | { readonly code: 'SourceChanged'; readonly detail: string }
-  | { readonly code: 'KeysMissing'; readonly detail: string }
+  | { readonly code: 'SourceChanged'; readonly kind: 'restored'; readonly revision: number }
+  | {
+      readonly code: 'SourceChanged';
+      readonly kind: 'otherCluster';
+      readonly before: string;
+      readonly now: string;
+    }
+  | { readonly code: 'SourceChanged'; readonly kind: 'lostRevision' }
   /** Its `for_each` item is gone, but the file isn't removed. Only a preview reports this. */
-  | { readonly code: 'NotPruned'; readonly detail: string };
+  | { readonly code: 'NotPruned'; readonly detail: string }
+  /** `backend` is undefined for a store with a history. */
+  | (MissingKeys & { readonly code: 'KeysMissing'; readonly backend?: string | undefined });
+
+export interface MissingKeys {
+  /**
+   * `edit…`: after a change of the template or the resource. `emptyStore`, `onlyOwnKeys` and `emptyEntry`: there is no
+   * record of the file. `vanished`: nobody saw the keys being deleted. `expired`: the `for_each` item is gone
+   * because all of its leases have expired.
+   */
+  readonly kind:
+    | 'editFindsNone'
+    | 'editReadsNone'
+    | 'editRemovedEntry'
+    | 'editMisspelled'
+    | 'emptyStore'
+    | 'onlyOwnKeys'
+    | 'emptyEntry'
+    | 'vanished'
+    | 'expired';
+  /** The names concerned. For `editMisspelled`: the entry that is no longer read, and the name that is read instead. */
+  readonly keys: readonly string[];
+}
+
+/** Entries of `keys` that the template no longer reads, or that have no key yet. */
+export interface EntryWarning {
+  readonly code: 'KeysUnused' | 'KeysAbsent';
+  readonly keys: readonly string[];
+}
 
 /** Nothing is wrong with the file itself, but it changes together with other files, or with other hosts. */
 export type GroupReason =
@@ -132,6 +172,11 @@ export type Warning =
   | { readonly code: 'HookGap'; readonly gap: 'compacted' | 'no_history' | 'replaced' }
   /** The template has left out keys that it can't use. */
   | { readonly code: 'KeysSkipped'; readonly detail: string }
+  | EntryWarning
+  /** The last key of these entries of `keys` was deleted; without any, the last key that the template reads. */
+  | { readonly code: 'KeysDeleted'; readonly keys: readonly string[]; readonly backend?: string | undefined }
+  /** All leased keys of these directories have expired within one TTL, and the file keeps `count` of them. */
+  | { readonly code: 'KeysRetained'; readonly keys: readonly string[]; readonly count: number }
   /** The same keys give different texts, because the template calls `clock`, or because `lookups` keep changing. */
   | {
       readonly code: 'Nondeterministic';
@@ -139,8 +184,6 @@ export type Warning =
       readonly clock?: string | undefined;
       readonly lookups?: readonly string[] | undefined;
     }
-  /** The last key that the file is made from was deleted, and the file is written without it. */
-  | { readonly code: 'KeysDeleted'; readonly detail: string }
   /** The file has been repaired again and again. */
   | { readonly code: 'OtherWriter' }
   | ReloadLoop;

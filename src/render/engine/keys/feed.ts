@@ -21,6 +21,12 @@ export type KeyEvent =
   | { readonly type: 'lost'; readonly reason: string }
   | { readonly type: 'back'; readonly where: string };
 
+/** Receives the same snapshots and changes as the mirror, before anybody is notified of them. */
+export interface KeyObserver {
+  load(snapshot: Snapshot): void;
+  apply(batch: ChangeBatch): void;
+}
+
 /** One call of Source.follow. */
 interface Subscription {
   readonly subtrees: readonly Subtree[];
@@ -34,6 +40,7 @@ interface Subscription {
 export class KeyFeed {
   readonly #source: Source;
   readonly #mirror: Mirror;
+  readonly #observer: KeyObserver;
   readonly #clock: Clock;
   readonly #notify: (event: KeyEvent) => void;
   readonly state: SourceState;
@@ -41,9 +48,16 @@ export class KeyFeed {
   #next: Subscription | undefined;
   #closed = false;
 
-  constructor(source: Source, mirror: Mirror, clock: Clock, notify: (event: KeyEvent) => void) {
+  constructor(
+    source: Source,
+    mirror: Mirror,
+    observer: KeyObserver,
+    clock: Clock,
+    notify: (event: KeyEvent) => void,
+  ) {
     this.#source = source;
     this.#mirror = mirror;
+    this.#observer = observer;
     this.#clock = clock;
     this.#notify = notify;
     this.state = new SourceState(source.name, clock);
@@ -117,6 +131,7 @@ export class KeyFeed {
     }
     const { origin, revision } = this.#mirror;
     this.#mirror.load(snapshot);
+    this.#observer.load(snapshot);
     const isOtherHistory = origin !== snapshot.origin || revision > snapshot.revision;
     const range = { from: isOtherHistory ? 0 : revision + 1, to: snapshot.revision };
     this.#changed({ range, names: undefined, isOtherHistory, of: UNKNOWN });
@@ -127,6 +142,7 @@ export class KeyFeed {
     const { revision } = batch;
     const range = { from: Math.min(this.#mirror.revision + 1, revision), to: revision };
     const names = this.#mirror.apply(batch);
+    this.#observer.apply(batch);
     const of = (name: string): ChangedKey => changedKey(name, batch, this.#mirror);
     this.#changed({ range, names, isOtherHistory: false, of }, batch.committedAtMs);
   }

@@ -1,5 +1,6 @@
 import pLimit from 'p-limit';
 import type { History, Mirror } from '../../backends/index.js';
+import type { Outage } from '../core/lease-guard.js';
 import type { Warning } from '../core/reasons.js';
 import type { RenderPorts } from '../ports/ports.js';
 import { Pauses } from '../schedule/pauses.js';
@@ -72,6 +73,8 @@ export interface PassContext {
   readonly mirror: Mirror;
   /** Earlier revisions of the keys, if the source can be asked for them. */
   readonly history?: History | undefined;
+  /** The expired keys that files keep. Only a daemon has them. They change together with the mirror. */
+  readonly retention?: { readonly outages: readonly Outage[] } | undefined;
   /** The keys that conf.d registers. They come back by themselves in a store that has lost everything. */
   readonly ownKeys: Set<string>;
   /** When aborted, lookups, checks and verify commands end, and nothing is swapped any more. */
@@ -94,7 +97,7 @@ export function warnOnce(target: Target, subject: Subject, warning: Warning, con
 /** Maximum number of commands that run at the same time. */
 const MAX_COMMANDS = 64;
 
-interface ContextParts extends Pick<PassContext, 'mirror' | 'history' | 'stopping' | 'report'> {
+interface ContextParts extends Pick<PassContext, 'mirror' | 'history' | 'retention' | 'stopping' | 'report'> {
   /** The same as `stopping` by default. */
   readonly ended?: AbortSignal;
   readonly pass: Partial<PassOptions>;

@@ -8,7 +8,7 @@ import { Inputs } from '../target/inputs.js';
 import type { Stamp } from '../target/record.js';
 import type { Target } from '../target/target.js';
 import { type PassContext, warnOnce } from './context.js';
-import { refuseBackwards, refuseTooFew } from './hold.js';
+import { guardCount, guardSource } from './guard.js';
 
 /** A rendered text for a destination. */
 export interface Draft {
@@ -34,8 +34,8 @@ export async function renderDraft(target: Target, touched: boolean, context: Pas
   if (template === undefined) {
     throw new ConfetdError('template', target.templateError ?? `Missing template: ${resource.srcPath}`);
   }
-  refuseBackwards(target, context);
-  refuseTooFew(target, context);
+  guardSource(target, context);
+  guardCount(target, context);
   // A render blocks the thread, so each repetition would delay all other files by the whole timeout.
   if (target.inputs.timeout !== undefined) throw target.inputs.timeout.error;
   if (touched) target.answers.clear();
@@ -81,7 +81,7 @@ export const NOTHING = '';
 /** The draft for a destination whose item is gone: no file. Fails like a render. */
 export function absentDraft(target: Target, context: PassContext): Draft {
   if (target.stateError !== undefined) throw new ConfetdError('data_dir', target.stateError);
-  refuseBackwards(target, context);
+  guardSource(target, context);
   const { origin, revision } = context.mirror;
   const stamp: Stamp = { revision, nowMs: context.ports.clock.wallMs(), sha256: NOTHING };
   return { content: undefined, stamp, origin, madeFromKeys: false, revision, warnings: [] };

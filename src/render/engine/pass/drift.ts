@@ -1,9 +1,9 @@
-import { ReasonError } from '../core/reasons.js';
+import { hasHistory } from '../core/guards.js';
 import type { Target } from '../target/target.js';
 import { askedAttributes, type Look } from './compare.js';
-import { type PassContext, warnOnce } from './context.js';
+import type { PassContext } from './context.js';
 import { type Draft, sha256 } from './draft.js';
-import { hasHistory, refuseBackwards } from './hold.js';
+import { guardSource, setWarning } from './guard.js';
 
 /** This many repairs within this time are more than manual edits: another program writes the file, too. */
 const MANY_REPAIRS = 3;
@@ -20,22 +20,15 @@ export function isDrift({ state, resource }: Target, { stamp, origin }: Draft): 
 }
 
 /**
- * Holds a file that has changed while confetd was stopped, if the keys may be older than it. If an old copy of the data
+ * Blocks a file that has changed while confetd was stopped, if the keys may be older than it. If an old copy of the data
  * directory was put back, the state is as old as the keys, so the newer file looks like an edit by hand.
  */
-export async function refuseOldCopy(target: Target, { now }: Look, context: PassContext): Promise<void> {
-  const { state, resource, succeededAtMs } = target;
+export async function guardOldCopy(target: Target, { now }: Look, context: PassContext): Promise<void> {
+  const { state, succeededAtMs } = target;
   if (succeededAtMs > 0 || context.pass.acceptSource || !hasHistory(state.origin)) return;
   if (now === undefined || state.swap !== undefined || sha256(now.content) === state.applied?.sha256) return;
   state.lostRevision ||= await context.states.isOldCopy(state, now);
-  refuseBackwards(target, context);
-  const { revision, newest = Number.POSITIVE_INFINITY } = context.mirror;
-  if (revision >= newest) return;
-  target.heldByKeys = 'behind';
-  throw new ReasonError({
-    code: 'SourceBehind',
-    detail: `the file has changed while confetd was stopped, or the data directory is an old copy: it is kept until this member has caught up with its cluster, or until confetctl render accept ${resource.dest}`,
-  });
+  guardSource(target, context, true);
 }
 
 /** Counts each edit once, however often a file that is left as it is gets checked. */
@@ -53,7 +46,7 @@ function warnOfOtherWriter(target: Target, context: PassContext): void {
   const { clock } = context.ports;
   target.repairsAtMs = [...target.repairsAtMs, clock.monotonicMs()].slice(-MANY_REPAIRS);
   if (!isRepairedOften(target, clock.monotonicMs())) return;
-  warnOnce(target, 'drift', { code: 'OtherWriter' }, context);
+  setWarning(target, 'drift', { code: 'OtherWriter' }, context);
 }
 
 /** Withdraws the warning of another writer when the file has been left alone for long enough. */

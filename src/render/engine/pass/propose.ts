@@ -1,5 +1,6 @@
 import { messageOf } from '../../../lib/index.js';
 import { isLogged } from '../../../lib/io/index.js';
+import { modified } from '../core/guards.js';
 import { ReasonError, reasonOf } from '../core/reasons.js';
 import { stateOf } from '../core/status.js';
 import { reloaderOf } from '../schedule/owed-reload.js';
@@ -13,21 +14,23 @@ import { askedAttributes, differences, fileNow, type Look, reasonToKeep } from '
 import type { PassContext } from './context.js';
 import { countLines } from './count-lines.js';
 import { type Draft, warnIfUnsteady, warnOfSkippedKeys } from './draft.js';
-import { countDrift, forgetOtherWriter, isDrift, refuseOldCopy } from './drift.js';
+import { countDrift, forgetOtherWriter, guardOldCopy, isDrift } from './drift.js';
 import { examine } from './examine.js';
 import {
+  enforce,
   failedWithoutKeys,
+  guardKeys,
   noteUsedSubtrees,
   type Population,
   populationOf,
   recordPopulation,
-  refuseAfterLoss,
-  refuseWithoutKeys,
   scopeOf,
+  warnOfEntries,
   warnWithoutKeys,
-} from './hold.js';
+} from './guard.js';
 import { checkBackups } from './replace/backup.js';
 import { type Result, resultOf } from './result.js';
+import { reportRetainedKeys, withRetainedKeys } from './retained-keys.js';
 
 /** The planned change of a file that doesn't match the keys. Nothing has been written yet. */
 export interface Proposal {
@@ -61,8 +64,9 @@ export async function propose(
   target: Target,
   due: Due,
   isNewItem: boolean,
-  context: PassContext,
+  shared: PassContext,
 ): Promise<Proposal | Result> {
+  const context = withRetainedKeys(target, shared);
   const { resource } = target;
   const { dest } = resource;
   const { log } = context.ports;
@@ -72,14 +76,14 @@ export async function propose(
   target.present = false;
   target.fileVersion = undefined;
   try {
-    const paused = context.pauses.reason(dest);
-    if (paused !== undefined) throw new ReasonError(paused);
+    enforce(context.pauses.reason(dest));
     const population = populationOf(context.mirror, resource);
     const { draft, look, obstacle } = await examine(target, context, { touched: due.cause !== undefined });
     revision = draft?.revision ?? 0;
     warnOfSkippedKeys(target, draft, context);
     if (draft === undefined || look === undefined) throw obstacle;
     found = look;
+    reportRetainedKeys(target, context);
     target.isPrivate ||= target.inputs.isPrivate;
     const isSensitive = context.sensitivity.isSensitive(resource);
     checkBackups(target, context);
@@ -96,21 +100,23 @@ export async function propose(
     if (differing.length === 0) {
       log.debug({ dest }, `Target config ${dest} in sync`);
       forgetOtherWriter(target, context);
+      warnOfEntries(target, population, context);
       await settleInSync(target, draft, population, isNewItem, context);
       target.fileVersion = found.version;
       return resultOf(target, due, 'in sync', { revision });
     }
-    await refuseOldCopy(target, found, context);
-    refuseWithoutKeys(target, found.now, context);
-    await refuseAfterLoss(target, found.now, population, context);
+    await guardOldCopy(target, found, context);
+    if (found.now !== undefined) await guardKeys(target, population, context);
+    warnOfEntries(target, population, context);
     recordPopulation(target, population);
     target.state.lostKeys = false;
     const drift = isDrift(target, draft);
     if (drift) countDrift(target, found, context);
-    if (drift && resource.onDrift === 'report') {
+    const edited = modified({ isDrift: drift, onDrift: resource.onDrift, differences: differing });
+    if (edited !== undefined) {
       target.fileVersion = found.version;
       target.excerpt = excerptOf(found.now?.content, draft.content, isSensitive);
-      throw new ReasonError({ code: 'Modified', detail: differing.join(', ') });
+      throw new ReasonError(edited);
     }
     for (const difference of differing) log[level]({ dest }, difference);
     const counts = countLines(found.now?.content, draft.content);
@@ -121,20 +127,20 @@ export async function propose(
     return { target, due, draft, look: found, drift };
   } catch (error) {
     const reason = reasonOf(error);
-    const isHold = stateOf(reason) !== 'Failed';
-    const status = context.stopping.aborted ? 'stopped' : isHold ? 'held' : 'failed';
-    if (isHold || failedWithoutKeys(target, context)) {
+    const isBlocked = stateOf(reason) !== 'Failed';
+    const status = context.stopping.aborted ? 'stopped' : isBlocked ? 'held' : 'failed';
+    if (isBlocked || failedWithoutKeys(target, context)) {
       const now = found === undefined ? await fileNow(target, context) : found.now;
       target.present = now !== undefined;
     }
     const isNews = (target.state.lostRevision && !lostRevision) || (target.state.lostKeys && !lostKeys);
-    if (isNews) await saveHold(target, { lostRevision, lostKeys }, context);
+    if (isNews) await saveLatch(target, { lostRevision, lostKeys }, context);
     return resultOf(target, due, status, { reason, revision });
   }
 }
 
 /** Saved because the reason can't be seen at the next start: the store may have passed the lost revision by then. */
-async function saveHold(
+async function saveLatch(
   { state, resource: { dest } }: Target,
   before: Pick<DestinationState, 'lostRevision' | 'lostKeys'>,
   { states, ports }: PassContext,

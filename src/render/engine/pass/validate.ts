@@ -3,8 +3,9 @@ import { ConfetdError } from '../../../lib/index.js';
 import { invalidUtf8Position, locateJsonSyntaxError, type TextPosition } from '../../../lib/text/index.js';
 import type { OutputFormat, Resource } from '../../confdir/index.js';
 import { parseToml } from '../../confdir/index.js';
-import { ReasonError } from '../core/reasons.js';
+import { emptyOutput } from '../core/guards.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
+import { enforce } from './guard.js';
 
 /** What is wrong with a text, and where. Lines and columns start at 1; line 0 means unknown. */
 interface Fault extends TextPosition {
@@ -12,12 +13,12 @@ interface Fault extends TextPosition {
 }
 
 /**
- * Validates a rendered text before anything is staged. Fails with a `template` error, or holds the file if the text
+ * Validates a rendered text before anything is staged. Fails with a `template` error, or blocks the file if the text
  * is empty.
  */
 export async function validate(resource: Resource, content: Buffer, sensitivity: Sensitivity): Promise<void> {
   const { src, dest, refuseEmpty, outputFormat } = resource;
-  if (refuseEmpty && content.every(isSpace)) throw new ReasonError({ code: 'EmptyOutput' });
+  enforce(emptyOutput({ refuseEmpty, content }));
   if (outputFormat === undefined) return;
   const fault = isUtf8(content) ? await FAULTS[outputFormat](content.toString('utf8')) : foreign(content);
   if (fault === undefined) return;
@@ -77,8 +78,4 @@ const FAULTS: Readonly<Record<OutputFormat, (text: string) => Promise<Fault | un
 /** The first line, without the position, which is reported separately. */
 function reasonOf(message: string): string {
   return (message.split('\n')[0] ?? '').replace(/ at line \d+, column \d+:?$/, '');
-}
-
-function isSpace(byte: number): boolean {
-  return byte === 0x20 || (byte >= 0x09 && byte <= 0x0d);
 }

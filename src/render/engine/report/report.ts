@@ -290,7 +290,8 @@ export class Report {
       if (reason !== undefined) notices.push({ dest, reason });
       if (key === '' || inSubtrees(subtrees, key))
         for (const warning of target.warnings)
-          if (warning.code === 'KeysSkipped') notices.push({ dest, warning });
+          if (warning.code === 'KeysSkipped' || warning.code === 'KeysRetained')
+            notices.push({ dest, warning });
       if (!written.has(dest)) continue;
       // The services of the samples aren't expected to be running.
       const unconfirmed = context.pass.skipsUnavailable ? undefined : serviceWarning(target);

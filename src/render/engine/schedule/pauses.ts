@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { messageOf } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
+import { paused } from '../core/guards.js';
 import type { GuardReason } from '../core/reasons.js';
 import type { StateDirectory } from '../target/state-directory.js';
 
@@ -47,15 +48,13 @@ export class Pauses {
     }
   }
 
-  /** Why a destination is left alone; undefined if it isn't paused. */
+  /** The pause of a destination; undefined if it isn't paused. */
   reason(dest: string): GuardReason | undefined {
-    const nowMs = this.#options.clock.wallMs();
-    for (const paused of [dest, ALL]) {
-      const until = this.#until.get(paused);
-      if (until === undefined || (until !== 0 && until <= nowMs)) continue;
-      return { code: 'Paused', until: until === 0 ? undefined : until, all: paused === ALL };
-    }
-    return undefined;
+    return paused({
+      own: this.#until.get(dest),
+      all: this.#until.get(ALL),
+      nowMs: this.#options.clock.wallMs(),
+    });
   }
 
   /** Pauses `dest`, or all destinations if it is ''. With `forMs` 0, the pause lasts until it is resumed. */

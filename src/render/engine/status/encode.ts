@@ -108,5 +108,8 @@ const CODES: Readonly<Record<(Reason | Warning)['code'], api.Reason_Code>> = {
   KeysDeleted: api.Reason_Code.KEYS_DELETED,
   OtherWriter: api.Reason_Code.OTHER_WRITER,
   HookGap: api.Reason_Code.HOOK_GAP,
+  KeysUnused: api.Reason_Code.KEYS_UNUSED,
+  KeysAbsent: api.Reason_Code.KEYS_ABSENT,
+  KeysRetained: api.Reason_Code.KEYS_RETAINED,
   Nondeterministic: api.Reason_Code.NONDETERMINISTIC,
 };

@@ -36,8 +36,9 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
       return `edited by hand, and left unchanged (on_drift = "report"): ${reason.detail}; confetctl render accept ${dest} puts the file back`;
     case 'SourceBehind':
     case 'SourceChanged':
+      return sourceText(reason, dest);
     case 'KeysMissing':
-      return reason.detail;
+      return missingKeysText(reason, dest);
     case 'NotPruned':
       return `no longer wanted, but stays: ${reason.detail}`;
 
@@ -97,8 +98,15 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
       return `check skipped: ${reason.program === undefined ? '--sync-only runs no commands' : `${reason.program} is not installed`}`;
     case 'ConfigIgnored':
     case 'KeysSkipped':
-    case 'KeysDeleted':
       return reason.detail;
+    case 'KeysUnused':
+      return `the template of ${dest} no longer reads ${reason.keys.join(', ')}: if that is what you meant, take it out of keys`;
+    case 'KeysAbsent':
+      return `there is no key under ${reason.keys.join(', ')} yet: ${dest} is written with the defaults of its template`;
+    case 'KeysDeleted':
+      return deletedKeysText(reason, dest);
+    case 'KeysRetained':
+      return `${outageText(reason.keys)}: ${dest} keeps ${reason.count} of them until one returns. If they are gone for good, run confetctl render accept ${dest}`;
     case 'OtherWriter':
       return `something else keeps changing ${dest}, and confetd keeps repairing it: is it written by another confetd or by a configuration management tool?`;
     case 'Nondeterministic': {
@@ -123,6 +131,80 @@ const GAP_CAUSES = {
 };
 
 const NOT_RESTORED = "The previous one can't be restored: the log says why. This is tried again";
+
+function sourceText(
+  reason: Extract<Reason, { code: 'SourceBehind' | 'SourceChanged' }>,
+  dest: string,
+): string {
+  const accept = `run confetctl render accept ${dest} to accept it`;
+  switch (reason.kind) {
+    case 'older':
+      return `source is behind: the file was made from revision ${reason.needed}, this is ${reason.revision}; ${accept}`;
+    case 'changedWhileStopped':
+      return `the file has changed while confetd was stopped, or the data directory is an old copy: it is kept until this member has caught up with its cluster, or until confetctl render accept ${dest}`;
+    case 'restored':
+      return `the store was restored from a snapshot since the file was made from its revision ${reason.revision}; check the keys, then ${accept}`;
+    case 'otherCluster':
+      return `the file was made from the keys of another cluster, ${reason.before}, and this one is ${reason.now}; check the keys, then ${accept}`;
+    case 'lostRevision':
+      return `the store or the state directory was restored or has lost data since the file was made; check the keys, then ${accept}`;
+  }
+}
+
+function missingKeysText(
+  { kind, keys, backend }: Extract<Reason, { code: 'KeysMissing' }>,
+  dest: string,
+): string {
+  const accept = `confetctl render accept ${dest}`;
+  // A one-shot run has no API, and a daemon without a member has one only on request.
+  const acceptAnywhere = `start confetd once with --accept-source, or run ${accept} if it has --listen-client-urls`;
+  const release =
+    backend === undefined ? `, or until ${accept}` : `. To write it without keys, ${acceptAnywhere}`;
+  const edited = (what: string): string =>
+    `the new version of its template or resource ${what}, or run ${accept} to write the file without them`;
+  const unknown = (what: string, until: string): string =>
+    `${what}, and this daemon has no record of writing the file: it is kept until there is ${until}${release}`;
+  switch (kind) {
+    case 'editFindsNone':
+      return edited('finds none of the keys that it reads: check the names of the keys');
+    case 'editReadsNone':
+      return edited('reads no keys, although the previous one did: check that it is complete');
+    case 'editRemovedEntry':
+      return edited(`still reads ${keys[0]}, but that is no longer in its keys: check them`);
+    case 'editMisspelled':
+      return edited(
+        `no longer reads ${keys[0]}: it reads ${keys[1]}, which isn't in its keys. Check the names of the keys`,
+      );
+    case 'emptyStore':
+      return unknown('none of the keys that its template reads exists', 'a key');
+    case 'onlyOwnKeys':
+      return unknown('its template finds only keys that this host registers', 'another key');
+    case 'emptyEntry':
+      return unknown(`there is no key under ${keys[0]} yet`, 'one');
+    case 'expired':
+      return `${outageText(keys)}: ${dest} isn't removed. If they are gone for good, run ${accept}`;
+    case 'vanished':
+      return `its keys under ${keys.join(', ')} are gone, but weren't seen being deleted, so ${storeText(backend)} may have lost its data: ${dest} is kept until they are back. If they were deleted on purpose, ${acceptAnywhere}`;
+  }
+}
+
+function deletedKeysText({ keys, backend }: Extract<Warning, { code: 'KeysDeleted' }>, dest: string): string {
+  const advice =
+    backend === undefined
+      ? `If they were deleted by mistake, confetctl rollback restores them; confetctl render why ${dest} shows the revision that deleted them`
+      : `If that is a mistake, put them into ${storeText(backend)}; min_entries = 1 keeps a file whose keys are gone`;
+  return keys.length === 0
+    ? `none of the keys that the template of ${dest} reads is left: it is written without them. ${advice}`
+    : `no key under ${keys.join(', ')} is left: ${dest} is written without them. ${advice}`;
+}
+
+function outageText(directories: readonly string[]): string {
+  return `all leased keys under ${directories.join(', ')} have vanished within one TTL, so their owners may only be cut off from the store`;
+}
+
+function storeText(backend: string | undefined): string {
+  return backend === undefined ? 'the store' : `the ${backend} backend`;
+}
 
 function rejectionText(reason: Extract<Reason, { code: 'ServiceRejected' }>, dest: string): string {
   const rejected = `${reason.service} refused the new file`;

@@ -1,21 +1,20 @@
-import { inSubtree } from '../../backends/index.js';
+import { overlaps } from '../core/guards.js';
 import type { Target } from './target.js';
 
 /** What follows the directory in which a pattern searches. */
 const FROM_FIRST_WILDCARD = /\/[^/]*[*?[].*/;
 
-/** The keys and directories that the last render looked up, whether they exist or not. */
-export function* namesReadBy({ dependencies, resource }: Target): Generator<string> {
+/** The directories that the last render listed or searched, whether they exist or not. */
+export function* directoriesListedBy({ dependencies, resource }: Target): Generator<string> {
   if (dependencies === undefined) return;
   yield* dependencies.directories;
   for (const pattern of dependencies.patterns)
     yield resource.prefix + pattern.replace(FROM_FIRST_WILDCARD, '');
-  yield* dependencies.keys;
 }
 
-/** Whether a key or directory is in a subtree, or above it. */
-export function overlaps(subtree: string, name: string): boolean {
-  return inSubtree(subtree, name) || subtree.startsWith(`${name}/`);
+function* namesReadBy(target: Target): Generator<string> {
+  yield* directoriesListedBy(target);
+  yield* target.dependencies?.keys ?? [];
 }
 
 /** The entries of the resource's `keys` in which the last render looked. */

@@ -14,7 +14,16 @@ import { Inputs } from './inputs.js';
 import type { DestinationState, Stamp } from './record.js';
 
 /** The subject of a warning. */
-export type Subject = 'owner' | 'keys' | 'backup' | 'drift' | 'unsteady' | 'skipped keys';
+export type Subject =
+  | 'owner'
+  | 'keys'
+  | 'backup'
+  | 'drift'
+  | 'unsteady'
+  | 'skipped keys'
+  | 'unused keys'
+  | 'absent keys'
+  | 'retained keys';
 
 /** A destination: its resource, and its current state. */
 export class Target {
@@ -38,6 +47,8 @@ export class Target {
   heldByKeys: 'behind' | 'too few' | 'none' | undefined;
   /** The entries of `keys` that have had keys in this process. */
   readonly usedSubtrees = new Set<string>();
+  /** The entries of `keys` about which there is a warning. */
+  suspectEntries: Readonly<Record<'unused' | 'absent', readonly string[]>> = { unused: [], absent: [] };
   /** The `Mirror.epoch` to which `state.populated` belongs; undefined if it is from an earlier process. */
   epoch: number | undefined;
   /** The existing file is the last valid one, even if it isn't in sync, so a service may start with it. */

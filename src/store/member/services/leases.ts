@@ -42,7 +42,7 @@ export interface LeasesDeps {
   readonly self: bigint;
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly store: Pick<Store, 'leaseKeys' | 'revision'>;
-  readonly lessor: Pick<Lessor, 'list' | 'proposedTtl' | 'renew' | 'timeToLive'>;
+  readonly lessor: Pick<Lessor, 'grantedTtl' | 'list' | 'proposedTtl' | 'renew' | 'timeToLive'>;
   readonly loop: Pick<RaftLoop, 'readIndex'>;
   readonly proposer: Pick<Proposer, 'propose'>;
   readonly leadership: Pick<Leadership, 'isLeader' | 'requireLeader'>;
@@ -111,6 +111,11 @@ export class Leases {
       grantedTTL: lease?.grantedTtl ?? 0,
       keys: lease !== undefined && request.keys ? store.leaseKeys(request.ID).map(toBytes) : [],
     });
+  }
+
+  /** From this member's applied state, without asking the leader. */
+  grantedTtl(id: bigint): number | undefined {
+    return this.#deps.lessor.grantedTtl(id);
   }
 
   async list(): Promise<rpc.LeaseLeasesResponse> {

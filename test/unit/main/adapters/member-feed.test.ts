@@ -26,6 +26,7 @@ function fakeMember(store: Store, more: Partial<FeedMember> = {}): FeedMember {
     term: 2,
     caughtUp: true,
     nameOf: (id) => (id === 1n ? 'm' : formatId(id)),
+    grantedTtl: () => undefined,
     linearizable: () => Promise.reject(new ConfetdError('unavailable', 'etcdserver: request timed out')),
     readApplied: (asked) => store.range(asked),
     watch: (spec, sink) => store.watch(spec, sink),

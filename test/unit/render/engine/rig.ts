@@ -6,6 +6,7 @@ import type { CommandOptions, CommandResult, CommandSpec } from '../../../../src
 import type {
   Change,
   ChangeOrigin,
+  Pair,
   Snapshot,
   Source,
   SourceListener,
@@ -83,10 +84,17 @@ export class ManualSource implements Source {
   /** Subtrees of each `follow`. */
   readonly followed: (readonly string[])[] = [];
 
+  /** Which keys have a lease of their own, with a TTL of 10 s. */
+  isLeased: (key: string) => boolean = () => false;
+
+  #pair(key: string, value: string, modRevision: number): Pair {
+    return { key, value, modRevision, ...(this.isLeased(key) && { lease: { id: key, ttlMs: 10_000 } }) };
+  }
+
   snapshotNow(): Snapshot {
     const pairs = [...this.keys]
       .sort(([a], [b]) => (a < b ? -1 : 1))
-      .map(([key, value]) => ({ key, value, modRevision: this.#revisions.get(key) ?? this.revision }));
+      .map(([key, value]) => this.#pair(key, value, this.#revisions.get(key) ?? this.revision));
     return { origin: this.origin, revision: this.revision, pairs };
   }
 
@@ -136,7 +144,7 @@ export class ManualSource implements Source {
       } else {
         this.keys.set(key, value);
         this.#revisions.set(key, this.revision);
-        changes.push({ type: 'put', pair: { key, value, modRevision: this.revision } });
+        changes.push({ type: 'put', pair: this.#pair(key, value, this.revision) });
       }
     }
     for (const listener of this.#listeners) {

@@ -114,7 +114,7 @@ describe('a new template that finds none of its keys, although the previous one 
     },
   );
 
-  it('leaves the file as it is if the template stops reading one entry of keys, until that is removed too', async () => {
+  it('leaves the file as it is if the template misspells one entry of keys, until that is removed too', async () => {
     const subtrees = ['/name', '/never-read', '/s'];
     const rig = await new Rig({ source: sourceOf({ '/s/a': '1', '/name': 'n', '/never-read': 'x' }) })
       .template('x', '$/name */s/*')
@@ -137,6 +137,20 @@ describe('a new template that finds none of its keys, although the previous one 
       resource('x', { subtrees: ['/name'] }),
     );
     expect(third.out('x')).toBe('n ');
+  });
+
+  it('is written if the template only stops reading an entry of keys, with a warning until that is removed too', async () => {
+    const both = resource('x', { subtrees: ['/maintenance', '/s'] });
+    const rig = new Rig({ source: sourceOf({ '/s/a': '1', '/maintenance': 'off' }) });
+    await rig.template('x', '$/maintenance */s/*').start(both);
+    await rig.template('x', '*/s/*').adopt(both);
+    await rig.renderer.idle();
+    await rig.put({ '/s/b': '2' });
+    expect(rig.out('x')).toBe('1,2');
+    expect(rig.status('x').warning).toContain('no longer reads /maintenance');
+    await rig.adopt(resource('x', { subtrees: ['/s'] }));
+    await rig.renderer.idle();
+    expect(rig.status('x').warning).toBe('');
   });
 
   describe('if only one entry of keys is changed', () => {

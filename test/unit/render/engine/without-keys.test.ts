@@ -116,6 +116,18 @@ describe('a file without keys is written', () => {
     expect(again.out('x')).toMatch(/ 1$/);
   });
 
+  it('with a warning, and without waiting for an entry of keys whose keys have defaults', async () => {
+    const rig = wiped({}).template('x', '?/app/port ?/features/beta');
+    await rig.start(resource('x', { subtrees: ['/app', '/features'] }));
+    expect(rig.out('x')).toBe('servers: 10.0.0.1');
+    await rig.put({ '/app/port': '80' });
+    await rig.put({ '/app/port': '8080' });
+    expect(rig.out('x')).toBe('8080 default');
+    expect(rig.status('x').warning).toContain('no key under /features yet');
+    await rig.put({ '/features/beta': 'on' });
+    expect(rig.status('x').warning).toBe('');
+  });
+
   it('with one warning, once the last key that it was made from is gone; also after a restart', async () => {
     const rig = await wiped({ '/s/a': '1', '/s/b': '2' }).start(resource('x'));
     await rig.put({ '/s/a': null });

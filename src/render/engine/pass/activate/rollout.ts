@@ -6,9 +6,10 @@ import { describeReason } from '../../status/messages.js';
 import type { Target } from '../../target/target.js';
 import type { PassContext } from '../context.js';
 import { renderAgain } from '../draft.js';
-import { countEntries } from '../hold.js';
+import { countEntries } from '../guard.js';
 import { isProposal, leave, type Proposal } from '../propose.js';
 import { isObstacle, type PassResult, type Result } from '../result.js';
+import { withRetainedKeys } from '../retained-keys.js';
 import type { Reader } from './reader.js';
 import { isRestored, refusalReason, serviceWarning } from './refusals.js';
 
@@ -30,7 +31,12 @@ export interface Turn {
 /** In a rollout, the keys stay as they are during a pass: the others are asked about exactly those. */
 export function withKeysOfTurn({ members }: Work, context: PassContext): PassContext {
   const hasRollout = members.some(({ resource }) => resource.rollout !== undefined);
-  return hasRollout ? { ...context, mirror: context.mirror.clone() } : context;
+  if (!hasRollout) return context;
+  return {
+    ...context,
+    mirror: context.mirror.clone(),
+    retention: { outages: context.retention?.outages ?? [] },
+  };
 }
 
 /**
@@ -118,7 +124,8 @@ function numbered(
         return one;
       if (revision === 0 || revision >= newest) return one;
       try {
-        return { ...one, draft: await renderAgain(one.target, { ...one.draft.stamp, revision }, context) };
+        const stamp = { ...one.draft.stamp, revision };
+        return { ...one, draft: await renderAgain(one.target, stamp, withRetainedKeys(one.target, context)) };
       } catch (error) {
         return leave(one, 'failed', { reason: reasonOf(error) });
       }

@@ -8,7 +8,7 @@ import type { Target } from '../../target/target.js';
 import { askedAttributes, type Look } from '../compare.js';
 import type { PassContext } from '../context.js';
 import { type Draft, sha256 } from '../draft.js';
-import { scopeOf } from '../hold.js';
+import { scopeOf } from '../guard.js';
 import type { Result } from '../result.js';
 import { fileToRestore } from './taken.js';
 

@@ -16,6 +16,10 @@ export class FeedStore implements EmbeddedFeed {
   /** Why the applied state may not be rendered yet. */
   unready = '';
 
+  grantedTtl(): undefined {
+    return undefined;
+  }
+
   nameOf(member: bigint): string {
     return `m${member}`;
   }
@@ -52,6 +56,7 @@ export class FeedStore implements EmbeddedFeed {
         key: Buffer.from(key).toString('latin1'),
         value: Buffer.from(value ?? ''),
         modRevision: this.revision,
+        lease: 0n,
       },
     }));
     this.#history.push({ revision: this.revision, events, committedAtMs: 100 + this.revision });
@@ -79,7 +84,9 @@ export class FeedStore implements EmbeddedFeed {
     const all = [...this.at(revision)]
       .filter(([name]) => (end === '' ? name === key : name >= key && (end === '\0' || name < end)))
       .sort(([a], [b]) => (a < b ? -1 : 1));
-    const pairs = all.slice(0, limit).map(([name, value]) => ({ key: name, value, modRevision: 1 }));
+    const pairs = all
+      .slice(0, limit)
+      .map(([name, value]) => ({ key: name, value, modRevision: 1, lease: 0n }));
     return { revision, pairs, more: all.length > limit };
   };
 

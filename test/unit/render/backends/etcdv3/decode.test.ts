@@ -34,10 +34,11 @@ describe('decodePage', () => {
         const { header, pairs, nextKey } = decodePage(Buffer.from(RangeResponse.encode(message).finish()));
         expect(header).toEqual(message.header);
         expect(pairs()).toEqual(
-          message.kvs.map(({ key, value, modRevision }) => ({
+          message.kvs.map(({ key, value, modRevision, lease }) => ({
             key: String(key),
             value: String(value),
             modRevision,
+            lease: lease === 0n ? undefined : { id: String(lease) },
           })),
         );
         const last = message.kvs.at(-1)?.key ?? Buffer.alloc(0);

@@ -1,0 +1,206 @@
+/**
+ * The guards: safety checks that keep the old file. Each is a pure function that returns why, or undefined if it has no
+ * objection. They are listed in the order in which they apply.
+ */
+
+import { clusterOf } from '../../../lib/index.js';
+import { inSubtree, inSubtrees } from '../../backends/index.js';
+import type { EntryWarning, GuardReason, MissingKeys } from './reasons.js';
+
+type Verdict<Code extends GuardReason['code']> = Extract<GuardReason, { code: Code }> | undefined;
+
+export interface PauseInput {
+  /** The ends of the file's own pause and of the pause of all files, in Unix milliseconds; 0 if it has no end. */
+  readonly own: number | undefined;
+  readonly all: number | undefined;
+  readonly nowMs: number;
+}
+
+export function paused({ own, all, nowMs }: PauseInput): Verdict<'Paused'> {
+  const isActive = (until: number | undefined): boolean =>
+    until !== undefined && (until === 0 || until > nowMs);
+  if (isActive(own)) return { code: 'Paused', until: own || undefined, all: false };
+  return isActive(all) ? { code: 'Paused', until: all || undefined, all: true } : undefined;
+}
+
+export interface SourceInput {
+  /** What the file was rendered from. `origin` is '' if that is unknown, or an operator has accepted the source. */
+  readonly file: { readonly origin: string; readonly revision: number; readonly madeFromKeys: boolean };
+  /** `revision` is that of this host's copy of the keys, and `newest` that of the store itself, if it is known. */
+  readonly source: {
+    readonly origin: string;
+    readonly revision: number;
+    readonly newest: number | undefined;
+  };
+  /** {@link isRevisionLost} was true at some time. The caller must remember that: revisions grow again. */
+  readonly lostRevision: boolean;
+  /** The file has changed while confetd was stopped. If the data directory is an old copy, the file is newer than it. */
+  readonly changedWhileStopped: boolean;
+}
+
+/** The keys belong to another history than the file. */
+export function sourceChanged(input: SourceInput): Verdict<'SourceChanged'> {
+  const { file, source } = input;
+  if (!hasHistory(file.origin)) return undefined;
+  const code = 'SourceChanged';
+  // Nothing is lost with a store that was never written to, like the one that installing the package starts.
+  const wasEmpty = file.revision === 1 && !file.madeFromKeys;
+  if (file.origin !== source.origin && !wasEmpty) {
+    return clusterOf(file.origin) === clusterOf(source.origin)
+      ? { code, kind: 'restored', revision: file.revision }
+      : { code, kind: 'otherCluster', before: file.origin, now: source.origin };
+  }
+  return input.lostRevision || isRevisionLost(input) ? { code, kind: 'lostRevision' } : undefined;
+}
+
+/** Whether the store itself, not only this host's copy, is behind the file. */
+export function isRevisionLost(input: SourceInput): boolean {
+  const { newest } = input.source;
+  return isOlderThanFile(input) && newest !== undefined && newest < input.file.revision;
+}
+
+/** This host's copy of the keys is older than the file, or may be. */
+export function sourceBehind(input: SourceInput): Verdict<'SourceBehind'> {
+  const { file, source, changedWhileStopped } = input;
+  const code = 'SourceBehind';
+  if (isOlderThanFile(input))
+    return { code, kind: 'older', needed: file.revision, revision: source.revision };
+  const hasCaughtUp = source.newest !== undefined && source.revision >= source.newest;
+  return changedWhileStopped && !hasCaughtUp ? { code, kind: 'changedWhileStopped' } : undefined;
+}
+
+function isOlderThanFile({ file, source }: SourceInput): boolean {
+  return hasHistory(file.origin) && file.origin === source.origin && source.revision < file.revision;
+}
+
+/** Whether a source's revisions continue from one process to the next, so that a lower one is older. */
+export function hasHistory(origin: string): boolean {
+  // A cluster's ID has no colon. The revisions of `file:…`, `redis:…` and the like start anew in each process.
+  return origin !== '' && origin !== 'env' && !origin.includes(':');
+}
+
+/** The name of a source's backend; undefined for a store with a history. */
+export function backendOf(origin: string): string | undefined {
+  return hasHistory(origin) ? undefined : origin.split(':')[0];
+}
+
+export interface CountInput {
+  /** The number of keys under `subtrees`. Counting may stop at `minEntries`. */
+  readonly count: number;
+  readonly minEntries: number;
+  readonly subtrees: readonly string[];
+}
+
+export function tooFewKeys({ count, minEntries, subtrees }: CountInput): Verdict<'TooFewKeys'> {
+  return count < minEntries ? { code: 'TooFewKeys', count, minimum: minEntries, keys: subtrees } : undefined;
+}
+
+export interface OutputInput {
+  readonly refuseEmpty: boolean;
+  readonly content: Uint8Array;
+}
+
+export function emptyOutput({ refuseEmpty, content }: OutputInput): Verdict<'EmptyOutput'> {
+  const isSpace = (byte: number): boolean => byte === 0x20 || (byte >= 0x09 && byte <= 0x0d);
+  return refuseEmpty && content.every(isSpace) ? { code: 'EmptyOutput' } : undefined;
+}
+
+/** What a render has looked up. All names include the resource's prefix. */
+export interface KeyUse {
+  /** The entries of `keys`, and those of them that have a key. */
+  readonly subtrees: readonly string[];
+  readonly populated: readonly string[];
+  /** The keys that it has read by name, and the directories that it has listed, whether or not they exist. */
+  readonly named: readonly string[];
+  readonly listed: readonly string[];
+  /** `own`: only keys that this host registers, which come back by themselves in a store that has lost everything. */
+  readonly found: 'none' | 'own' | 'some';
+}
+
+/** Each field is a ground for suspicion. Without one, a file may be written without keys: they were deleted. */
+export interface KeysInput {
+  readonly origin: string;
+  /** The template or the resource has changed. `read`: the entries of `keys` that the previous version read. */
+  readonly edit?:
+    | { readonly use: KeyUse; readonly madeFromKeys: boolean; readonly read: readonly string[] }
+    | undefined;
+  /** There is no record of the file. `wasBlocked`: this guard has blocked it before, so the store is being filled. */
+  readonly takeover?: { readonly use: KeyUse; readonly wasBlocked: boolean } | undefined;
+  /** The entries of `keys` whose keys are gone, although they weren't seen being deleted. */
+  readonly vanished: readonly string[];
+}
+
+/** An existing file would lose its keys, probably because of a typing error, or of a store that has lost its data. */
+export function keysMissing({ origin, edit, takeover, vanished }: KeysInput): Verdict<'KeysMissing'> {
+  const missing: MissingKeys | undefined =
+    (edit && lostByEdit(edit)) ??
+    (takeover && missingAtTakeover(takeover)) ??
+    (vanished.length > 0 ? { kind: 'vanished', keys: vanished } : undefined);
+  return missing && { code: 'KeysMissing', ...missing, backend: backendOf(origin) };
+}
+
+function lostByEdit({ use, madeFromKeys, read }: NonNullable<KeysInput['edit']>): MissingKeys | undefined {
+  const names = [...use.listed, ...use.named];
+  if (use.found === 'none' && madeFromKeys)
+    return { kind: names.length > 0 ? 'editFindsNone' : 'editReadsNone', keys: [] };
+  const outside = names.filter((name) => !use.subtrees.some((subtree) => overlaps(subtree, name)));
+  const removed = outside.find((name) => inSubtrees(read, name));
+  if (removed !== undefined) return { kind: 'editRemovedEntry', keys: [removed] };
+  // An entry that is no longer read is harmless, unless a name that can never be found has taken its place.
+  const [unused] = unusedEntries(use, read);
+  const [misspelled] = outside;
+  return unused === undefined || misspelled === undefined
+    ? undefined
+    : { kind: 'editMisspelled', keys: [unused, misspelled] };
+}
+
+function missingAtTakeover({ use, wasBlocked }: NonNullable<KeysInput['takeover']>): MissingKeys | undefined {
+  if (use.found === 'none' && use.named.length + use.listed.length > 0)
+    return { kind: 'emptyStore', keys: [] };
+  if (use.found === 'own') return { kind: 'onlyOwnKeys', keys: [] };
+  // A key that is read by name either has a default or fails the render. An empty list does neither.
+  const [empty] = wasBlocked ? emptyEntries(use, use.listed) : [];
+  return empty === undefined ? undefined : { kind: 'emptyEntry', keys: [empty] };
+}
+
+/** Warns of the entries of `keys` among `read` that have keys, but that the template no longer reads. */
+export function unusedKeys(use: KeyUse, read: readonly string[]): EntryWarning | undefined {
+  const keys = unusedEntries(use, read);
+  return keys.length === 0 ? undefined : { code: 'KeysUnused', keys };
+}
+
+/** Warns of the entries of `keys` among `expected` that the template reads, but that have no key. */
+export function absentKeys(use: KeyUse, expected: readonly string[]): EntryWarning | undefined {
+  const keys = emptyEntries(use, use.named).filter((subtree) => expected.includes(subtree));
+  return keys.length === 0 ? undefined : { code: 'KeysAbsent', keys };
+}
+
+function unusedEntries({ populated, named, listed }: KeyUse, read: readonly string[]): readonly string[] {
+  return populated.filter(
+    (subtree) => read.includes(subtree) && !isRead(subtree, named) && !isRead(subtree, listed),
+  );
+}
+
+function emptyEntries({ subtrees, populated }: KeyUse, names: readonly string[]): readonly string[] {
+  return subtrees.filter((subtree) => !populated.includes(subtree) && isRead(subtree, names));
+}
+
+function isRead(subtree: string, names: readonly string[]): boolean {
+  return names.some((name) => overlaps(subtree, name));
+}
+
+/** Whether a key or directory is in a subtree, or above it. */
+export function overlaps(subtree: string, name: string): boolean {
+  return inSubtree(subtree, name) || subtree.startsWith(`${name}/`);
+}
+
+export interface DriftInput {
+  /** The file differs from its desired content or attributes, although those haven't changed. */
+  readonly isDrift: boolean;
+  readonly onDrift: 'repair' | 'report';
+  readonly differences: readonly string[];
+}
+
+export function modified({ isDrift, onDrift, differences }: DriftInput): Verdict<'Modified'> {
+  return isDrift && onDrift === 'report' ? { code: 'Modified', detail: differences.join(', ') } : undefined;
+}

@@ -1,0 +1,248 @@
+import { compileGlob } from '../../../lib/index.js';
+import type { Change, ChangeBatch, Pair, PairLease, Snapshot } from '../../backends/index.js';
+import { cleanKey, isHiddenKey, keyOfChange } from '../../backends/index.js';
+import type { Dependencies } from '../../template/index.js';
+
+/** All leased keys of a directory have expired within one TTL. The files in `dests` still see `pairs`. */
+export interface Outage {
+  /** The store in which they expired. */
+  readonly origin: string;
+  /** Without a trailing slash; '' is the root. */
+  readonly directory: string;
+  readonly pairs: readonly Pair[];
+  readonly dests: ReadonlySet<string>;
+}
+
+/** A file, and what its last render looked up. */
+export interface KeyReader {
+  readonly dest: string;
+  readonly prefix: string;
+  readonly dependencies: Pick<Dependencies, 'directories' | 'patterns' | 'isAffectedBy'>;
+}
+
+interface LeasedPair extends Pair {
+  readonly lease: PairLease;
+}
+
+/** `unknown`: the source doesn't say, and it looks like the end of a lease. */
+type Cause = 'expired' | 'deleted' | 'unknown';
+
+interface Loss {
+  readonly pair: LeasedPair;
+  readonly cause: Cause;
+  /** Unix milliseconds. */
+  readonly atMs: number;
+}
+
+/** A directory that has leased keys, at any depth. */
+interface Directory {
+  leasedKeys: number;
+  /** Keys that may have expired recently, oldest first. */
+  readonly losses: Map<string, Loss>;
+}
+
+/** For sources that don't report TTLs. Longer than most, since it is safer to keep a key than to lose all. */
+const ASSUMED_TTL_MS = 60_000;
+/** Limits for the keys of an outage, for outages, and for the depth of guarded directories. The oldest are dropped. */
+const MAX_KEYS = 1_000;
+const MAX_OUTAGES = 1_000;
+const MAX_DEPTH = 32;
+
+/**
+ * Detects servers that were cut off from the store. Their leases expire one after another although they are well, and
+ * a file that lists them would end up without any. It is far less likely that all of them have died at once, and then
+ * nothing is gained by removing them.
+ *
+ * Follows the same snapshots and changes as the mirror. It has no I/O and no clock.
+ */
+export class LeaseGuard {
+  readonly #readers: () => Iterable<KeyReader>;
+  readonly #leased = new Map<string, LeasedPair>();
+  readonly #directories = new Map<string, Directory>();
+  #origin = '';
+  #outages: readonly Outage[];
+
+  /** `readers` is called only when a directory has lost its last leased key. `outages`: those of an earlier process. */
+  constructor(readers: () => Iterable<KeyReader>, outages: readonly Outage[] = []) {
+    this.#readers = readers;
+    this.#outages = outages;
+  }
+
+  /** Never modified: it is another array after each change, and the same one otherwise. */
+  get outages(): readonly Outage[] {
+    return this.#outages;
+  }
+
+  /** Starts over. A snapshot doesn't show when or why keys have vanished, so it can only end outages. */
+  load({ origin, pairs }: Snapshot): void {
+    this.#origin = origin;
+    this.#leased.clear();
+    this.#directories.clear();
+    this.#end((outage) => outage.origin !== origin);
+    for (const pair of pairs) if (pair.lease !== undefined || this.#outages.length > 0) this.#put(pair);
+  }
+
+  /** `nowMs`, in Unix milliseconds, is the time of revisions for which the source reports none. */
+  apply({ changes, origins }: ChangeBatch, nowMs: number): void {
+    for (const [revision, own] of byRevision(changes)) {
+      const origin = origins?.get(revision);
+      const isInternal = origin?.changedBy?.isInternal;
+      // A member deletes keys by itself only when their lease expires.
+      const cause = isInternal === undefined ? this.#guessCause(own) : isInternal ? 'expired' : 'deleted';
+      const atMs = origin?.changedAt || nowMs;
+      const emptied = new Set<string>();
+      for (const change of own) {
+        const paths = change.type === 'put' ? this.#put(change.pair) : this.#delete(change.key, cause, atMs);
+        for (const path of paths) emptied.add(path);
+      }
+      for (const path of emptied) {
+        const directory = this.#directories.get(path);
+        if (directory === undefined || directory.leasedKeys > 0) continue;
+        this.#directories.delete(path);
+        if (cause !== 'deleted') this.#begin(path, [...directory.losses.values()], atMs);
+      }
+    }
+  }
+
+  /** Lets these files see the keys as they are. */
+  accept(accepted: ReadonlySet<string>): void {
+    if (!this.#outages.some(({ dests }) => [...dests].some((dest) => accepted.has(dest)))) return;
+    this.#outages = this.#outages
+      .map((outage) => ({
+        ...outage,
+        dests: new Set([...outage.dests].filter((dest) => !accepted.has(dest))),
+      }))
+      .filter(({ dests }) => dests.size > 0);
+  }
+
+  /** The end of a lease is a revision of its own, which does nothing but delete the keys of that lease. */
+  #guessCause(changes: readonly Change[]): Cause {
+    if (changes.some(({ type }) => type === 'put')) return 'deleted';
+    const leases = new Set(
+      changes.map((change) => this.#leased.get(cleanKey(keyOfChange(change)))?.lease.id),
+    );
+    return leases.size === 1 ? 'unknown' : 'deleted';
+  }
+
+  /** Returns the directories that have no leased key any more. */
+  #put({ key, value, modRevision, lease }: Pair): readonly string[] {
+    const name = cleanKey(key);
+    if (isHiddenKey(name)) return [];
+    this.#end(
+      ({ directory, pairs }) =>
+        name.startsWith(`${directory}/`) && (lease !== undefined || pairs.some((pair) => pair.key === name)),
+    );
+    if (lease === undefined) return this.#delete(name, 'deleted', 0);
+    const isNew = !this.#leased.has(name);
+    this.#leased.set(name, { key: name, value, modRevision, lease });
+    for (const path of isNew ? directoriesOf(name) : []) {
+      const directory = this.#directories.get(path) ?? { leasedKeys: 0, losses: new Map<string, Loss>() };
+      this.#directories.set(path, directory);
+      directory.leasedKeys++;
+      directory.losses.delete(name);
+    }
+    return [];
+  }
+
+  /** Returns the directories that have no leased key any more. */
+  #delete(key: string, cause: Cause, atMs: number): readonly string[] {
+    const pair = this.#leased.get(cleanKey(key));
+    if (pair === undefined) return [];
+    this.#leased.delete(pair.key);
+    const emptied: string[] = [];
+    for (const path of directoriesOf(pair.key)) {
+      const directory = this.#directories.get(path);
+      if (directory === undefined) continue;
+      if (cause !== 'deleted') record(directory.losses, { pair, cause, atMs });
+      if (--directory.leasedKeys === 0) emptied.push(path);
+    }
+    return emptied;
+  }
+
+  #begin(directory: string, losses: readonly Loss[], atMs: number): void {
+    const recent = losses.filter((loss) => isWithinTtl(loss, atMs));
+    const lost = recent.map(({ pair }) => pair);
+    if (countEntries(directory, lost) < 2) return;
+    const dests = new Set<string>();
+    for (const reader of this.#readers()) if (needsGuard(reader, directory, lost)) dests.add(reader.dest);
+    if (dests.size === 0) return;
+    // Keys that have left the file come back only if nobody can have deleted them on purpose.
+    const lastLease = lost.at(-1)?.lease.id;
+    const pairs = recent
+      .filter(({ cause, pair }) => cause === 'expired' || pair.lease.id === lastLease)
+      .map(({ pair: { key, value, modRevision } }) => ({ key, value, modRevision }));
+    this.#outages = [...this.#outages, { origin: this.#origin, directory, pairs, dests }].slice(-MAX_OUTAGES);
+  }
+
+  #end(hasEnded: (outage: Outage) => boolean): void {
+    if (this.#outages.some(hasEnded)) this.#outages = this.#outages.filter((outage) => !hasEnded(outage));
+  }
+}
+
+/** Whether a template lists a directory, and has lost two or more of its entries. */
+function needsGuard(reader: KeyReader, directory: string, lost: readonly LeasedPair[]): boolean {
+  if (!lists(reader, directory)) return false;
+  const read = lost.filter(({ key }) => reader.dependencies.isAffectedBy(key));
+  if (countEntries(directory, read) < 2) return false;
+  // The keys of one lease in an entry of another listing, such as a host and a port, describe a single server.
+  const isEntry = directory !== '' && lists(reader, directory.slice(0, directory.lastIndexOf('/')));
+  return !isEntry || new Set(read.map(({ lease }) => lease.id)).size > 1;
+}
+
+/** Whether a template reads the names in a directory: with `ls`, with `lsdir`, or with a wildcard at that level. */
+function lists({ prefix, dependencies }: KeyReader, directory: string): boolean {
+  if (dependencies.directories.has(directory)) return true;
+  if (!`${directory}/`.startsWith(`${prefix}/`)) return false;
+  const names = directory.slice(prefix.length).split('/');
+  return [...dependencies.patterns].some((pattern) => {
+    const levels = pattern.split('/');
+    return (
+      /[*?[]/.test(levels[names.length] ?? '') && names.every((name, at) => matches(levels[at] ?? '', name))
+    );
+  });
+}
+
+function matches(level: string, name: string): boolean {
+  try {
+    return compileGlob(level).matches(name);
+  } catch {
+    // The pattern has a slash inside a character class, so this level isn't a pattern of its own.
+    return false;
+  }
+}
+
+/** The number of names directly in a directory that the pairs belong to. */
+function countEntries(directory: string, pairs: readonly Pair[]): number {
+  return new Set(pairs.map(({ key }) => key.slice(directory.length + 1).split('/', 1)[0])).size;
+}
+
+function record(losses: Map<string, Loss>, loss: Loss): void {
+  losses.set(loss.pair.key, loss);
+  for (const [name, oldest] of losses) {
+    if (losses.size <= MAX_KEYS && isWithinTtl(oldest, loss.atMs)) break;
+    losses.delete(name);
+  }
+}
+
+function isWithinTtl({ pair, atMs }: Loss, nowMs: number): boolean {
+  return nowMs - atMs <= (pair.lease.ttlMs ?? ASSUMED_TTL_MS);
+}
+
+/** The directories above a key, beginning with the root. */
+function directoriesOf(name: string): readonly string[] {
+  const paths: string[] = [];
+  for (let end = 0; end >= 0 && paths.length < MAX_DEPTH; end = name.indexOf('/', end + 1))
+    paths.push(name.slice(0, end));
+  return paths;
+}
+
+function byRevision(changes: readonly Change[]): ReadonlyMap<number, readonly Change[]> {
+  const revisions = new Map<number, Change[]>();
+  for (const change of changes) {
+    const { modRevision } = change.type === 'put' ? change.pair : change;
+    const own = revisions.get(modRevision) ?? [];
+    revisions.set(modRevision, own);
+    own.push(change);
+  }
+  return revisions;
+}

@@ -1,0 +1,108 @@
+import * as v from 'valibot';
+import { Mutex, messageOf } from '../../../lib/index.js';
+import type { Clock, Log } from '../../../lib/io/index.js';
+import type { ChangeBatch, Snapshot } from '../../backends/index.js';
+import { type KeyReader, LeaseGuard, type Outage } from '../core/lease-guard.js';
+import type { StateDirectory } from '../target/state-directory.js';
+
+/** Name of the file in the state directory. */
+const NOTE = 'retained-keys';
+
+const OutagesSchema = v.array(
+  v.object({
+    origin: v.string(),
+    directory: v.string(),
+    pairs: v.array(v.object({ key: v.string(), value: v.string(), modRevision: v.number() })),
+    dests: v.pipe(
+      v.array(v.string()),
+      v.transform((dests) => new Set(dests)),
+    ),
+  }),
+);
+
+export interface KeyRetentionDeps {
+  readonly clock: Pick<Clock, 'wallMs'>;
+  readonly log: Log;
+  readonly readers: () => Iterable<KeyReader>;
+  /** Called with the files that see other keys than before. */
+  readonly onChange: (dests: ReadonlySet<string>) => void;
+}
+
+type Notes = Pick<StateDirectory, 'note' | 'saveNote'>;
+
+/** Runs the {@link LeaseGuard}, and saves its outages, so that a restart during one doesn't empty the files after all. */
+export class KeyRetention {
+  readonly #deps: KeyRetentionDeps;
+  readonly #saving = new Mutex();
+  #guard: LeaseGuard;
+  #notes: Notes | undefined;
+  #saved: readonly Outage[] | undefined;
+
+  constructor(deps: KeyRetentionDeps) {
+    this.#deps = deps;
+    this.#guard = new LeaseGuard(deps.readers);
+  }
+
+  get outages(): readonly Outage[] {
+    return this.#guard.outages;
+  }
+
+  /** Loads the outages of the previous process. Must precede the first snapshot. */
+  async open(notes: Notes): Promise<void> {
+    const { readers, log } = this.#deps;
+    this.#notes = notes;
+    try {
+      this.#guard = new LeaseGuard(
+        readers,
+        v.parse(OutagesSchema, JSON.parse((await notes.note(NOTE)) ?? '[]')),
+      );
+    } catch {
+      // The error may quote a value.
+      log.warn({}, 'the list of expired keys that files have kept is damaged: none is kept');
+    }
+  }
+
+  load(snapshot: Snapshot): void {
+    this.#update(() => this.#guard.load(snapshot));
+  }
+
+  apply(batch: ChangeBatch): void {
+    this.#update(() => this.#guard.apply(batch, this.#deps.clock.wallMs()));
+  }
+
+  accept(dests: ReadonlySet<string>): void {
+    this.#update(() => this.#guard.accept(dests));
+  }
+
+  /** Resolves when all changes so far are saved, or have failed to be. */
+  idle(): Promise<void> {
+    return this.#saving.idle();
+  }
+
+  #update(change: () => void): void {
+    const before = this.outages;
+    change();
+    const after = this.outages;
+    if (after === before) return;
+    void this.#saving.run(() => this.#save());
+    const changed = [
+      ...before.filter((one) => !after.includes(one)),
+      ...after.filter((one) => !before.includes(one)),
+    ];
+    this.#deps.onChange(new Set(changed.flatMap(({ dests }) => [...dests])));
+  }
+
+  async #save(): Promise<void> {
+    const { outages } = this;
+    if (outages === this.#saved) return;
+    try {
+      await this.#notes?.saveNote(
+        NOTE,
+        JSON.stringify(outages.map((one) => ({ ...one, dests: [...one.dests] }))),
+      );
+      this.#saved = outages;
+    } catch (error) {
+      this.#deps.log.warn({ error: messageOf(error) }, "the expired keys that files keep can't be saved");
+    }
+  }
+}
