@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Child } from '../../support/child.js';
@@ -101,5 +102,22 @@ probe = { http = "http://127.0.0.1:${port}/", timeout = "1s" }
     expect((await daemon.confetctl('render', 'wait')).code).toBe(1);
     expect((await put('/web/status', '201')).code).toBe(0);
     expect(await fetchPage()).toBe('201 second');
+  });
+
+  test('a change is unverified, and not said to be loaded, if the probe already failed before it', async () => {
+    await put('/web/status', '200');
+    await daemon.stop();
+    const resource = readFileSync(join(directory, 'conf.d/nginx.toml'), 'utf8');
+    const misdirected = resource.replace(`127.0.0.1:${port}`, `127.0.0.1:${await claimPort()}`);
+    writeFiles(directory, { 'conf.d/nginx.toml': misdirected });
+    await daemon.restart();
+    expect(await put('/web/text', 'unproven')).toMatchObject({
+      code: 0,
+      stderr: expect.stringMatching(/unverified: nginx: .* the probe fails as it did before/),
+    });
+    expect(await fetchPage()).toBe('200 unproven');
+    const { code, stdout } = await daemon.confetctl('render', 'status');
+    expect([code, stdout]).toEqual([0, expect.stringContaining('unverified')]);
+    expect(stdout).not.toContain('loaded');
   });
 });
