@@ -116,7 +116,9 @@ export class RenderingHost {
         const requestedMs = clock.monotonicMs();
         const admission = await slots.acquire(request);
         this.#trace(
-          admission.status === 'granted' ? 'acquires a slot' : `${admission.status}: ${admission.reason}`,
+          admission.status === 'granted'
+            ? 'acquires a slot'
+            : `${admission.status}: ${JSON.stringify(admission.reason)}`,
         );
         if (admission.status === 'granted') this.#check.granted(this.label, requestedMs + request.limitMs);
         return admission;
