@@ -34,7 +34,7 @@ export { Reporter } from './report/reporter.js';
 export { terminal } from './report/terminal.js';
 export { isWorldReadable } from './sensitive/world-readable.js';
 export { encodeExit, encodeReason, encodeStatus } from './status/encode.js';
-export { encodeHook, hookEvent, withHookOutcomes } from './status/hooks.js';
+export { hookEvent, withHookOutcomes, withHooks } from './status/hooks.js';
 export { describeReason } from './status/messages.js';
 export { newState } from './target/record.js';
 export { StateDirectory } from './target/state-directory.js';

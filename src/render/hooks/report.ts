@@ -19,8 +19,8 @@ export type HookState =
   | { readonly is: 'Starting' }
   | { readonly is: 'Idle' | 'Running' }
   | { readonly is: 'RunningElsewhere'; readonly host: string }
-  /** The source can't be reached. */
-  | { readonly is: 'Disconnected'; readonly error: string }
+  /** The source can't be reached. `since` is in Unix milliseconds. */
+  | { readonly is: 'Disconnected'; readonly error: string; readonly since: number }
   /** The position or the lock that the cluster shares can't be used. `isPermanent`: not until an operator acts. */
   | { readonly is: 'Uncoordinated'; readonly error: string; readonly isPermanent: boolean }
   /** Lasts until a run succeeds. `retryAt` is in Unix milliseconds, and undefined during a retry. */

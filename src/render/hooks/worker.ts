@@ -66,7 +66,7 @@ export class HookWorker {
   #feed: HookFeed | undefined;
   #subscription: SourceSubscription | undefined;
   #activity: HookState = { is: 'Starting' };
-  #sourceError: string | undefined;
+  #outage: { readonly error: string; readonly since: number } | undefined;
   #failure: Failure | undefined;
   #lastRun: HookRun | undefined;
   #newestEventRevision = 0;
@@ -182,7 +182,7 @@ export class HookWorker {
       const retryAt = activity.is === 'Running' ? undefined : Math.round(clock.wallMs() + inMs);
       return { is: 'Failed', run: this.#failure.run, retryAt };
     }
-    if (this.#sourceError !== undefined) return { is: 'Disconnected', error: this.#sourceError };
+    if (this.#outage !== undefined) return { is: 'Disconnected', ...this.#outage };
     return activity.is === 'Idle' && !this.#backlog.isEmpty ? { is: 'Running' } : activity;
   }
 
@@ -262,7 +262,7 @@ export class HookWorker {
 
   /** Subscribes from this host's checkpoint, or from the cluster's position if that is later. */
   #subscribe(shared: SourcePosition | undefined): HookFeed {
-    const { source, log } = this.#deps;
+    const { source, clock, log } = this.#deps;
     const { subtrees } = this.#hook;
     const own = this.#checkpoint;
     if (shared !== undefined && (own?.origin !== shared.origin || own.revision < shared.revision))
@@ -275,10 +275,11 @@ export class HookWorker {
     });
     const setSourceError = (error: string | undefined): void => {
       const fields = { hook: this.#hook.name, source: source.name };
-      if (error === this.#sourceError) return;
+      if (error === this.#outage?.error) return;
       if (error === undefined) log.info(fields, 'hooks resume');
       else log.warn(fields, `hooks are suspended: ${error}`);
-      this.#sourceError = error;
+      this.#outage =
+        error === undefined ? undefined : { error, since: this.#outage?.since ?? clock.wallMs() };
       this.#notify();
     };
     this.#feed = feed;

@@ -1,7 +1,15 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import {
+  claimPort,
+  Daemon,
+  eventually,
+  scratch,
+  spawnConfetd,
+  waitForFile,
+  writeFiles,
+} from '../../support/daemon.js';
 
 describe('hooks are as visible as files', () => {
   const directory = scratch();
@@ -142,4 +150,32 @@ sleep 0.1; echo "$input" >> log
     await root('role', 'grant-permission', 'app', 'readwrite', '--prefix', '/h');
     expect((await ann('render', 'accept', 'notify#1')).code).toBe(0);
   });
+});
+
+test('a daemon that has only hooks reports that it can’t reach its store', async () => {
+  const directory = scratch();
+  writeFiles(directory, { 'conf.d/notify.toml': '[[hook]]\ncommand = "true"\n', 'templates/.keep': '' });
+  const [absent, own] = [`127.0.0.1:${await claimPort()}`, `http://127.0.0.1:${await claimPort()}`];
+  const daemon = spawnConfetd(
+    [
+      '--backend',
+      'etcdv3',
+      '--node',
+      absent,
+      '--watch',
+      '--confdir',
+      directory,
+      '--listen-metrics-urls',
+      own,
+    ],
+    { cwd: directory },
+  );
+  await eventually(
+    async () => expect(await (await fetch(`${own}/readyz/render`)).text()).toContain('source lost'),
+    {
+      timeoutMs: 20_000,
+      what: () => daemon.output,
+    },
+  );
+  await daemon.end('SIGTERM');
 });

@@ -258,7 +258,11 @@ command = "cat; exit 3"
       `${MARKER}-unloaded`,
     );
     expect((await expectNoLeak()).log).toContain('reload failed: exit 7: [redacted');
-    expect(await put('/app/password', `"${MARKER}-good"`)).toMatchObject({ code: 0 });
+    // The file is written, and only the hook fails.
+    const good = await put('/app/password', `"${MARKER}-good"`);
+    expect(good).toMatchObject({ code: 1, stdout: expect.stringContaining('app.json') });
+    expect(good.stderr).toContain('hook failed: exit 3: [redacted');
+    expect(good.stderr).not.toMatch(new RegExp(`app\\.json|${MARKER}`));
     writeFileSync(app, `${MARKER}-by-hand\n`);
     await eventually(async () =>
       expect(combinedOutput(await daemon.confetctl('render', 'status'))).toContain('edited by hand'),

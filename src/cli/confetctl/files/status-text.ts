@@ -154,7 +154,7 @@ export function sourceLine(response: RenderStatusResponse, nowMs: number): strin
     case '':
       return at;
     case 'idle':
-      return `source ${source}: no keys are needed`;
+      return `source ${source}: ${response.hooks.length === 0 ? 'no keys are needed' : 'only hooks need its keys'}`;
     case 'connected':
       return `${at}: connected to ${sourceWhere}`;
     case 'lost':

@@ -18,7 +18,7 @@ import {
 } from '../../../render/confdir/index.js';
 import { HookSet } from '../../../render/hooks/index.js';
 import type { RenderPorts, RolloutSlots } from '../../../render/index.js';
-import { encodeHook, hookEvent, Renderer, StateDirectory, withHookOutcomes } from '../../../render/index.js';
+import { hookEvent, Renderer, StateDirectory, withHookOutcomes, withHooks } from '../../../render/index.js';
 import { CurrentTemplate, Quarantine } from '../../../render/template/index.js';
 import { Rpc, type RpcPort } from '../rpc.js';
 import type { MainThreadMethods, RendererMethods, RendererSettings } from './protocol.js';
@@ -46,7 +46,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     },
     status: async () => {
       const { renderer, hooks } = await sessionAfterEdits();
-      return { ...renderer.status(), hooks: hooks.reports().map(encodeHook) };
+      return withHooks(renderer.status(), hooks.reports());
     },
     wait: async (revision, timeoutMs, key, reveal) => {
       const { renderer, hooks } = await sessionAfterEdits();

@@ -1,4 +1,8 @@
-import type { HookStatus, RenderWaitResponse } from '../../../proto/generated/render.js';
+import type {
+  HookStatus,
+  RenderStatusResponse,
+  RenderWaitResponse,
+} from '../../../proto/generated/render.js';
 import type { HookOutcome, HookReport, HookRun, HookState } from '../../hooks/index.js';
 import type { Reason, Warning } from '../core/reasons.js';
 import { stateOf } from '../core/status.js';
@@ -9,7 +13,15 @@ import { describeReason } from './messages.js';
 /** The error is usually at the end of a command's output. */
 const MAX_OUTPUT_LENGTH = 2_000;
 
-export function encodeHook(report: HookReport): HookStatus {
+/** Adds the hooks to the status of the files. Hooks have subscriptions of their own, so they alone may lose the source. */
+export function withHooks(files: RenderStatusResponse, reports: readonly HookReport[]): RenderStatusResponse {
+  const status = { ...files, hooks: reports.map(encodeHook) };
+  const outage = reports.map(({ state }) => state).find((state) => state.is === 'Disconnected');
+  if (outage === undefined || files.sourceState === 'lost') return status;
+  return { ...status, sourceState: 'lost', sourceError: outage.error, sourceSince: outage.since };
+}
+
+function encodeHook(report: HookReport): HookStatus {
   const { hook, state, deliveredRevision, wantedRevision, backlog, lastRun, totals } = report;
   const status = {
     reason: reasonOf(state),
