@@ -48,6 +48,15 @@ groups:
           summary: 'Nothing shows that the service on {{ $labels.instance }} has loaded {{ $labels.dest }}'
           description: 'The file is up to date, but the service may use the old one, or be unhealthy. `confetctl render why {{ $labels.dest }}` on this host says which proof is missing.'
 
+      - alert: ConfetdKeysRetained
+        expr: confetd_render_resource_retained_keys > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'All leases of the servers in {{ $labels.dest }} on {{ $labels.instance }} have expired'
+          description: 'The file keeps them, because they may only be cut off from the store. If they are gone for good, run `confetctl render accept {{ $labels.dest }}` on this host.'
+
       - alert: ConfetdHookFailed
         expr: confetd_hook_state{state="failed"} == 1
         for: 5m

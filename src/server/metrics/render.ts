@@ -105,6 +105,11 @@ function registerResourceMetrics(registry: Registry, poller: StatusPoller): void
     'Whether the file is in place without proof that its service has loaded it (1 or 0).',
     ({ status }) => (status?.warnings.some(({ code }) => code === Reason_Code.UNVERIFIED) ? 1 : 0),
   );
+  gauge(
+    'retained_keys',
+    'Number of keys that the file keeps although their leases have expired.',
+    ({ status }) => status?.warnings.find(({ code }) => code === Reason_Code.KEYS_RETAINED)?.count ?? 0,
+  );
   counter('renders', 'Number of times that the template was rendered.', ({ renders }) => renders);
   counter(
     'render_seconds',

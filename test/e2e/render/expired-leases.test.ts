@@ -36,6 +36,8 @@ test('a load balancer keeps its servers when all of their leases expire, but not
   expect(put).toMatchObject({ code: 0, stderr: expect.stringContaining(WARNING) });
   expect(readFileSync(dest, 'utf8')).toBe('81: a b');
   expect((await daemon.confetctl('render', 'status')).stdout).toContain(WARNING);
+  const metrics = await (await fetch(`${daemon.url}/metrics`)).text();
+  expect(metrics).toMatch(/^confetd_render_resource_retained_keys\{.*\} 2$/m);
 
   expect((await daemon.confetctl('render', 'accept', dest)).code).toBe(0);
   await waitForFile(dest, (text) => text === '81:');
@@ -58,7 +60,6 @@ test('with the backend etcdv3, it keeps the last server until one returns', asyn
   await waitForFile(dest, (text) => text === '81: b');
   await register(store, 'a', 60);
   await waitForFile(dest, (text) => text === '81: a');
-  host.signal('SIGTERM');
-  await host.exited;
+  await host.end('SIGTERM');
   await store.stop();
 });
