@@ -11,7 +11,7 @@ import { runPass } from './pass/pipeline.js';
 import { settle } from './pass/settle.js';
 import type { RenderPorts } from './ports/ports.js';
 import type { RenderEvent } from './report/events.js';
-import { reloadEvent } from './report/report.js';
+import { reloadEvent } from './report/events.js';
 import { Reporter } from './report/reporter.js';
 import { Agenda } from './schedule/agenda.js';
 import type { ReloadGroup } from './schedule/reload-group.js';

@@ -1,3 +1,4 @@
+import type { Reloaded } from '../pass/activate/reload.js';
 import type { Notice, ReloadOutcome, Taken } from '../pass/facts.js';
 
 /** An event about one file at one revision of the keys. */
@@ -70,3 +71,8 @@ export type RenderEvent =
       readonly blocked: number;
       readonly paused: number;
     };
+
+export function reloadEvent(reloaded: Reloaded, retryInMs: number | undefined): RenderEvent {
+  const { command, dests, ok, outcome, output, durationMs, service } = reloaded;
+  return { type: 'reload', command, dests, ok, outcome, output, durationMs, retryInMs, service };
+}

@@ -23,7 +23,7 @@ import { describeReason } from '../status/messages.js';
 import { encodeProblems, type Problem } from '../status/problems.js';
 import { missedChange } from '../target/missed-change.js';
 import type { Target } from '../target/target.js';
-import type { RenderEvent } from './events.js';
+import { reloadEvent } from './events.js';
 import { Milestones } from './milestones.js';
 import { Outcomes } from './outcomes.js';
 import type { Reporter } from './reporter.js';
@@ -329,9 +329,4 @@ export class Report {
 
 function rounded(ms: number | undefined): number | undefined {
   return ms === undefined ? undefined : Math.round(ms);
-}
-
-export function reloadEvent(reloaded: Reloaded, retryInMs: number | undefined): RenderEvent {
-  const { command, dests, ok, outcome, output, durationMs, service } = reloaded;
-  return { type: 'reload', command, dests, ok, outcome, output, durationMs, retryInMs, service };
 }
