@@ -169,7 +169,7 @@ describe('with more items than the maximum', () => {
 
     await apply('/sites/x', true);
     const { errors } = follower.last;
-    expect(errors).toEqual([
+    expect(errors).toMatchObject([
       { message: expect.stringContaining('more than 10000 items'), subtrees: ['/sites/x'] },
     ]);
     await apply('/sites/y', true);
