@@ -35,6 +35,13 @@ interface HeldLock {
   readonly ended: Promise<void>;
 }
 
+/** When this host first saw a version of a lock's key. */
+interface ObservedLock {
+  readonly modRevision: number;
+  /** Clock.monotonicMs(). */
+  readonly sinceMs: number;
+}
+
 /**
  * Keeps the position and the lock of each hook with `once = "cluster"` in the store. A host holds the lock only for one
  * run, so idle hooks need no lease, and a host whose command fails lets the others try.
@@ -43,6 +50,7 @@ export class StoreHookCoordinator implements HookCoordinator {
   readonly #hostName: () => string;
   readonly #deps: HookCoordinatorDeps;
   readonly #held = new Map<string, HeldLock>();
+  readonly #observed = new Map<string, ObservedLock>();
 
   constructor(hostName: () => string, deps: HookCoordinatorDeps) {
     this.#hostName = hostName;
@@ -71,8 +79,7 @@ export class StoreHookCoordinator implements HookCoordinator {
     // A renderer that has crashed leaves its lock behind.
     await this.unlock(id);
     let stored = await store.read(key);
-    // A key without a lease, which no host writes, would block the hook for ever.
-    if (stored === undefined || stored.lease === 0n) {
+    if (stored === undefined || this.#isAbandoned(id, stored, limitMs)) {
       const lease = leases.next();
       const grantedAtMs = clock.monotonicMs();
       await store.grant(lease, LOCK_TTL_SECONDS);
@@ -101,6 +108,20 @@ export class StoreHookCoordinator implements HookCoordinator {
 
   async close(): Promise<void> {
     await Promise.all([...this.#held.keys()].map((id) => this.unlock(id)));
+  }
+
+  /**
+   * Whether no run can be relying on a lock: it has no lease, or it has lasted longer than a host would keep it. Such a
+   * key, which no host writes, would otherwise block the hook indefinitely.
+   */
+  #isAbandoned(id: string, { lease, modRevision }: StoredKey, limitMs: number): boolean {
+    if (lease === 0n) return true;
+    const nowMs = this.#deps.clock.monotonicMs();
+    const observed = this.#observed.get(id);
+    if (observed?.modRevision === modRevision)
+      return nowMs - observed.sinceMs > limitMs + LOCK_TTL_SECONDS * 1_000;
+    this.#observed.set(id, { modRevision, sinceMs: nowMs });
+    return false;
   }
 
   /** If this fails, the lease expires by itself. */

@@ -12,7 +12,10 @@ export interface HookCoordinator {
   position(id: string): Promise<SourcePosition | undefined>;
   /** Saves a position, unless a later one is saved already. */
   advance(id: string, position: SourcePosition): Promise<void>;
-  /** Tries to acquire the lock. It ends with `unlock`, after `limitMs`, or when this host loses the store. */
+  /**
+   * Tries to acquire the lock. It ends with `unlock`, after `limitMs`, or when this host loses the store. Repeated calls
+   * take over a lock that outlasts `limitMs`.
+   */
   lock(id: string, limitMs: number): Promise<HookLock>;
   /** Resolves when this host no longer holds the lock, before another host can acquire it. */
   lockEnded(id: string): Promise<void>;

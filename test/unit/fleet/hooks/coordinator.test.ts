@@ -51,3 +51,16 @@ test('keys that no host has written can’t stop a hook', async () => {
   store.set('/_confetd/hooks/locks/h', 'without a lease');
   expect(await finish(a.lock('h', 1_000))).toEqual({ status: 'acquired' });
 });
+
+test('a lock is taken over when it has lasted longer than any run, but not while it changes hands', async () => {
+  const { clock, store, a, finish } = setup();
+  store.addLease(1_000n, 1_000_000);
+  for (const host of ['x', 'y', 'z']) {
+    store.set('/_confetd/hooks/locks/h', host, 1_000n);
+    expect(await finish(a.lock('h', 60_000))).toEqual({ status: 'held', host });
+    await clock.advance(59_000);
+    expect(await finish(a.lock('h', 60_000))).toEqual({ status: 'held', host });
+  }
+  await clock.advance(7_000);
+  expect(await finish(a.lock('h', 60_000))).toEqual({ status: 'acquired' });
+});
