@@ -126,7 +126,7 @@ const HostReportSchema = v.object({
 /** The state of a host's files, as it is stored under `hosts/NAME`. */
 export type HostReport = Readonly<v.InferOutput<typeof HostReportSchema>>;
 
-/** Bounds for the size of a report: about 120 KB in the worst case. */
+/** Bounds for the size of a report: about 220 KB in the worst case. */
 const MAX_FILES = 20;
 const MAX_HOOKS = 20;
 const MAX_ERRORS = 5;
@@ -134,8 +134,9 @@ const MAX_WARNINGS = 5;
 const MAX_TEXT_LENGTH = 1_000;
 const MAX_SUBTREES = 50;
 const MAX_FILE_SUBTREES = 5;
-/** In characters of JSON: the pending files, enough for 200 typical ones, and the list of all files. */
+/** In characters of JSON: the pending files (200 typical ones), the subtrees of all hooks, and the list of all files. */
 const MAX_PENDING_LENGTH = 50_000;
+const MAX_HOOK_SUBTREES_LENGTH = 100_000;
 const MAX_FILE_LIST_LENGTH = 100_000;
 
 /** Summarizes a host's status. A report has no timestamps or countdowns, so it only changes when the status does. */
@@ -176,7 +177,7 @@ export function buildReport(status: ReportedStatus, revision: number): HostRepor
     waiting: limitJsonLength(MAX_PENDING_LENGTH, waiting),
     pending: waiting.length,
     ...(warnings.length > 0 && { warnings }),
-    ...(hooks.length > 0 && { hooks }),
+    ...(hooks.length > 0 && { hooks: limitHookSubtrees(hooks) }),
     errors: errors.slice(0, MAX_ERRORS).map(truncateMiddle),
   };
 }
@@ -211,6 +212,20 @@ function limitSubtrees(count: number, subtrees: readonly string[]): readonly str
   return subtrees.length > count ? [''] : subtrees;
 }
 
+/**
+ * Keeps the hooks' subtrees exact as long as they fit. Falling back to all keys is a last resort: a change that a hook
+ * doesn't read causes no report, so whoever waits for that change times out.
+ */
+function limitHookSubtrees(hooks: readonly ReportedHook[]): readonly ReportedHook[] {
+  let remaining = MAX_HOOK_SUBTREES_LENGTH;
+  return hooks.map((hook) => {
+    const { length } = JSON.stringify(hook.subtrees);
+    if (length > remaining) return { ...hook, subtrees: [''] };
+    remaining -= length;
+    return hook;
+  });
+}
+
 /** Other warnings must not displace this one, because it qualifies the state of the file. */
 function isUnverified({ code }: ReasonFields): boolean {
   return reasonName(code) === 'Unverified';
@@ -227,7 +242,7 @@ function summarizeHook({ name, status, wantedRevision, subtrees }: ReportedHookS
     revision: status?.appliedRevision ?? 0,
     wanted: wantedRevision,
     ...(status?.reason && { reason: summarizeReason(status.reason) }),
-    subtrees: limitSubtrees(MAX_FILE_SUBTREES, subtrees),
+    subtrees,
   };
 }
 

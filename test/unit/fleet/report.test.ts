@@ -174,3 +174,22 @@ describe('a report of another host', () => {
     expect(parseWith(fields)).toBeUndefined();
   });
 });
+
+describe('the subtrees of hooks', () => {
+  const paths = (count: number) => Array.from({ length: count }, (_, at) => `/app/${at}`);
+  const reported = (...lists: readonly string[][]) => {
+    const hooks = lists.map((subtrees, at) => ({ name: `h#${at}`, status: upToDate(), subtrees }));
+    return buildReport(status([], { hooks }), 7).hooks?.map(({ subtrees }) => subtrees);
+  };
+
+  test.each([6, 51, 1_000])(
+    'are exact for %i keys, so that nobody waits for a change of another key',
+    (count) => {
+      expect(reported(paths(count))).toEqual([paths(count)]);
+    },
+  );
+
+  test('have a bounded size, and a hook that exceeds it doesn’t affect the others', () => {
+    expect(reported(paths(6_000), paths(6_000), paths(6))).toEqual([paths(6_000), [''], paths(6)]);
+  });
+});
