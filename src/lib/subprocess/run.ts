@@ -1,6 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
+import { Readable, type Writable } from 'node:stream';
 import type { Options } from 'execa';
 import { messageOf, systemCode } from '../errors.js';
 import { type Clock, unlessAborted, withTimeout } from '../io/clock.js';
@@ -37,7 +38,7 @@ export function commandRunner(clock: Clock): RunCommand {
   };
 }
 
-/** Rejects if the command can't be started. */
+/** Rejects if the command can't be started, or if its input throws. */
 async function run(
   spec: CommandSpec,
   options: CommandOptions,
@@ -64,8 +65,7 @@ async function run(
     const exit = new Promise<ChildExit>((resolve) => {
       child.once('exit', (exitCode, signal) => resolve({ exitCode, signal }));
     });
-    // A command may exit without reading its input.
-    child.stdin?.on('error', () => {}).end(options.input);
+    const input = child.stdin && writeInput(options.input ?? '', child.stdin);
 
     const stopped = await stopOrExit(exit, options, clock);
     if (stopped !== undefined)
@@ -74,11 +74,21 @@ async function run(
 
     if (stopped === 'cancelled') return { type: 'cancelled' };
     if (stopped === 'timeout') return { type: 'timedOut', timeoutMs: options.timeoutMs };
+    // The command can't distinguish truncated input from complete input, so its exit code means nothing.
+    if (input?.errored) throw input.errored;
     if (exitCode === null) return { type: 'killed', signal: signal ?? '' };
     return { type: 'exited', code: exitCode };
   } finally {
     pipe.close();
   }
+}
+
+/** Writes the input with backpressure, and closes `stdin`. The returned stream has the error if the input throws. */
+function writeInput(input: Iterable<string>, stdin: Writable): Readable {
+  const source = Readable.from(input).on('error', () => stdin.destroy());
+  // A command may exit without reading its input.
+  source.pipe(stdin.on('error', () => {}));
+  return source;
 }
 
 /** Resolves with undefined when the child exits, or with the reason for killing it. */

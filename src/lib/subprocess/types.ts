@@ -9,8 +9,11 @@ export interface CommandOptions {
   readonly killGraceMs?: number;
   /** Variables added to this process's environment. PATH also gets the directories of daemons, such as /usr/sbin. */
   readonly env?: Readonly<Record<string, string>>;
-  /** Text for standard input, which is then closed; without it, standard input is /dev/null. */
-  readonly input?: string;
+  /**
+   * Text for standard input, which is then closed; without it, standard input is /dev/null. The pieces of an iterable are
+   * requested only as fast as the command reads them.
+   */
+  readonly input?: string | Iterable<string>;
   /** Called with each piece of output as it arrives, untruncated, for live display. */
   readonly onOutput?: (chunk: Buffer) => void;
   /** Ends the run early, as a timeout does. */

@@ -80,15 +80,16 @@ export function hookEnvironment(input: HookInput): Record<string, string> {
   return env;
 }
 
-/** The batch as JSON lines, one event each, for standard input. */
-export function toJsonLines(input: HookInput): string {
-  return input.events
-    .map((event) => {
-      const { type, key, modRevision, createRevision } = event;
-      const value = type === 'put' ? event.value : undefined;
-      return `${JSON.stringify({ type, action: v2Action(event), key, value, modRevision, createRevision })}\n`;
-    })
-    .join('');
+/**
+ * The batch as JSON lines, one event each, for standard input. Lines are encoded on demand: escaping can make a value six
+ * times as long, so all of them together may not fit into memory.
+ */
+export function* toJsonLines(input: HookInput): Iterable<string> {
+  for (const event of input.events) {
+    const { type, key, modRevision, createRevision } = event;
+    const value = type === 'put' ? event.value : undefined;
+    yield `${JSON.stringify({ type, action: v2Action(event), key, value, modRevision, createRevision })}\n`;
+  }
 }
 
 /** The action's name in the v2 API. */

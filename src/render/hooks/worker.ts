@@ -1,7 +1,6 @@
 import { type Backoff, backoffMs, codeOf, messageOf } from '../../lib/index.js';
 import { type Clock, type Log, sleep, type Timer } from '../../lib/io/index.js';
-import type { RunCommand } from '../../lib/subprocess/index.js';
-import { describeExit } from '../../lib/subprocess/index.js';
+import { type CommandResult, describeExit, type RunCommand } from '../../lib/subprocess/index.js';
 import type { Source, SourcePosition, SourceSubscription } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
 import { Backlog } from './backlog.js';
@@ -382,7 +381,6 @@ export class HookWorker {
     const cancel = new AbortController();
     lockLost?.addEventListener('abort', () => cancel.abort());
     this.#cancelRun = cancel;
-    this.#setActivity({ is: 'Running' });
     const run = await this.#execute(input, cancel.signal);
     this.#cancelRun = undefined;
     if (run.result.ok) {
@@ -404,10 +402,18 @@ export class HookWorker {
     this.#record(run);
   }
 
+  /** Never rejects: any error is a failed run, so that its events are kept and the failure is reported. */
   async #execute(input: HookInput, signal: AbortSignal): Promise<HookRun> {
     const { command, timeoutMs, sensitive } = this.#hook;
-    const env = hookEnvironment(input);
-    const result = await this.#deps.run(command, { timeoutMs, env, input: toJsonLines(input), signal });
+    let result: CommandResult;
+    try {
+      this.#setActivity({ is: 'Running' });
+      const env = hookEnvironment(input);
+      result = await this.#deps.run(command, { timeoutMs, env, input: toJsonLines(input), signal });
+    } catch (error) {
+      const exit = { type: 'notStarted', program: 'the hook', error: messageOf(error) } as const;
+      result = { ok: false, exit, output: '', durationMs: 0 };
+    }
     const output = sensitive && result.output !== '' ? REDACTED : result.output;
     const { revision, count, gap } = input;
     return { result: { ...result, output }, at: this.#deps.clock.wallMs(), revision, count, gap };

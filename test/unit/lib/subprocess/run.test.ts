@@ -72,6 +72,27 @@ describe('a command', () => {
     });
   });
 
+  it('gets input in pieces, which are produced only as fast as it reads', async () => {
+    let produced = 0;
+    function* pieces(count: number) {
+      for (produced = 0; produced < count; produced++) yield 'x'.repeat(1 << 20);
+    }
+    expect((await run('wc -c', { timeoutMs: 5000, input: pieces(4) })).output.trim()).toBe(String(4 << 20));
+    expect(await run('sleep 0.1', { timeoutMs: 5000, input: pieces(1_000) })).toMatchObject({ ok: true });
+    expect(produced).toBeLessThan(20);
+  });
+
+  it('fails if its input breaks off, whatever its exit code', async () => {
+    function* pieces() {
+      yield 'first';
+      throw new Error('no second piece');
+    }
+    expect(await run('cat', { timeoutMs: 5000, input: pieces() })).toMatchObject({
+      ok: false,
+      exit: { error: 'no second piece' },
+    });
+  });
+
   it('is told of by what it printed on both outputs', async () => {
     const { output } = await run('echo out; sleep 0.05; echo err >&2; sleep 0.05; echo again', {
       timeoutMs: 5000,

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Hook } from '../../../../src/render/confdir/types.js';
+import { sharedId } from '../../../../src/render/hooks/worker.js';
 import { HistorySource, Host, hook } from './rig.js';
 
 const A = hook('a', ['/a']);
@@ -83,6 +84,19 @@ describe('delivery', () => {
       }),
       { numRuns: 50 },
     );
+  });
+
+  test('a run that throws is a failure, and loses no event', async () => {
+    const { source, clock, host } = await setup(A);
+    host.startError = new RangeError('out of memory');
+    for (const key of ['/a/1', '/a/2', '/a/3']) {
+      await source.put(key);
+      await clock.advance(5_000);
+    }
+    const { state } = host;
+    host.startError = undefined;
+    await clock.advance(60_000);
+    expect([host.succeeded, state]).toEqual([['a: /a/1 /a/2 /a/3'], 'Failed']);
   });
 
   test('the output of a sensitive hook is in no report', async () => {
@@ -239,6 +253,31 @@ describe('once = "cluster"', () => {
     await clock.advance(3_000);
     expect(delivered()).toEqual(['/a/1']);
     expect((await restarted?.set(ONCE))?.attempts).toEqual([]);
+  });
+
+  test('one host takes over a lock that nobody releases', async () => {
+    const { source, clock, delivered } = await cluster();
+    source.store.addLease(-1n, 1_000_000);
+    source.store.set(`/_confetd/hooks/locks/${sharedId(ONCE)}`, 'nobody', -1n);
+    await source.put('/a/1');
+    await clock.advance(ONCE.timeoutMs);
+    expect(delivered()).toEqual([]);
+    await clock.advance(40_000);
+    expect(delivered()).toEqual(['/a/1']);
+  });
+
+  test.each([
+    '{',
+    '{"origin":"c","revision":8}',
+    '{"origin":"c","revision":9007199254740991}',
+    '{"origin":"other","revision":1}',
+  ])('the forged position %s suppresses no change', async (value) => {
+    const { source, clock, delivered } = await cluster();
+    source.store.set(`/_confetd/hooks/positions/${sharedId(ONCE)}`, value);
+    const keys = ['/a/1', '/a/2', '/a/3', '/a/4', '/a/5', '/a/6'];
+    for (const key of keys) await source.put(key);
+    await clock.advance(5_000);
+    expect(delivered()).toEqual(keys);
   });
 
   test('a host whose command fails lets another one try, and is up to date after its success', async () => {

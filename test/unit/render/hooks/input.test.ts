@@ -19,7 +19,7 @@ describe('the environment of a run', () => {
   });
 
   it('leaves values that don’t fit into a variable to standard input', () => {
-    expect(JSON.parse(toJsonLines(input('a\0b')))).toEqual({
+    expect(JSON.parse([...toJsonLines(input('a\0b'))].join(''))).toEqual({
       type: 'put',
       action: 'set',
       key: '/k',
@@ -28,4 +28,15 @@ describe('the environment of a run', () => {
       createRevision: 1,
     });
   });
+});
+
+it('standard input is encoded one event at a time', () => {
+  const unread = {
+    ...put('/b'),
+    get value(): string {
+      throw new Error('encoded too early');
+    },
+  };
+  const [first = ''] = toJsonLines({ revision: 1, count: 2, dropped: 0, events: [put('/a'), unread] });
+  expect(JSON.parse(first).key).toBe('/a');
 });

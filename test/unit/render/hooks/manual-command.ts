@@ -25,7 +25,8 @@ export class ManualCommand {
     for (let tick = 0; tick < 100; tick++) await Promise.resolve();
   }
   keys(run: number): string[] {
-    return (this.started[run]?.input ?? '')
+    return Array.from(this.started[run]?.input ?? '')
+      .join('')
       .split('\n')
       .filter((line) => line !== '')
       .map((line): string => JSON.parse(line).key);

@@ -95,6 +95,8 @@ export class Host {
   readonly #source: HistorySource;
   readonly #disk: Map<string, string>;
   fails: (run: string) => boolean = () => false;
+  /** Thrown instead of starting a command. */
+  startError: Error | undefined;
   running = 0;
   #isDead = false;
 
@@ -113,7 +115,8 @@ export class Host {
     const { store } = source;
     const run: RunCommand = (command, { input = '', env = {}, signal }) =>
       new Promise((resolve) => {
-        const events = input.split('\n').filter(Boolean);
+        if (this.startError !== undefined) throw this.startError;
+        const events = Array.from(input).join('').split('\n').filter(Boolean);
         const keys = events
           .map((line) => JSON.parse(line))
           .map(({ type, key }) => (type === 'put' ? key : `-${key}`));
