@@ -1,7 +1,8 @@
 /**
  * What the hosts of a cluster coordinate through ordinary keys and leases, in confetd's store or in etcd.
  *
- * - Reports (`reporter.ts`, `report.ts`, `hosts.ts`): each host publishes the state of its files, at most once a second.
+ * - Reports (`reporter.ts`, `report.ts`, `hosts.ts`): each host publishes the state of its files and hooks, at most
+ *   once a second.
  * - Rollouts (`rollout/`): a host needs a slot before it changes a service, and the first failure halts the others.
  * - Hooks (`hooks/`): one host at a time runs a hook with `once = "cluster"`, from a position that all hosts share.
  * - Registration (`registration/`): a key that exists as long as a service passes its health check.

@@ -6,6 +6,9 @@
  * resumes from its checkpoint in the store's history. If that is impossible, it is told of the gap. Memory is bounded: a
  * hook that falls far behind gets only the last event of each key, and is told if any had to be dropped.
  *
+ * An operator may skip the events of a failed run, and with `once = "cluster"` a host discards those that another
+ * one has delivered (`coordinator.ts`).
+ *
  * Start with `worker.ts`, which delivers the events of one hook. `feed.ts` gets them from a source, `hook-set.ts` keeps
  * one worker for each hook, and `input.ts` defines what a command gets. `runner.ts` is the simpler loop of confetctl.
  */
