@@ -50,4 +50,4 @@ export {
   type Rollout,
   type Wait,
 } from './types.js';
-export { type PathWatcher, watchConfdir, watchPaths } from './watch.js';
+export { type PathWatcher, QUIET_PERIOD_MS, watchConfdir, watchPaths } from './watch.js';

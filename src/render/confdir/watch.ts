@@ -23,7 +23,8 @@ export interface PathWatcher {
   close(): Promise<void>;
 }
 
-const DEBOUNCE_MS = 200;
+/** Files count as completely written once they haven't changed for this long. */
+export const QUIET_PERIOD_MS = 200;
 /** Caps the debounce, so that continuous writes can't delay the callback forever. */
 const MAX_DEBOUNCE_MS = 5_000;
 /**
@@ -152,7 +153,7 @@ class DebouncedWatcher implements PathWatcher {
     const now = clock.monotonicMs();
     if (this.#debounceTimer === undefined) this.#burstStartMs = now;
     this.#debounceTimer?.cancel();
-    const delayMs = Math.max(0, Math.min(DEBOUNCE_MS, this.#burstStartMs + MAX_DEBOUNCE_MS - now));
+    const delayMs = Math.max(0, Math.min(QUIET_PERIOD_MS, this.#burstStartMs + MAX_DEBOUNCE_MS - now));
     this.#debounceTimer = clock.schedule(delayMs, () => {
       this.#debounceTimer = undefined;
       if (this.#isWatchLost && !this.#failing) this.#check();

@@ -75,6 +75,7 @@ export class Adoption {
     context.ownKeys.clear();
     for (const { key } of generation.registers) context.ownKeys.add(key);
     this.#expansion.declare(generation.resources);
+    this.#setup.unloadTemplates();
     const changed = await this.#apply([]);
     this.#hasGeneration = true;
     // Not in sync until a pass has ended with the new version.

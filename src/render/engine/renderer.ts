@@ -7,7 +7,7 @@ import type {
 import type { Source } from '../backends/index.js';
 import { Mirror } from '../backends/index.js';
 import type { ReservedDirectory } from '../confdir/index.js';
-import { type Generation, NO_DEFINITIONS } from '../confdir/index.js';
+import { type Generation, NO_DEFINITIONS, QUIET_PERIOD_MS } from '../confdir/index.js';
 import { Adoption } from './adoption.js';
 import { type ConfdCopy, SavedConfiguration } from './config/saved-configuration.js';
 import { Templates } from './config/templates.js';
@@ -206,6 +206,7 @@ export class Renderer {
     for (const due of this.#agenda.take()) {
       if (due.type === 'render') this.#enqueue(due.targets, due.trigger);
       else if (due.type === 'reload') this.#reload(due.group);
+      else if (due.type === 'templates') void this.#loadChangedTemplates();
       else if (due.type === 'reconcile') {
         this.#awaitReconcile();
         this.#enqueue(this.#targets, 'reconcile');
@@ -271,21 +272,29 @@ export class Renderer {
    * or for an item that is gone. Must be called without the group's lock, which both updates need.
    */
   async #updateInputs(group: ReloadGroup): Promise<void> {
-    const { mirror, ports } = this.#context;
+    const { mirror } = this.#context;
     // File system events miss some changes, such as a link on the way to a template that is switched.
     const paths = new Set(group.due.map(({ resource }) => resource.srcPath));
-    if (this.#watchFiles && (await this.#templates.haveChanged(paths))) {
-      await this.#adopt(async () => {
-        // Another group may have noticed the same change.
-        if (this.#generation !== undefined && (await this.#templates.haveChanged(paths)))
-          await this.#load(this.#generation);
-      }).catch((error: unknown) => {
-        ports.log.error({ error: messageOf(error) }, 'a changed template could not be loaded');
-      });
-    }
+    if (this.#watchFiles && (await this.#templates.changedFiles(paths)).size > 0)
+      await this.#loadChangedTemplates();
     const hasLostItem = ({ resource: { absent, prefix, item } }: Target): boolean =>
       !absent && item !== undefined && !mirror.hasSubtree(prefix + item.key);
     while (this.#adoption.unsettledFrom !== undefined && group.due.some(hasLostItem)) await this.#adopting;
+  }
+
+  /** Like the watcher, loads all changed templates together, and only after a quiet period. Never rejects. */
+  #loadChangedTemplates(): Promise<void> {
+    const { clock, log } = this.#context.ports;
+    return this.#adopt(async () => {
+      const files = await this.#templates.changedFiles();
+      // The watcher or another group may have noticed the same change.
+      if (files.size === 0 || this.#generation === undefined) return;
+      if (await this.#templates.areBeingWritten(files, clock))
+        this.#agenda.after(this.#templates, QUIET_PERIOD_MS, { type: 'templates' });
+      else await this.#load(this.#generation);
+    }).catch((error: unknown) => {
+      log.error({ error: messageOf(error) }, 'a changed template could not be loaded');
+    });
   }
 
   #awaitReconcile(): void {

@@ -26,6 +26,8 @@ export class TargetSetup {
   readonly #context: PassContext;
   readonly #targets: Targets;
   readonly #templates: Templates;
+  /** The templates in use, by path. All files of a template share one version of it, also items that come later. */
+  readonly #loaded = new Map<string, Promise<Usable>>();
   #stale: StaleFiles;
 
   constructor(context: PassContext, targets: Targets, templates: Templates) {
@@ -33,6 +35,11 @@ export class TargetSetup {
     this.#targets = targets;
     this.#templates = templates;
     this.#stale = new StaleFiles(context.ports.files);
+  }
+
+  /** Makes the next {@link apply} use the newest version of each template. */
+  unloadTemplates(): void {
+    this.#loaded.clear();
   }
 
   /**
@@ -58,21 +65,14 @@ export class TargetSetup {
     await Promise.all(gone.map((target) => this.#remove(target)));
 
     const changed: Target[] = [];
-    // All items of a for_each share one template.
-    const compiling = new Map<string, Promise<Usable>>();
-    const compile = (path: string): Promise<Usable> => {
-      const compiled = compiling.get(path) ?? this.#templates.usable(path);
-      compiling.set(path, compiled);
-      return compiled;
-    };
     const errors = new ConfigErrorList();
     for (const parent of parents) {
-      const { error } = await compile(parent.srcPath);
+      const { error } = await this.#template(parent.srcPath);
       if (error !== undefined) errors.add(error, parent, parent.srcPath);
     }
     await mapConcurrently(resources, AT_ONCE, async (resource) => {
       this.#context.sensitivity.assess(resource);
-      const compiled = await compile(resource.srcPath);
+      const compiled = await this.#template(resource.srcPath);
       if (compiled.error !== undefined) errors.add(compiled.error, resource, resource.srcPath);
       const known = this.#targets.at(resource.dest);
       const target =
@@ -84,6 +84,12 @@ export class TargetSetup {
     this.#targets.dropEmptyGroups();
     await this.#repairGroups(changed);
     return { changed, errors: errors.all() };
+  }
+
+  #template(path: string): Promise<Usable> {
+    const loaded = this.#loaded.get(path) ?? this.#templates.usable(path);
+    this.#loaded.set(path, loaded);
+    return loaded;
   }
 
   async #add(resource: Resource, compiled: Usable, errors: ConfigErrorList): Promise<Target> {

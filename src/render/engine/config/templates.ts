@@ -2,6 +2,7 @@ import { extname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { ConfetdError, type ErrorPosition, messageOf, positionOf } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
+import { QUIET_PERIOD_MS } from '../../confdir/index.js';
 import type { Template } from '../../template/index.js';
 import type { RenderPorts } from '../ports/ports.js';
 import { readTexts, type TemplateTexts, TextDisk } from './saved-templates.js';
@@ -96,11 +97,23 @@ export class Templates {
     return { template: kept?.template ?? (await this.#fromCopy(path)), ...failure };
   }
 
-  /** Whether a file of one of the templates has changed since {@link usable} was last called for it. */
-  async haveChanged(paths: Iterable<string>): Promise<boolean> {
+  /** The files of these templates, or of all, that have changed since {@link usable} was last called for them. */
+  async changedFiles(paths: Iterable<string> = this.#attempted.keys()): Promise<ReadonlySet<string>> {
+    const changed = new Set<string>();
     for (const path of paths)
       for (const [file, version] of this.#attempted.get(path) ?? [])
-        if ((await this.#ports.files.version(file)) !== version) return true;
+        if ((await this.#ports.files.version(file)) !== version) changed.add(file);
+    return changed;
+  }
+
+  /** Whether one of the files has changed so recently that it may be incomplete. */
+  async areBeingWritten(files: Iterable<string>, clock: Pick<Clock, 'wallMs'>): Promise<boolean> {
+    for (const file of files) {
+      // Compiling reports a file that is missing or can't be read, and keeps the last valid version.
+      const now = await this.#ports.files.read(file).catch(() => undefined);
+      // A time far in the future comes from another clock, and must not keep the file out of use.
+      if (now !== undefined && Math.abs(clock.wallMs() - now.changedAtMs) < QUIET_PERIOD_MS) return true;
+    }
     return false;
   }
 

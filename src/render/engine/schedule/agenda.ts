@@ -12,6 +12,8 @@ export type ScheduledTask =
   | { readonly type: 'reconcile' }
   /** Looking whether files were edited by hand. */
   | { readonly type: 'edits'; readonly targets: Iterable<Target> }
+  /** Loading changed templates that were still being written. */
+  | { readonly type: 'templates' }
   | { readonly type: 'end of pause' };
 
 interface Entry {

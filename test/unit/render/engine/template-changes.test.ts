@@ -8,10 +8,15 @@ async function started(): Promise<Rig> {
     .start(resource('x'), resource('y'));
 }
 
+/** Changes the template of `x`, and lets the watcher's quiet period pass. */
+async function edit(rig: Rig, text: string): Promise<void> {
+  await rig.template('x', text).advance(200);
+}
+
 describe('a change of a template that no watcher has reported', () => {
   it('is used when a key of the file changes, without writing the old version first', async () => {
     const rig = await started();
-    rig.template('x', 'new $/a');
+    await edit(rig, 'new $/a');
     const revision = await rig.put({ '/a': '2' });
     expect(rig.out('x')).toBe('new 2');
     expect((await rig.wait(revision, 1)).files).toHaveLength(1);
@@ -19,21 +24,76 @@ describe('a change of a template that no watcher has reported', () => {
 
   it('is used at the next resync', async () => {
     const rig = await started();
-    await rig.template('x', 'new $/a').renderer.reconcileNow();
+    await edit(rig, 'new $/a');
+    await rig.renderer.reconcileNow();
     expect(rig.out('x')).toBe('new 1');
   });
 
   it('is reported if it has an error, and is compiled only once', async () => {
     const rig = await started();
-    await rig.template('x', 'BROKEN').put({ '/a': '2' });
+    await edit(rig, 'BROKEN');
+    await rig.put({ '/a': '2' });
     expect(rig.out('x')).toBe('old 2');
     expect(rig.renderer.status().configErrors).toEqual([expect.stringContaining('broken')]);
     const { compiled } = rig.engine;
     await rig.put({ '/a': '3' });
     expect(rig.engine.compiled).toBe(compiled);
-    await rig.template('x', 'fixed $/a').put({ '/a': '4' });
+    await edit(rig, 'fixed $/a');
+    await rig.put({ '/a': '4' });
     expect(rig.out('x')).toBe('fixed 4');
     expect(rig.renderer.status().configErrors).toEqual([]);
+  });
+
+  it('is not used while it is being written, but once it has been quiet', async () => {
+    const rig = await started();
+    await rig.template('x', 'new $/a').put({ '/a': '2' });
+    expect(rig.out('x')).toBe('old 2');
+    await rig.advance(150);
+    await rig.template('x', 'new $/a and $/b').advance(150);
+    expect(rig.out('x')).toBe('old 2');
+    await rig.advance(200);
+    expect([rig.out('x'), rig.clock.timers]).toEqual(['new 2 and 1', 0]);
+  });
+
+  it('does not bring in another template that is being written', async () => {
+    const rig = await started();
+    await edit(rig, 'new $/a');
+    await rig.template('y', 'half $/b').put({ '/a': '2' });
+    expect(rig.out('y')).toBe('1');
+    await rig.template('y', 'half $/b whole').advance(200);
+    expect([rig.out('x'), rig.out('y')]).toEqual(['new 2', 'half 1 whole']);
+  });
+
+  it('is used although its time is far in the future', async () => {
+    const rig = await started();
+    rig.files.put('/c/templates/x.hbs', 'new $/a', 0o644, rig.clock.wallMs() + 3_600_000);
+    await rig.put({ '/a': '2' });
+    expect(rig.out('x')).toBe('new 2');
+  });
+
+  describe('of a for_each', () => {
+    function withItem(watchFiles: boolean): Promise<Rig> {
+      const forEach = { glob: '/s/*', root: '/s', subtrees: [''], prune: true };
+      return new Rig({ source: sourceOf({ '/s/a': '1', '/p': '1' }), watchFiles })
+        .template('x', 'old $/p')
+        .start(resource('x', { dest: '/out/{{name}}', forEach }));
+    }
+
+    it('is used for all items when one is added', async () => {
+      const rig = await withItem(true);
+      await edit(rig, 'new $/p');
+      await rig.put({ '/s/b': '1' });
+      expect([rig.out('a'), rig.out('b')]).toEqual(['new 1', 'new 1']);
+    });
+
+    it('is used for no item if files are not watched', async () => {
+      const rig = await withItem(false);
+      await edit(rig, 'new $/p');
+      await rig.put({ '/s/b': '1' });
+      rig.source.tell();
+      await rig.renderer.idle();
+      expect([rig.out('a'), rig.out('b')]).toEqual(['old 1', 'old 1']);
+    });
   });
 });
 
@@ -80,7 +140,8 @@ describe('a template that has run into its timeout', () => {
 
   it('is replaced by its correction', async () => {
     const rig = await timedOut();
-    await rig.template('x', 'fixed $/a').renderer.reconcileNow();
+    await edit(rig, 'fixed $/a');
+    await rig.renderer.reconcileNow();
     expect(rig.out('x')).toBe('fixed 1');
   });
 });
