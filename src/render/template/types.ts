@@ -33,6 +33,8 @@ export interface Dependencies {
   readonly keys: ReadonlySet<string>;
   readonly directories: ReadonlySet<string>;
   readonly patterns: Iterable<string>;
+  /** The names and patterns that lack a leading slash, and so never match a key, as the template wrote them. */
+  readonly relative: ReadonlySet<string>;
   /** Whether any of the lookups found a key. */
   readonly found: boolean;
   /** The newest revision of the values that were read; 0 if the source has no revisions per key. */

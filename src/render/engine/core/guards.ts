@@ -113,6 +113,8 @@ export interface KeyUse {
   /** The keys that it has read by name, and the directories that it has listed, whether or not they exist. */
   readonly named: readonly string[];
   readonly listed: readonly string[];
+  /** The names that lack a leading slash, and so the prefix as well. No entry of `keys` contains them. */
+  readonly relative: readonly string[];
   /** `own`: only keys that this host registers, which come back by themselves in a store that has lost everything. */
   readonly found: 'none' | 'own' | 'some';
 }
@@ -142,25 +144,28 @@ export function keysMissing({ origin, edit, takeover, vanished }: KeysInput): Ve
 function lostByEdit({ use, madeFromKeys, read }: NonNullable<KeysInput['edit']>): MissingKeys | undefined {
   const names = [...use.listed, ...use.named];
   if (use.found === 'none' && madeFromKeys)
-    return { kind: names.length > 0 ? 'editFindsNone' : 'editReadsNone', keys: [] };
+    return { kind: readsKeys(use) ? 'editFindsNone' : 'editReadsNone', keys: [] };
   const outside = names.filter((name) => !use.subtrees.some((subtree) => overlaps(subtree, name)));
   const removed = outside.find((name) => inSubtrees(read, name));
   if (removed !== undefined) return { kind: 'editRemovedEntry', keys: [removed] };
   // An entry that is no longer read is harmless, unless a name that can never be found has taken its place.
   const [unused] = unusedEntries(use, read);
-  const [misspelled] = outside;
+  const [misspelled] = [...outside, ...use.relative];
   return unused === undefined || misspelled === undefined
     ? undefined
     : { kind: 'editMisspelled', keys: [unused, misspelled] };
 }
 
 function missingAtTakeover({ use, wasBlocked }: NonNullable<KeysInput['takeover']>): MissingKeys | undefined {
-  if (use.found === 'none' && use.named.length + use.listed.length > 0)
-    return { kind: 'emptyStore', keys: [] };
+  if (use.found === 'none' && readsKeys(use)) return { kind: 'emptyStore', keys: [] };
   if (use.found === 'own') return { kind: 'onlyOwnKeys', keys: [] };
   // A key that is read by name either has a default or fails the render. An empty list does neither.
   const [empty] = wasBlocked ? emptyEntries(use, use.listed) : [];
   return empty === undefined ? undefined : { kind: 'emptyEntry', keys: [empty] };
+}
+
+function readsKeys({ named, listed, relative }: KeyUse): boolean {
+  return named.length + listed.length + relative.length > 0;
 }
 
 /** Warns of the entries of `keys` among `read` that have keys, but that the template no longer reads. */

@@ -55,7 +55,10 @@ export class MirrorView implements KeyView {
 
   get(key: string): Pair | undefined {
     const name = this.#full(key);
-    if (name === undefined) return undefined;
+    if (name === undefined) {
+      this.#lookups.relative.add(key);
+      return undefined;
+    }
     this.#lookups.keys.add(name);
     const pair = this.#sees(name) ? this.#mirror.get(name) : undefined;
     if (pair === undefined) return undefined;
@@ -66,6 +69,7 @@ export class MirrorView implements KeyView {
   glob(pattern: string): readonly Pair[] {
     const glob = compileGlob(pattern);
     this.#lookups.globs.set(pattern, glob);
+    if (glob.literal !== '' && !glob.literal.startsWith('/')) this.#lookups.relative.add(pattern);
     const from = this.#prefix.length;
     const beginning = this.#prefix + glob.literal;
     // Usually, the pattern is for keys in one directory, and then one look tells whether all of them are visible.
@@ -130,7 +134,10 @@ export class MirrorView implements KeyView {
   /** The mirror's name for a template's directory, without a trailing slash; '' is the root. Records the lookup. */
   #directory(path: string): string | undefined {
     const trimmed = path.replace(/\/+$/, '');
-    if (trimmed !== '' && !trimmed.startsWith('/')) return undefined;
+    if (trimmed !== '' && !trimmed.startsWith('/')) {
+      this.#lookups.relative.add(path);
+      return undefined;
+    }
     const directory = this.#prefix + trimmed;
     this.#lookups.directories.add(directory);
     return directory;
@@ -174,6 +181,7 @@ class RecordedLookups implements Dependencies {
   /** By pattern. They match trimmed keys. */
   readonly globs = new Map<string, Glob>();
   readonly directories = new Set<string>();
+  readonly relative = new Set<string>();
   found = false;
   newest = 0;
   readonly #prefix: string;

@@ -145,6 +145,7 @@ function keyUseOf(target: Target, population: Population, context: PassContext):
     populated: population.subtrees,
     named: [...(dependencies?.keys ?? [])],
     listed: [...directoriesListedBy(target)],
+    relative: [...(dependencies?.relative ?? [])],
     found,
   };
 }

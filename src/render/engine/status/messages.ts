@@ -173,7 +173,7 @@ function missingKeysText(
       return edited(`still reads ${keys[0]}, but that is no longer in its keys: check them`);
     case 'editMisspelled':
       return edited(
-        `no longer reads ${keys[0]}: it reads ${keys[1]}, which isn't in its keys. Check the names of the keys`,
+        `no longer reads ${keys[0]}: it reads ${keys[1]}, which ${keys[1]?.startsWith('/') ? "isn't in its keys" : 'lacks a leading slash'}. Check the names of the keys`,
       );
     case 'emptyStore':
       return unknown('none of the keys that its template reads exists', 'a key');

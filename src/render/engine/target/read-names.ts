@@ -9,7 +9,7 @@ export function* directoriesListedBy({ dependencies, resource }: Target): Genera
   if (dependencies === undefined) return;
   yield* dependencies.directories;
   for (const pattern of dependencies.patterns)
-    yield resource.prefix + pattern.replace(FROM_FIRST_WILDCARD, '');
+    if (!dependencies.relative.has(pattern)) yield resource.prefix + pattern.replace(FROM_FIRST_WILDCARD, '');
 }
 
 function* namesReadBy(target: Target): Generator<string> {

@@ -139,6 +139,22 @@ describe('a new template that finds none of its keys, although the previous one 
     expect(third.out('x')).toBe('n ');
   });
 
+  it.each(['%up', '?up/a', '*up/*'])(
+    'leaves the file as it is if a name lacks its leading slash: %s',
+    async (typo) => {
+      const both = resource('x', { subtrees: ['/port', '/up'] });
+      const rig = new Rig({ source: sourceOf({ '/up/a': 'A', '/port': '80' }) });
+      await rig.template('x', '$/port */up/*').start(both);
+      await rig.template('x', `$/port ${typo}`).adopt(both);
+      await rig.renderer.idle();
+      expect(rig.out('x')).toBe('80 A');
+      expect(rig.status('x')).toMatchObject({
+        state: 'held',
+        lastError: expect.stringContaining(`no longer reads /up: it reads ${typo.slice(1)}, which lacks`),
+      });
+    },
+  );
+
   it('is written if the template only stops reading an entry of keys, with a warning until that is removed too', async () => {
     const both = resource('x', { subtrees: ['/maintenance', '/s'] });
     const rig = new Rig({ source: sourceOf({ '/s/a': '1', '/maintenance': 'off' }) });

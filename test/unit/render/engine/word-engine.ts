@@ -5,7 +5,8 @@ import type { MemoryFiles } from './memory-files.js';
 /**
  * A toy language: each word `$KEY` is the key's value (an error if there is none), `*GLOB` the values of a glob, `@rev`
  * the revision, `@now` the time, `!HOST` the addresses of a host, `#NAME` a variable `CONFETD_NAME`. `~NAME` is
- * the value of `NAME` under the item of a `for_each`, `?KEY` a value with a default, and `@endless` runs into the timeout.
+ * the value of `NAME` under the item of a `for_each`, `?KEY` a value with a default, `%DIRECTORY` the names in a
+ * directory, and `@endless` runs into the timeout.
  */
 export class WordEngine implements TemplateEngine {
   readonly extension = '.hbs';
@@ -49,6 +50,7 @@ function wordOf(
   const rest = word.slice(1);
   if (word === '@rev') return String(keys.revision);
   if (word.startsWith('?')) return keys.get(rest)?.value ?? 'default';
+  if (word.startsWith('%')) return keys.ls(rest).join(',');
   if (word.startsWith('#')) return env[`CONFETD_${rest}`] ?? '';
   if (word === '@now') {
     onTimeRead?.('datetime');

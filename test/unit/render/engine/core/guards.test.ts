@@ -93,6 +93,7 @@ describe('keysMissing', () => {
     populated: subtrees,
     named: ['/name'],
     listed: ['/s'],
+    relative: [],
     found: 'some',
     ...more,
   });
@@ -112,6 +113,7 @@ describe('keysMissing', () => {
     ['an edit finds no key, like the previous version', edit({ found: 'none' }, false), undefined],
     ['an edit removes an entry that is still read', edit({ subtrees: ['/name'], populated: ['/name'] }), 'editRemovedEntry /s'],
     ['an edit misspells an entry', edit({ listed: ['/z'] }), 'editMisspelled /s /z'],
+    ['an edit omits a leading slash', edit({ listed: [], relative: ['s'] }), 'editMisspelled /s s'],
     ['an edit stops reading an entry', edit({ listed: [] }), undefined],
     ['an edit adds a name outside keys', edit({ named: ['/name', '/z'] }), undefined],
     ['a takeover finds its keys', takeover({}), undefined],
