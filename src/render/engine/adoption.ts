@@ -69,6 +69,14 @@ export class Adoption {
     return this.#hasGeneration && this.unsettledFrom === undefined;
   }
 
+  /** Those of `dests` that conf.d and the keys no longer ask for. Empty as long as conf.d or any items are unknown. */
+  undeclared(dests: ReadonlySet<string>): ReadonlySet<string> {
+    if (dests.size === 0 || !this.isSettled || !this.#expansion.isComplete) return new Set();
+    const isDeclared = (dest: string): boolean =>
+      this.#parts.targets.at(dest) !== undefined || this.#expansion.isOrphan(dest);
+    return new Set([...dests].filter((dest) => !isDeclared(dest)));
+  }
+
   /** Updates the targets to match a generation. */
   async adopt(generation: Generation): Promise<readonly Target[]> {
     const { templates, context } = this.#parts;

@@ -87,15 +87,12 @@ export class Renderer {
     this.#retention = new KeyRetention({
       clock,
       log,
-      readers: () =>
-        [...this.#targets].flatMap(({ resource: { dest, prefix }, dependencies }) =>
-          dependencies === undefined ? [] : { dest, prefix, dependencies },
+      readers: (dests) =>
+        (dests === undefined ? [...this.#targets] : this.#targetsAt(dests)).flatMap(
+          ({ resource: { dest, prefix }, dependencies }) =>
+            dependencies === undefined ? [] : { dest, prefix, dependencies },
         ),
-      onChange: (dests) =>
-        this.#enqueue(
-          [...dests].flatMap((dest) => this.#targets.at(dest) ?? []),
-          'keys',
-        ),
+      onChange: (dests) => this.#enqueue(this.#targetsAt(dests), 'keys'),
     });
     this.#context = createContext(ports, {
       pass: { postponesReloads: true, holdsWithoutKeys: true, logsDifferences: false, ...pass },
@@ -164,7 +161,10 @@ export class Renderer {
   }
 
   #adopt(task: () => Promise<void>): Promise<void> {
-    const next = this.#adopting.then(task).then(() => this.#awaitEdits());
+    const next = this.#adopting.then(task).then(() => {
+      this.#awaitEdits();
+      this.#retention.accept(this.#adoption.undeclared(this.#retention.dests));
+    });
     this.#adopting = next.catch(() => undefined);
     return next;
   }
@@ -262,9 +262,18 @@ export class Renderer {
     const settled = settle(group, work, pass, this.#agenda, this.#context);
     this.#targets.endPass(group, work, this.#context.ports.clock.wallMs());
     this.#report.passed(group, settled);
+    this.#reviewRetention(work.due);
     for (const target of work.members)
       if (target.isRemoved) this.#adoptKeys(() => this.#adoption.drop(target));
     this.#report.progress();
+  }
+
+  /** Files that lose their expired keys after a render need another pass, which callers wait for as well. */
+  #reviewRetention(rendered: readonly Target[]): void {
+    const { revision } = this.#context.mirror;
+    const changed = this.#retention.review(rendered.map(({ resource }) => resource.dest));
+    for (const target of this.#targetsAt(changed))
+      this.#targets.settle(target, { from: revision, to: revision });
   }
 
   /**
@@ -400,13 +409,13 @@ export class Renderer {
    * protected from that. Fails with `not_found`.
    */
   async accept(dest: string): Promise<readonly string[]> {
-    const retaining = new Set(this.#retention.outages.flatMap(({ dests }) => [...dests]));
+    const retaining = this.#retention.dests;
     const isHeld = ({ heldByKeys, resource }: Target): boolean =>
       heldByKeys === 'behind' || heldByKeys === 'none' || retaining.has(resource.dest);
     const targets = this.#named(dest).filter((target) => dest !== '' || isHeld(target));
     const held = targets.filter(isHeld).map(({ resource }) => resource.dest);
     await mapConcurrently(targets, AT_ONCE, (target) => this.#acceptSource(target));
-    this.#retention.accept(new Set(held));
+    this.#retention.accept(dest === '' ? retaining : new Set(held));
     this.#tryAgain(targets, 'accept');
     await this.#retention.idle();
     return held;
@@ -449,6 +458,10 @@ export class Renderer {
     }
     this.#tryAgain(targets, 'retry');
     return targets.map(({ resource }) => resource.dest);
+  }
+
+  #targetsAt(dests: Iterable<string>): readonly Target[] {
+    return [...dests].flatMap((dest) => this.#targets.at(dest) ?? []);
   }
 
   /** '' stands for all destinations. Fails with `not_found`. */

@@ -88,6 +88,17 @@ export class Expansion {
     return this.#declared.some(({ forEach }) => forEach !== undefined);
   }
 
+  /** Whether the items of every `for_each` are known. */
+  get isComplete(): boolean {
+    if (!this.isNeeded) return true;
+    return this.#isValid && [...this.#parents.values()].every(({ matches }) => matches !== undefined);
+  }
+
+  /** Whether the file of a former item is still to be pruned, even if too few items prevent that for now. */
+  isOrphan(dest: string): boolean {
+    return this.#parentOf(dest)?.orphans.has(dest) === true;
+  }
+
   /** Follows keys that have just changed in the mirror. Returns whether they add or remove items. */
   onChange(names: ReadonlySet<string>): boolean {
     let isChanged = false;

@@ -20,6 +20,9 @@ export interface KeyReader {
   readonly dependencies: Pick<Dependencies, 'directories' | 'patterns' | 'isAffectedBy'>;
 }
 
+/** Returns the files among `dests`, or all, whose lookups are known. */
+export type KeyReaders = (dests?: Iterable<string>) => Iterable<KeyReader>;
+
 interface LeasedPair extends Pair {
   readonly lease: PairLease;
 }
@@ -56,14 +59,14 @@ const MAX_DEPTH = 32;
  * Follows the same snapshots and changes as the mirror. It has no I/O and no clock.
  */
 export class LeaseGuard {
-  readonly #readers: () => Iterable<KeyReader>;
+  readonly #readers: KeyReaders;
   readonly #leased = new Map<string, LeasedPair>();
   readonly #directories = new Map<string, Directory>();
   #origin = '';
   #outages: readonly Outage[];
 
-  /** `readers` is called only when a directory has lost its last leased key. `outages`: those of an earlier process. */
-  constructor(readers: () => Iterable<KeyReader>, outages: readonly Outage[] = []) {
+  /** `outages`: those of an earlier process. */
+  constructor(readers: KeyReaders, outages: readonly Outage[] = []) {
     this.#readers = readers;
     this.#outages = outages;
   }
@@ -78,7 +81,7 @@ export class LeaseGuard {
     this.#origin = origin;
     this.#leased.clear();
     this.#directories.clear();
-    this.#end((outage) => outage.origin !== origin);
+    this.#revise((outage) => (outage.origin === origin ? outage : undefined));
     for (const pair of pairs) if (pair.lease !== undefined || this.#outages.length > 0) this.#put(pair);
   }
 
@@ -106,13 +109,20 @@ export class LeaseGuard {
 
   /** Lets these files see the keys as they are. */
   accept(accepted: ReadonlySet<string>): void {
-    if (!this.#outages.some(({ dests }) => [...dests].some((dest) => accepted.has(dest)))) return;
-    this.#outages = this.#outages
-      .map((outage) => ({
-        ...outage,
-        dests: new Set([...outage.dests].filter((dest) => !accepted.has(dest))),
-      }))
-      .filter(({ dests }) => dests.size > 0);
+    this.#revise((outage) => without(outage, (dest) => accepted.has(dest)));
+  }
+
+  /**
+   * Ends outages for those of these files that read a leased key which is there again. Must be called after a render,
+   * since a file's lookups may have been unknown, or other ones, when the key arrived.
+   */
+  review(rendered: readonly string[]): void {
+    this.#revise((outage) => {
+      const dests = rendered.filter((dest) => outage.dests.has(dest));
+      if (dests.length === 0 || !this.#directories.has(outage.directory)) return outage;
+      const names = [...this.#leased.keys()].filter((name) => name.startsWith(`${outage.directory}/`));
+      return this.#withoutReaders(outage, dests, names);
+    });
   }
 
   /** The end of a lease is a revision of its own, which does nothing but delete the keys of that lease. */
@@ -128,10 +138,14 @@ export class LeaseGuard {
   #put({ key, value, modRevision, lease }: Pair): readonly string[] {
     const name = cleanKey(key);
     if (isHiddenKey(name)) return [];
-    this.#end(
-      ({ directory, pairs }) =>
-        name.startsWith(`${directory}/`) && (lease !== undefined || pairs.some((pair) => pair.key === name)),
-    );
+    this.#revise((outage) => {
+      if (!name.startsWith(`${outage.directory}/`)) return outage;
+      const pairs = outage.pairs.filter((pair) => pair.key !== name);
+      const hasReturned = pairs.length < outage.pairs.length;
+      if (!hasReturned && lease === undefined) return outage;
+      // The expired value must not hide the new one, even from files that don't read it yet.
+      return this.#withoutReaders(hasReturned ? { ...outage, pairs } : outage, outage.dests, [name]);
+    });
     if (lease === undefined) return this.#delete(name, 'deleted', 0);
     const isNew = !this.#leased.has(name);
     this.#leased.set(name, { key: name, value, modRevision, lease });
@@ -174,9 +188,28 @@ export class LeaseGuard {
     this.#outages = [...this.#outages, { origin: this.#origin, directory, pairs, dests }].slice(-MAX_OUTAGES);
   }
 
-  #end(hasEnded: (outage: Outage) => boolean): void {
-    if (this.#outages.some(hasEnded)) this.#outages = this.#outages.filter((outage) => !hasEnded(outage));
+  /** Ends an outage for those of `dests` that read one of the keys. */
+  #withoutReaders(outage: Outage, dests: Iterable<string>, names: readonly string[]): Outage {
+    const affected = new Set<string>();
+    for (const { dest, dependencies } of this.#readers(dests))
+      if (names.some((name) => dependencies.isAffectedBy(name))) affected.add(dest);
+    return without(outage, (dest) => affected.has(dest));
   }
+
+  /** Replaces each outage, and drops those that have no file or no key left. */
+  #revise(revise: (outage: Outage) => Outage | undefined): void {
+    const revised = this.#outages.map(revise);
+    if (revised.every((outage, at) => outage === this.#outages[at])) return;
+    this.#outages = revised
+      .filter((outage) => outage !== undefined)
+      .filter(({ dests, pairs }) => dests.size > 0 && pairs.length > 0);
+  }
+}
+
+/** Returns the same outage if none of its files is released. */
+function without(outage: Outage, isReleased: (dest: string) => boolean): Outage {
+  const dests = [...outage.dests].filter((dest) => !isReleased(dest));
+  return dests.length === outage.dests.size ? outage : { ...outage, dests: new Set(dests) };
 }
 
 /** Whether a template lists a directory, and has lost two or more of its entries. */

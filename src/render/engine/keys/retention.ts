@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { Mutex, messageOf } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
 import type { ChangeBatch, Snapshot } from '../../backends/index.js';
-import { type KeyReader, LeaseGuard, type Outage } from '../core/lease-guard.js';
+import { type KeyReaders, LeaseGuard, type Outage } from '../core/lease-guard.js';
 import type { StateDirectory } from '../target/state-directory.js';
 
 /** Name of the file in the state directory. */
@@ -23,8 +23,8 @@ const OutagesSchema = v.array(
 export interface KeyRetentionDeps {
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly log: Log;
-  readonly readers: () => Iterable<KeyReader>;
-  /** Called with the files that see other keys than before. */
+  readonly readers: KeyReaders;
+  /** Called with the files that may see other keys than before. */
   readonly onChange: (dests: ReadonlySet<string>) => void;
 }
 
@@ -41,6 +41,11 @@ export class KeyRetention {
   constructor(deps: KeyRetentionDeps) {
     this.#deps = deps;
     this.#guard = new LeaseGuard(deps.readers);
+  }
+
+  /** The files that keep expired keys. */
+  get dests(): ReadonlySet<string> {
+    return destsOf(this.outages);
   }
 
   get outages(): readonly Outage[] {
@@ -74,22 +79,29 @@ export class KeyRetention {
     this.#update(() => this.#guard.accept(dests));
   }
 
+  /** See {@link LeaseGuard.review}. Returns the files that may see other keys than before. */
+  review(rendered: readonly string[]): ReadonlySet<string> {
+    return this.#update(() => this.#guard.review(rendered));
+  }
+
   /** Resolves when all changes so far are saved, or have failed to be. */
   idle(): Promise<void> {
     return this.#saving.idle();
   }
 
-  #update(change: () => void): void {
+  #update(change: () => void): ReadonlySet<string> {
     const before = this.outages;
     change();
     const after = this.outages;
-    if (after === before) return;
+    if (after === before) return new Set();
     void this.#saving.run(() => this.#save());
     const changed = [
       ...before.filter((one) => !after.includes(one)),
       ...after.filter((one) => !before.includes(one)),
     ];
-    this.#deps.onChange(new Set(changed.flatMap(({ dests }) => [...dests])));
+    const dests = destsOf(changed);
+    this.#deps.onChange(dests);
+    return dests;
   }
 
   async #save(): Promise<void> {
@@ -105,4 +117,8 @@ export class KeyRetention {
       this.#deps.log.warn({ error: messageOf(error) }, "the expired keys that files keep can't be saved");
     }
   }
+}
+
+function destsOf(outages: readonly Outage[]): ReadonlySet<string> {
+  return new Set(outages.flatMap(({ dests }) => [...dests]));
 }

@@ -67,6 +67,8 @@ describe('the lease guard', () => {
     ['the source hides the cause', TWO, '/s/*', [['vanish', 0, '/s/a'], ['vanish', 3, '/s/b']], '/s/b'],
     ['the source hides the TTL', '/s/a@1? /s/b@2?', '/s/*', [['vanish', 0, '/s/a'], ['vanish', 50, '/s/b']], '/s/b'],
     ['an unrelated key is put afterwards', TWO, '/s/*', [...BOTH, ['put', 9, '/s/note', '/st/a@4']], '/s/a /s/b'],
+    ['a leased key that the template does not read arrives', TWO, '/s/*', [...BOTH, ['put', 9, '/s/meta/beat@3']], '/s/a /s/b'],
+    ['only a key that the template does not read returns', `${TWO} /s/meta/beat@3`, '/s/*', [['expire', 0, '/s/meta/beat'], ...BOTH, ['put', 9, '/s/meta/beat@4']], '/s/a /s/b'],
 
     ['one is left', THREE, '/s/*', BOTH, ''],
     ['there was only one', '/s/a@1', '/s/*', [['expire', 0, '/s/a']], ''],
@@ -97,12 +99,21 @@ describe('the lease guard', () => {
     expect(guard.outages).toEqual([]);
   });
 
+  it('ends an outage only for the files that the new key affects', () => {
+    const guard = run(
+      TWO,
+      [reader('/s/*', '/f'), reader('/s/', '/g')],
+      [...BOTH, ['put', 9, '/s/meta/beat@3']],
+    );
+    expect(guard.outages).toMatchObject([{ dests: new Set(['/f']) }]);
+  });
+
   it.each([
     ['still lacks the keys', 'c1', '/t/a@1', '/s/a /s/b'],
     ['has one of them', 'c1', '/s/a@5', ''],
     ['is of another store', 'c2', '/t/a@1', ''],
   ])('after a snapshot that %s', (_that, origin, key, expected) => {
-    const guard = new LeaseGuard(() => [], run(TWO, [reader('/s/*')], BOTH).outages);
+    const guard = new LeaseGuard(() => [reader('/s/*')], run(TWO, [reader('/s/*')], BOTH).outages);
     guard.load({ origin, revision: 9, pairs: [pairOf(key)] });
     expect(kept(guard)).toBe(expected);
   });
