@@ -106,7 +106,10 @@ export async function guardKeys(target: Target, population: Population, context:
   state.lostKeys ||= reason.kind !== 'vanished';
   // Callers that wait for a key that the template may read are then notified.
   target.heldByKeys = 'none';
-  throw new ReasonError(reason);
+  // A name without a leading slash isn't that of a key: it may be a value that the template has passed by mistake.
+  const redact = context.sensitivity.outputRedactor([target.resource]);
+  const keys = reason.keys.map((name) => (use?.relative.includes(name) === true ? redact(name) : name));
+  throw new ReasonError({ ...reason, keys });
 }
 
 /**

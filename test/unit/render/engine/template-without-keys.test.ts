@@ -155,6 +155,16 @@ describe('a new template that finds none of its keys, although the previous one 
     },
   );
 
+  it('redacts such a name for a sensitive file, since it may be a value', async () => {
+    const both = resource('x', { subtrees: ['/port', '/up'], sensitive: true });
+    const rig = new Rig({ source: sourceOf({ '/up/a': 'A', '/port': '80' }) });
+    await rig.template('x', '$/port */up/*').start(both);
+    await rig.template('x', '$/port ?hunter2').adopt(both);
+    await rig.renderer.idle();
+    expect(rig.status('x').lastError).toMatch(/it reads \[redacted .*lacks a leading slash/);
+    expect(JSON.stringify([rig.renderer.status(), rig.lines, rig.events])).not.toContain('hunter2');
+  });
+
   it('is written if the template only stops reading an entry of keys, with a warning until that is removed too', async () => {
     const both = resource('x', { subtrees: ['/maintenance', '/s'] });
     const rig = new Rig({ source: sourceOf({ '/s/a': '1', '/maintenance': 'off' }) });
