@@ -130,15 +130,16 @@ describe('the samples', () => {
   });
 
   test('render status shows the files as up to date, and a restart writes nothing', async () => {
-    const inSync = async (): Promise<void> => {
+    const expectUpToDate = async (): Promise<void> => {
       const { stdout } = await daemon.confetctl('render', 'status', '-w', 'json');
-      expect(stdout.match(/"state":"up_to_date"/g)).toHaveLength(2);
+      // Two files and the hook.
+      expect(stdout.match(/"state":"up_to_date"/g)).toHaveLength(3);
     };
-    await inSync();
+    await expectUpToDate();
     expect((await daemon.stop()).code).toBe(0);
     const written = statSync(nginx).mtimeMs;
     await daemon.restart();
-    await eventually(inSync, { what: () => daemon.process.output });
+    await eventually(expectUpToDate, { what: () => daemon.process.output });
     expect(daemon.process.output).not.toContain('has been updated');
     expect(statSync(nginx).mtimeMs).toBe(written);
   });

@@ -56,7 +56,7 @@ test('an operator can pause, resume and open a rollout', async () => {
   await set('paused');
   expect(await acquire('b')).toMatchObject({
     status: 'blocked',
-    reason: { code: 'RolloutHalted', rollout: 'web' },
+    reason: { code: 'RolloutPaused', rollout: 'web' },
   });
   // A newer change doesn't end the pause.
   expect(await acquire('b', 7)).toMatchObject({ status: 'blocked' });
