@@ -40,7 +40,7 @@ describe.skipIf(CHROMIUM === undefined)('a cluster', () => {
       await first.page.getByRole('heading', { name: '1 file failed on m3' }).waitFor();
       const problem = await first.page.getByRole('article').textContent();
       expect(problem).toContain('after a change of /web');
-      expect(problem).toContain('Config check failed: exit 1\nodd is unknown');
+      expect(problem).toContain('Config check failed: exit 1: odd is unknown');
 
       await cluster.member('m1').stop();
       await cluster.member('m2').stop();
