@@ -7,7 +7,7 @@ const FILES = [
   { dest: '/etc/key', name: 'web/tls#2' },
   { dest: '/etc/a', name: 'sites[/sites/a]' },
   { dest: '/etc/b', name: 'sites[/sites/b]' },
-  { dest: '/work/sites', name: 'index' },
+  { dest: '/srv/sites', name: 'index' },
 ];
 
 test.each([
@@ -19,7 +19,7 @@ test.each([
   ['web/tls#2', '/web/tls#2', ['/etc/key']],
   ['sites', '/sites', ['/etc/a', '/etc/b']],
   ['sites[/sites/b]', '/sites[/sites/b]', ['/etc/b']],
-  ['sites', '/work/sites', ['/work/sites']],
+  ['sites', '/srv/sites', ['/srv/sites']],
   ['hap', '/hap', []],
   ['', '/other', []],
 ])('%j, as a path %s, names %j', (argument, path, dests) => {
