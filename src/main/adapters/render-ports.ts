@@ -1,13 +1,13 @@
 import type { Clock, Log } from '../../lib/io/index.js';
 import { NodeDisk, NodeMemory, NodeRandom } from '../../lib/node/index.js';
 import { commandRunner } from '../../lib/subprocess/index.js';
-import type { RenderPorts } from '../../render/index.js';
+import type { RenderDeps } from '../../render/index.js';
 import { hostAccounts, isWorldReadable, NodeRenderFiles } from '../../render/index.js';
 import { createServices, linuxHost } from '../../render/service/index.js';
 import { nodeResolver } from '../../render/template/index.js';
 
 /** The real implementations of the renderer's injected dependencies ("ports" as in ports and adapters). */
-export function renderPorts(clock: Clock, log: Log): RenderPorts {
+export function renderPorts(clock: Clock, log: Log): RenderDeps {
   const run = commandRunner(clock);
   const files = new NodeRenderFiles(clock, log);
   return {

@@ -5,17 +5,17 @@ import type { Resource } from '../confdir/index.js';
 import { reservedDirectories } from '../confdir/index.js';
 import { Expansion } from './config/expansion.js';
 import { Templates } from './config/templates.js';
+import type { RenderDeps } from './deps.js';
 import { createContext, type PassOptions } from './pass/context.js';
 import type { Activity } from './pass/facts.js';
 import { runPass } from './pass/pipeline.js';
 import { settle } from './pass/settle.js';
-import type { RenderPorts } from './ports/ports.js';
-import type { RenderEvent } from './report/events.js';
-import { reloadEvent } from './report/events.js';
 import { Reporter } from './report/reporter.js';
 import { Agenda } from './schedule/agenda.js';
 import type { ReloadGroup } from './schedule/reload-group.js';
 import { Targets } from './schedule/targets.js';
+import type { RenderEvent } from './status/events.js';
+import { reloadEvent } from './status/events.js';
 import { describeReason } from './status/messages.js';
 import type { PassOutcome } from './target/history.js';
 import { TargetSetup } from './target-setup.js';
@@ -57,7 +57,7 @@ export interface OnceResult {
 export async function renderOnce(
   resources: readonly Resource[],
   source: Pick<Source, 'load' | 'history'>,
-  ports: RenderPorts,
+  ports: RenderDeps,
   options: OnceOptions,
 ): Promise<OnceResult> {
   const { pass = {}, stateDirectory, signal } = options;

@@ -11,20 +11,20 @@ import { type Generation, NO_DEFINITIONS, QUIET_PERIOD_MS } from '../confdir/ind
 import { Adoption } from './adoption.js';
 import { type ConfdCopy, SavedConfiguration } from './config/saved-configuration.js';
 import { Templates } from './config/templates.js';
+import type { RenderDeps } from './deps.js';
 import type { KeysChanged } from './keys/changes.js';
 import { type KeyEvent, KeyFeed } from './keys/feed.js';
 import { KeyRetention } from './keys/retention.js';
 import { createContext, type PassContext, type PassOptions } from './pass/context.js';
 import { runPass } from './pass/pipeline.js';
 import { settle } from './pass/settle.js';
-import type { RenderPorts } from './ports/ports.js';
-import type { RenderEvent } from './report/events.js';
 import { Report } from './report/report.js';
 import { Reporter } from './report/reporter.js';
 import { Agenda } from './schedule/agenda.js';
 import type { ReloadGroup } from './schedule/reload-group.js';
 import { editedTargets, Targets } from './schedule/targets.js';
 import { Redactions } from './sensitive/redactions.js';
+import type { RenderEvent } from './status/events.js';
 import type { Trigger } from './target/due.js';
 import type { Target } from './target/target.js';
 
@@ -76,7 +76,7 @@ export class Renderer {
   /** Resolves when all requested adoptions have ended. They run one after another. */
   #adopting: Promise<void> = Promise.resolve();
 
-  constructor(source: Source, ports: RenderPorts, options: RendererOptions) {
+  constructor(source: Source, ports: RenderDeps, options: RendererOptions) {
     const { clock, random, log } = ports;
     const { stateDirectory, pass, reserved = [] } = options;
     const mirror = new Mirror();

@@ -3,13 +3,13 @@ import type { Resource } from '../confdir/index.js';
 import { type ConfigError, ConfigErrorList } from './config/config-errors.js';
 import type { Templates, Usable } from './config/templates.js';
 import { StaleFiles } from './disk/stale-files.js';
+import type { StateDirectory } from './disk/state-directory.js';
 import type { PassContext } from './pass/context.js';
 import { scopeOf } from './pass/guard.js';
 import { repairGroup } from './pass/replace/restore.js';
 import { removeStale } from './pass/replace/stage.js';
 import type { Targets } from './schedule/targets.js';
 import { newState } from './target/record.js';
-import type { StateDirectory } from './target/state-directory.js';
 import { fingerprint, Target } from './target/target.js';
 
 /** Number of templates compiled, and of states read, at the same time. */

@@ -4,7 +4,7 @@ import type { Snapshot } from '../backends/index.js';
 import { Mirror } from '../backends/index.js';
 import type { Problem, Resource } from '../confdir/index.js';
 import { reservedDirectories } from '../confdir/index.js';
-import type { Activity, RenderFiles, RenderPorts } from '../engine/index.js';
+import type { Activity, RenderDeps, RenderFiles } from '../engine/index.js';
 import {
   check,
   createContext,
@@ -29,7 +29,7 @@ import { problemAt } from './locate-error.js';
 import { readOnly } from './read-only-files.js';
 
 export interface PreviewOptions {
-  readonly ports: RenderPorts;
+  readonly ports: RenderDeps;
   /** The directory that contains conf.d and templates. */
   readonly confdir: string;
   /** The renderer's state directory, which is only read; undefined if there is none. */
@@ -78,7 +78,7 @@ const RENDER_CONCURRENCY = 16;
 /** Renders resources as the daemon does, but stops before anything would be written, and runs no command. */
 export class Previewer {
   readonly #options: PreviewOptions;
-  readonly #ports: RenderPorts;
+  readonly #ports: RenderDeps;
   readonly #templates: Templates;
 
   constructor(options: PreviewOptions) {

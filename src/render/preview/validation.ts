@@ -1,7 +1,7 @@
 import { basename, extname, join } from 'node:path';
 import { messageOf, positionOf, systemCode } from '../../lib/index.js';
 import { fileProblem, type Problem, type Resource } from '../confdir/index.js';
-import type { RenderFiles, RenderPorts } from '../engine/index.js';
+import type { RenderDeps, RenderFiles } from '../engine/index.js';
 import { Templates } from '../engine/index.js';
 import { locateError } from './locate-error.js';
 import { readOnly } from './read-only-files.js';
@@ -12,7 +12,7 @@ const MAX_FILES = 10_000;
 const MAX_DEPTH = 32;
 
 interface ValidationOptions {
-  readonly ports: RenderPorts;
+  readonly ports: RenderDeps;
   /** The directory that contains conf.d and templates. */
   readonly confdir: string;
   readonly resources: readonly Resource[];

@@ -4,8 +4,8 @@ import { slotStore } from '../../../src/fleet/rollout/slot-store.js';
 import { sleep } from '../../../src/lib/io/clock.js';
 import type { Log } from '../../../src/lib/io/log.js';
 import type { Prng } from '../../../src/lib/prng.js';
-import type { RenderPorts } from '../../../src/render/engine/ports/ports.js';
-import type { RolloutSlots } from '../../../src/render/engine/ports/rollout.js';
+import type { RolloutSlots } from '../../../src/render/engine/controller/rollout-slots.js';
+import type { RenderDeps } from '../../../src/render/engine/deps.js';
 import { Renderer } from '../../../src/render/engine/renderer.js';
 import type { ServiceChange } from '../../../src/render/service/types.js';
 import type { Resolver } from '../../../src/render/template/lookups.js';
@@ -145,7 +145,7 @@ export class RenderingHost {
     await renderer.setGeneration({ resources, hooks: [], registers: [], problems: [] });
   }
 
-  #ports(clock: ProcessClock, slots: RolloutSlots): RenderPorts {
+  #ports(clock: ProcessClock, slots: RolloutSlots): RenderDeps {
     const files = this.#files;
     const engine = new WordEngine(files);
     const unused = () => Promise.reject(new Error('nothing else is needed'));

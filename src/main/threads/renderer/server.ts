@@ -17,7 +17,7 @@ import {
   watchPaths,
 } from '../../../render/confdir/index.js';
 import { HookSet } from '../../../render/hooks/index.js';
-import type { RenderPorts, RolloutSlots } from '../../../render/index.js';
+import type { RenderDeps, RolloutSlots } from '../../../render/index.js';
 import { hookEvent, Renderer, StateDirectory, withHookOutcomes, withHooks } from '../../../render/index.js';
 import { CurrentTemplate, Quarantine } from '../../../render/template/index.js';
 import { Rpc, type RpcPort } from '../rpc.js';
@@ -27,7 +27,7 @@ import type { MainThreadMethods, RendererMethods, RendererSettings } from './pro
 const RELOAD_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 
 /** The renderer's dependencies without the log, because the thread sends its log entries to the main thread. */
-export type RendererThreadDeps = Omit<RenderPorts, 'log'>;
+export type RendererThreadDeps = Omit<RenderDeps, 'log'>;
 
 /** Serves the {@link RendererMethods} on a message port. */
 export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
@@ -122,7 +122,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
 class RendererSession {
   readonly #settings: RendererSettings;
   readonly #source: Source;
-  readonly #deps: RenderPorts;
+  readonly #deps: RenderDeps;
   readonly renderer: Renderer;
   readonly hooks: HookSet;
   readonly #main: Rpc<MainThreadMethods>;
@@ -136,7 +136,7 @@ class RendererSession {
   #retryTimer: Timer | undefined;
   readonly #loadMutex = new Mutex();
 
-  constructor(settings: RendererSettings, source: Source, deps: RenderPorts, main: Rpc<MainThreadMethods>) {
+  constructor(settings: RendererSettings, source: Source, deps: RenderDeps, main: Rpc<MainThreadMethods>) {
     this.#settings = settings;
     this.#source = source;
     this.#deps = deps;

@@ -5,7 +5,7 @@ import { messageOf } from '../../../lib/index.js';
 import type { Log } from '../../../lib/io/index.js';
 import { isRecord } from '../../../lib/text/index.js';
 import type { ConfdFile } from '../../confdir/index.js';
-import type { StateDirectory } from '../target/state-directory.js';
+import type { StateDirectory } from '../disk/state-directory.js';
 import type { TemplateTexts } from './saved-templates.js';
 
 /** A saved file of conf.d. */

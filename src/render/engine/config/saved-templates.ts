@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { systemError } from '../../../lib/index.js';
 import type { DiskFile } from '../../../lib/io/index.js';
 import type { TemplateDisk } from '../../template/index.js';
-import type { RenderFiles } from '../ports/files.js';
+import type { RenderFiles } from '../disk/files.js';
 
 /** The files that a template was compiled from, by absolute path: the template, its partials and includes. */
 export type TemplateTexts = ReadonlyMap<string, string>;

@@ -4,7 +4,7 @@ import { ConfetdError, type ErrorPosition, messageOf, positionOf } from '../../.
 import type { Clock } from '../../../lib/io/index.js';
 import { QUIET_PERIOD_MS } from '../../confdir/index.js';
 import type { Template } from '../../template/index.js';
-import type { RenderPorts } from '../ports/ports.js';
+import type { RenderDeps } from '../deps.js';
 import { readTexts, type TemplateTexts, TextDisk } from './saved-templates.js';
 
 /** The template to render, and the error in its newest version, if there is one. */
@@ -29,7 +29,7 @@ interface Copy {
   readonly texts: TemplateTexts;
 }
 
-type TemplatePorts = Pick<RenderPorts, 'files' | 'engine'>;
+type TemplatePorts = Pick<RenderDeps, 'files' | 'engine'>;
 
 /** The templates of one directory. Each is compiled again only when one of its files has changed. */
 export class Templates {

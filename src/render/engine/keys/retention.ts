@@ -3,7 +3,7 @@ import { Mutex, messageOf } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
 import type { ChangeBatch, Snapshot } from '../../backends/index.js';
 import { type KeyReaders, LeaseGuard, type Outage } from '../core/lease-guard.js';
-import type { StateDirectory } from '../target/state-directory.js';
+import type { StateDirectory } from '../disk/state-directory.js';
 
 /** Name of the file in the state directory. */
 const NOTE = 'retained-keys';

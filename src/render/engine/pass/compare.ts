@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { dirname } from 'node:path';
 import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
 import type { Resource } from '../../confdir/index.js';
-import { type Attributes, type FileNow, withoutSetId } from '../ports/files.js';
+import { type Attributes, type FileNow, withoutSetId } from '../disk/files.js';
 import type { Target } from '../target/target.js';
 import { type PassContext, warnOnce } from './context.js';
 import { type Draft, NOTHING, sha256 } from './draft.js';

@@ -2,12 +2,12 @@ import pLimit from 'p-limit';
 import type { History, Mirror } from '../../backends/index.js';
 import type { Outage } from '../core/lease-guard.js';
 import type { Warning } from '../core/reasons.js';
-import type { RenderPorts } from '../ports/ports.js';
+import type { RenderDeps } from '../deps.js';
+import { StateDirectory } from '../disk/state-directory.js';
 import { Pauses } from '../schedule/pauses.js';
 import type { Redactions } from '../sensitive/redactions.js';
 import { Sensitivity } from '../sensitive/sensitivity.js';
 import { describeReason } from '../status/messages.js';
-import { StateDirectory } from '../target/state-directory.js';
 import type { Subject, Target } from '../target/target.js';
 import type { Fact } from './facts.js';
 
@@ -64,7 +64,7 @@ export const DEFAULT_PASS: PassOptions = {
 
 /** What all passes share. */
 export interface PassContext {
-  readonly ports: RenderPorts;
+  readonly ports: RenderDeps;
   readonly pass: PassOptions;
   readonly states: StateDirectory;
   readonly pauses: Pauses;
@@ -107,12 +107,12 @@ interface ContextParts extends Pick<PassContext, 'mirror' | 'history' | 'retenti
   readonly redactions?: Redactions;
 }
 
-export function createContext(outside: RenderPorts, parts: ContextParts): PassContext {
+export function createContext(outside: RenderDeps, parts: ContextParts): PassContext {
   const { pass, stateDirectory, redactions, ...rest } = parts;
   const { files, clock, log } = outside;
   const states = new StateDirectory(files, stateDirectory, log, clock);
   const limit = pLimit(MAX_COMMANDS);
-  const ports: RenderPorts = { ...outside, run: (...command) => limit(() => outside.run(...command)) };
+  const ports: RenderDeps = { ...outside, run: (...command) => limit(() => outside.run(...command)) };
   const pauses = new Pauses({ states, clock, log });
   return {
     ports,

@@ -15,7 +15,7 @@ import {
   unusedKeys,
 } from '../core/guards.js';
 import { type GuardReason, ReasonError, type Warning } from '../core/reasons.js';
-import type { FileNow } from '../ports/files.js';
+import type { FileNow } from '../disk/files.js';
 import { directoriesListedBy, subtreesReadBy } from '../target/read-names.js';
 import type { Subject, Target } from '../target/target.js';
 import { type PassContext, warnOnce } from './context.js';

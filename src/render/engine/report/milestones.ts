@@ -1,6 +1,6 @@
 import type { Targets } from '../schedule/targets.js';
+import type { RenderEvent } from '../status/events.js';
 import type { Target } from '../target/target.js';
-import type { RenderEvent } from './events.js';
 
 function isThere({ phase, present }: Target): boolean {
   return phase === 'UpToDate' || present;

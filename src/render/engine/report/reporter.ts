@@ -3,8 +3,8 @@ import type { RenderHistogram } from '../../../proto/generated/render.js';
 import { DEFAULT_PASS, type PassOptions } from '../pass/context.js';
 import { numberOfLines } from '../pass/count-lines.js';
 import type { Activity, Fact, Swapped } from '../pass/facts.js';
-import { unifiedDiff } from './diff.js';
-import type { RenderEvent } from './events.js';
+import { unifiedDiff } from '../status/diff.js';
+import type { RenderEvent } from '../status/events.js';
 
 export interface ReporterOptions {
   /** Must not throw. */

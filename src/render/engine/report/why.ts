@@ -11,8 +11,8 @@ import type { Dependencies, Lookup, RenderContext } from '../../template/index.j
 import { MirrorView } from '../keys/view.js';
 import type { PassContext } from '../pass/context.js';
 import { environmentOf } from '../pass/draft.js';
+import { unifiedDiff } from '../status/diff.js';
 import type { Target } from '../target/target.js';
-import { unifiedDiff } from './diff.js';
 import { encodeCommand, encodePass } from './records.js';
 
 /** Maximum number of entries per list, whatever the request says. */

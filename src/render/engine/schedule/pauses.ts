@@ -3,7 +3,7 @@ import { messageOf } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
 import { paused } from '../core/guards.js';
 import type { GuardReason } from '../core/reasons.js';
-import type { StateDirectory } from '../target/state-directory.js';
+import type { StateDirectory } from '../disk/state-directory.js';
 
 /** Name of the file in the state directory. */
 const NOTE = 'pauses';

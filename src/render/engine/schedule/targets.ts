@@ -3,9 +3,9 @@ import { filesNamed, truncatedList } from '../../../lib/text/index.js';
 import type { Resource, Wait } from '../../confdir/index.js';
 import { KeyIndex } from '../core/key-index.js';
 import { PendingRevisions } from '../core/pending-revisions.js';
+import type { RenderDeps } from '../deps.js';
 import type { KeysChanged, Range } from '../keys/changes.js';
 import { selectorOf } from '../keys/selector.js';
-import type { RenderPorts } from '../ports/ports.js';
 import type { Target } from '../target/target.js';
 import { ReloadGroup, reloadGroupKey, type Work } from './reload-group.js';
 
@@ -218,7 +218,7 @@ const AT_ONCE = 500;
 /** Returns the targets whose files have changed since their last pass, which left them in sync or reported an edit. */
 export async function editedTargets(
   targets: Iterable<Target>,
-  { files, clock }: Pick<RenderPorts, 'files' | 'clock'>,
+  { files, clock }: Pick<RenderDeps, 'files' | 'clock'>,
 ): Promise<readonly Target[]> {
   const settled = [...targets].filter(isSettled);
   const edited: Target[] = [];

@@ -1,8 +1,8 @@
 import { ConfetdError, codeOf, messageOf, positionOf } from '../../../lib/index.js';
 import { substitute } from '../../../lib/subprocess/index.js';
 import type { Generation, Resource } from '../../confdir/index.js';
+import { type isWorldReadable, OTHERS_READ } from '../disk/world-readable.js';
 import { discard, type Redact, type Redactions } from './redactions.js';
-import { type isWorldReadable, OTHERS_READ } from './world-readable.js';
 
 const unchanged: Redact = (text) => text;
 

@@ -6,8 +6,8 @@ import type {
 import type { HookOutcome, HookReport, HookRun, HookState } from '../../hooks/index.js';
 import type { Reason, Warning } from '../core/reasons.js';
 import { stateOf } from '../core/status.js';
-import type { RenderEvent } from '../report/events.js';
 import { encodeReason, encodeState, encodeStatus } from './encode.js';
+import type { RenderEvent } from './events.js';
 import { describeReason } from './messages.js';
 
 /** The error is usually at the end of a command's output. */

@@ -4,7 +4,7 @@ import { FleetStore } from '../../../../src/fleet/daemon/store.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { memberKeys } from '../../../../src/main/adapters/member-keys.js';
 import { RangeResponse } from '../../../../src/proto/generated/etcd_rpc.js';
-import type { SlotRequest } from '../../../../src/render/engine/ports/rollout.js';
+import type { SlotRequest } from '../../../../src/render/engine/controller/rollout-slots.js';
 import type { MemberService } from '../../../../src/store/member/member-service.js';
 import { VirtualClock } from '../../../sim/clock.js';
 

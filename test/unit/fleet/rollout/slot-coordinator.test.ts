@@ -9,7 +9,7 @@ import {
 import { SlotCoordinator } from '../../../../src/fleet/rollout/slot-coordinator.js';
 import { ConfetdError } from '../../../../src/lib/errors.js';
 import { Prng } from '../../../../src/lib/prng.js';
-import type { SlotRequest } from '../../../../src/render/engine/ports/rollout.js';
+import type { SlotRequest } from '../../../../src/render/engine/controller/rollout-slots.js';
 import { VirtualClock } from '../../../sim/clock.js';
 import { SimulatedSlotStore } from './fake-slot-store.js';
 import { LIMIT_MS, REQUEST } from './slot-request.js';

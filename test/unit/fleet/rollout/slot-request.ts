@@ -1,4 +1,4 @@
-import type { SlotRequest } from '../../../../src/render/engine/ports/rollout.js';
+import type { SlotRequest } from '../../../../src/render/engine/controller/rollout-slots.js';
 
 export const LIMIT_MS = 60_000;
 /** A host that has received all changes. */

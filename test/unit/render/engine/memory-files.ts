@@ -1,5 +1,5 @@
 import { basename, dirname } from 'node:path';
-import type { Attributes, FileNow, RenderFiles } from '../../../../src/render/engine/ports/files.js';
+import type { Attributes, FileNow, RenderFiles } from '../../../../src/render/engine/disk/files.js';
 
 interface Inode {
   content: Uint8Array;

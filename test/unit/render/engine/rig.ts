@@ -13,11 +13,11 @@ import type {
   SourceSubscription,
 } from '../../../../src/render/backends/source.js';
 import type { Resource } from '../../../../src/render/confdir/types.js';
-import type { Accounts } from '../../../../src/render/engine/ports/accounts.js';
-import type { RenderPorts } from '../../../../src/render/engine/ports/ports.js';
-import type { RolloutSlots } from '../../../../src/render/engine/ports/rollout.js';
+import type { RolloutSlots } from '../../../../src/render/engine/controller/rollout-slots.js';
+import type { RenderDeps } from '../../../../src/render/engine/deps.js';
+import type { Accounts } from '../../../../src/render/engine/disk/accounts.js';
 import { Renderer, type RendererOptions } from '../../../../src/render/engine/renderer.js';
-import type { RenderEvent } from '../../../../src/render/engine/report/events.js';
+import type { RenderEvent } from '../../../../src/render/engine/status/events.js';
 import type { Lookup, LookupResults, Resolver } from '../../../../src/render/template/lookups.js';
 import { MemoryFiles } from './memory-files.js';
 import { SimulatedService } from './simulated-service.js';
@@ -237,7 +237,7 @@ export class Rig {
   exit: Exit | undefined;
   resolve: (lookup: Lookup) => Promise<LookupResults[Lookup['type']]> = () => Promise.resolve([]);
   readonly service: SimulatedService;
-  readonly ports: RenderPorts;
+  readonly ports: RenderDeps;
   readonly renderer: Renderer;
 
   constructor(

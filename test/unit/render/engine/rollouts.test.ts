@@ -1,6 +1,10 @@
 import { expect, it } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.js';
-import type { RolloutSlots, SlotDecision, SlotRequest } from '../../../../src/render/engine/ports/rollout.js';
+import type {
+  RolloutSlots,
+  SlotDecision,
+  SlotRequest,
+} from '../../../../src/render/engine/controller/rollout-slots.js';
 import { Rig, resource, sourceOf } from './rig.js';
 import { SPEC } from './simulated-service.js';
 

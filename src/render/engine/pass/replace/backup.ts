@@ -1,7 +1,7 @@
 import { dirname, join } from 'node:path';
 import { ConfetdError, messageOf, systemCode } from '../../../../lib/index.js';
 import type { Resource } from '../../../confdir/index.js';
-import { type FileNow, withoutSetId } from '../../ports/files.js';
+import { type FileNow, withoutSetId } from '../../disk/files.js';
 import type { Target } from '../../target/target.js';
 import type { Look } from '../compare.js';
 import { type PassContext, warnOnce } from '../context.js';

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../../../lib/index.js';
-import type { FileNow } from '../../ports/files.js';
+import type { FileNow } from '../../disk/files.js';
 import type { Target } from '../../target/target.js';
 import type { Reloaded } from '../activate/reload.js';
 import type { PassContext } from '../context.js';

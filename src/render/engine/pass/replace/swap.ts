@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
 import { systemCode } from '../../../../lib/index.js';
 import { reasonOf } from '../../core/reasons.js';
-import type { Attributes } from '../../ports/files.js';
+import type { Attributes } from '../../disk/files.js';
 import type { Target } from '../../target/target.js';
 import type { PassContext } from '../context.js';
 import type { Swapped } from '../facts.js';

@@ -1,4 +1,4 @@
-import type { FileNow } from '../../ports/files.js';
+import type { FileNow } from '../../disk/files.js';
 import type { Target } from '../../target/target.js';
 import { sha256 } from '../draft.js';
 

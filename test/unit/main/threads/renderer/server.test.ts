@@ -12,9 +12,9 @@ import { RendererConnection } from '../../../../../src/main/threads/renderer/con
 import type { RendererSettings } from '../../../../../src/main/threads/renderer/protocol.js';
 import { serveRenderer } from '../../../../../src/main/threads/renderer/server.js';
 import { Status_State } from '../../../../../src/proto/generated/render.js';
-import { hostAccounts } from '../../../../../src/render/engine/ports/accounts.js';
-import { NodeRenderFiles } from '../../../../../src/render/engine/ports/node-files.js';
-import type { RenderEvent } from '../../../../../src/render/engine/report/events.js';
+import { hostAccounts } from '../../../../../src/render/engine/disk/accounts.js';
+import { NodeRenderFiles } from '../../../../../src/render/engine/disk/node-files.js';
+import type { RenderEvent } from '../../../../../src/render/engine/status/events.js';
 import { HookSet } from '../../../../../src/render/hooks/hook-set.js';
 import { HandlebarsEngine } from '../../../../../src/render/template/engines/handlebars/engine.js';
 import { nodeResolver } from '../../../../../src/render/template/resolver.js';

@@ -7,7 +7,7 @@ import type { Change } from '../../../../../src/render/backends/source.js';
 import { instantiate } from '../../../../../src/render/confdir/for-each.js';
 import type { Item, Resource } from '../../../../../src/render/confdir/types.js';
 import { type Expanded, Expansion, MAX_ITEMS } from '../../../../../src/render/engine/config/expansion.js';
-import { StateDirectory } from '../../../../../src/render/engine/target/state-directory.js';
+import { StateDirectory } from '../../../../../src/render/engine/disk/state-directory.js';
 import { MemoryFiles } from '../memory-files.js';
 import { ManualClock, resource } from '../rig.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { RenderEvent } from '../../../../../src/render/engine/report/events.js';
-import { terminal } from '../../../../../src/render/engine/report/terminal.js';
+import type { RenderEvent } from '../../../../../src/render/engine/status/events.js';
+import { terminal } from '../../../../../src/render/engine/status/terminal.js';
 
 function shown(event: RenderEvent, color = false): string {
   let text = '';

@@ -18,7 +18,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { silentLog } from '../../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
-import { MAX_OPEN_FILES, NodeRenderFiles } from '../../../../../src/render/engine/ports/node-files.js';
+import { MAX_OPEN_FILES, NodeRenderFiles } from '../../../../../src/render/engine/disk/node-files.js';
 
 const clock = new NodeClock();
 const files = new NodeRenderFiles(clock, silentLog);

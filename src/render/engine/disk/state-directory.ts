@@ -4,9 +4,9 @@ import * as v from 'valibot';
 import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
 import { isRecord, parseJson } from '../../../lib/text/index.js';
-import type { FileNow, RenderFiles } from '../ports/files.js';
-import { text } from './json.js';
-import { type DestinationState, fromJson, newState } from './record.js';
+import { text } from '../target/json.js';
+import { type DestinationState, fromJson, newState } from '../target/record.js';
+import type { FileNow, RenderFiles } from './files.js';
 
 /** Stores the state of each destination in a JSON file. Without a directory, no state outlives the process. */
 export class StateDirectory {

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Log } from '../../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
-import { NodeRenderFiles } from '../../../../../src/render/engine/ports/node-files.js';
+import { NodeRenderFiles } from '../../../../../src/render/engine/disk/node-files.js';
+import { StateDirectory } from '../../../../../src/render/engine/disk/state-directory.js';
 import { newState } from '../../../../../src/render/engine/target/record.js';
-import { StateDirectory } from '../../../../../src/render/engine/target/state-directory.js';
 
 const warnings: string[] = [];
 const quiet = (): void => {};

@@ -1,14 +1,14 @@
-import type { Clock, Log, Memory, Random } from '../../../lib/io/index.js';
-import type { RunCommand } from '../../../lib/subprocess/index.js';
-import type { Services } from '../../service/index.js';
-import type { Resolver, TemplateDisk, TemplateEngine } from '../../template/index.js';
-import type { isWorldReadable } from '../sensitive/world-readable.js';
-import type { Accounts } from './accounts.js';
-import type { RenderFiles } from './files.js';
-import type { RolloutSlots } from './rollout.js';
+import type { Clock, Log, Memory, Random } from '../../lib/io/index.js';
+import type { RunCommand } from '../../lib/subprocess/index.js';
+import type { Services } from '../service/index.js';
+import type { Resolver, TemplateDisk, TemplateEngine } from '../template/index.js';
+import type { RolloutSlots } from './controller/rollout-slots.js';
+import type { Accounts } from './disk/accounts.js';
+import type { RenderFiles } from './disk/files.js';
+import type { isWorldReadable } from './disk/world-readable.js';
 
 /** What the renderer needs from outside. */
-export interface RenderPorts {
+export interface RenderDeps {
   readonly clock: Clock;
   readonly random: Random;
   /** Without it, the memory of a render isn't limited. */

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { silentLog } from '../../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
-import { NodeRenderFiles } from '../../../../../src/render/engine/ports/node-files.js';
+import { NodeRenderFiles } from '../../../../../src/render/engine/disk/node-files.js';
 
 const files = new NodeRenderFiles(new NodeClock(), silentLog);
 const isInstalled = (program: string): boolean => spawnSync(program, ['--version']).status === 0;

@@ -1,6 +1,6 @@
 import { chmodSync, symlinkSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { isWorldReadable } from '../../../../../src/render/engine/sensitive/world-readable.js';
+import { isWorldReadable } from '../../../../../src/render/engine/disk/world-readable.js';
 import { scratch, writeFiles } from '../../../../support/daemon.js';
 
 test('every directory on the real path counts, except the workspace and those above it', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { unifiedDiff, WHOLE } from '../../../../../src/render/engine/report/diff.js';
-import { usesColor } from '../../../../../src/render/engine/report/diff-colors.js';
+import { unifiedDiff, WHOLE } from '../../../../../src/render/engine/status/diff.js';
+import { usesColor } from '../../../../../src/render/engine/status/diff-colors.js';
 
 const text = (value: string): Buffer => Buffer.from(value);
 
