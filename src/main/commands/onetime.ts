@@ -39,8 +39,8 @@ export async function onetime(config: Config): Promise<number> {
   try {
     progress.loading(spec);
     const prefetched = prefetch(source, generation, abort.signal, () => timeout.cancel());
-    const { renderOnce, renderPorts, terminal } = await import('./onetime-renderer.js');
-    const ports = renderPorts(clock, log);
+    const { renderOnce, renderDeps, terminal } = await import('./onetime-renderer.js');
+    const deps = renderDeps(clock, log);
     const options: OnceOptions = {
       templates: resolve(flags.confdir, 'templates'),
       stateDirectory: flags['state-dir'] === '' ? undefined : resolve(flags['state-dir']),
@@ -52,9 +52,9 @@ export async function onetime(config: Config): Promise<number> {
     const result =
       flags['failure-mode'] === 'fail-fast'
         ? await renderUntilFailure(generation.resources, (resource) =>
-            renderOnce([resource], prefetched, ports, { ...options, declared: generation.resources }),
+            renderOnce([resource], prefetched, deps, { ...options, declared: generation.resources }),
           )
-        : await renderOnce(generation.resources, prefetched, ports, options);
+        : await renderOnce(generation.resources, prefetched, deps, options);
     progress.done();
     return result.ok && !isConfdirBroken ? 0 : 1;
   } finally {

@@ -13,7 +13,7 @@ import {
   renderBetweenRevisions,
   selectResources,
 } from '../../render/preview/index.js';
-import { renderPorts } from '../adapters/render-ports.js';
+import { renderDeps } from '../adapters/render-deps.js';
 import { confdirOptions } from '../flags/config.js';
 import type { PreviewCommandLine } from '../flags/preview-flags.js';
 import { parseRevisionRange, RENDER_FLAGS } from '../flags/preview-flags.js';
@@ -114,7 +114,7 @@ export async function runRender(
   const request: RenderRequest = {
     source,
     previewer: new Previewer({
-      ports: { ...renderPorts(clock, log), env },
+      deps: { ...renderDeps(clock, log), env },
       confdir: resolve(flags.confdir),
       // The renderer's saved state describes the latest keys only.
       stateDirectory: usesLatestKeys && flags['state-dir'] !== '' ? resolve(flags['state-dir']) : undefined,

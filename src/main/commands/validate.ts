@@ -10,7 +10,7 @@ import {
   printValidationResult,
   validateConfdir,
 } from '../../render/preview/index.js';
-import { renderPorts } from '../adapters/render-ports.js';
+import { renderDeps } from '../adapters/render-deps.js';
 import { confdirOptions } from '../flags/config.js';
 import type { PreviewCommandLine } from '../flags/preview-flags.js';
 import { VALIDATE_FLAGS } from '../flags/preview-flags.js';
@@ -56,7 +56,7 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
   const log = messageLog();
   for (const warning of commandLine.warnings) log.warn({}, warning);
   const confdir = resolve(flags.confdir);
-  const ports = { ...renderPorts(clock, log), env };
+  const deps = { ...renderDeps(clock, log), env };
 
   const checkBackend = async (resources: readonly Resource[]) => {
     const source = await openCommandSource(onetimeSourceSpec(await withSrvNodes(flags, log), env), env);
@@ -75,7 +75,7 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
     const removeSignalListeners = abortOnSignals(abort);
     try {
       const { signal } = abort;
-      const previewer = new Previewer({ ports, confdir, strict: flags.strict, signal });
+      const previewer = new Previewer({ deps, confdir, strict: flags.strict, signal });
       const path = commandFlags.mock;
       const keys = await loadMockKeys(path, signal);
       return await checkMockOutput(previewer, resources, {
@@ -89,7 +89,7 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
   };
 
   const result = await validateConfdir({
-    ports,
+    deps,
     confdir,
     loadOptions: confdirOptions(flags),
     resourceFile: commandFlags.resource,

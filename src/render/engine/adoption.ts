@@ -99,7 +99,7 @@ export class Adoption {
   async save({ files }: Generation): Promise<void> {
     const { context, templates, saved } = this.#parts;
     if (files === undefined || context.states.directory === undefined) return;
-    await saved.save({ files, templates: await templates.copies(context.ports.clock) });
+    await saved.save({ files, templates: await templates.copies(context.deps.clock) });
   }
 
   /** Records changed keys. Returns whether `expand` has to be called for them. */
@@ -166,17 +166,17 @@ export class Adoption {
     this.#warnings = warnings;
     const logged = new Set(known.map(({ message }) => message));
     for (const { message } of [...this.#templateErrors, ...errors])
-      if (!logged.has(message)) context.ports.log.error({}, message);
+      if (!logged.has(message)) context.deps.log.error({}, message);
     for (const { resource, dest, message } of warnings) {
       if (logged.has(message)) continue;
-      context.ports.log.warn({ resource }, message);
+      context.deps.log.warn({ resource }, message);
       context.report({ type: 'warning', resource, dest, message });
     }
   }
 
   #report(generation: Generation): void {
     const { problems, resources } = generation;
-    const { log } = this.#parts.context.ports;
+    const { log } = this.#parts.context.deps;
     for (const problem of problems) {
       if (problem.severity === 'error') log.error({ file: problem.file }, formatProblem(problem));
       else log.warn({ file: problem.file }, formatProblem(problem));

@@ -7,7 +7,7 @@
  * few. Guards keep the old file when its keys seem to have been lost.
  *
  * Start with `renderer.ts` (the daemon) or `onetime.ts` (a single run), then read `pass/pipeline.ts`, which lists the
- * steps. `schedule/` decides when they run, `target/` holds each file's state, and `ports/` declares what the engine
+ * steps. `schedule/` decides when they run, `target/` holds each file's state, and `deps/` declares what the engine
  * needs from the outside.
  */
 

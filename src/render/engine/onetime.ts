@@ -57,7 +57,7 @@ export interface OnceResult {
 export async function renderOnce(
   resources: readonly Resource[],
   source: Pick<Source, 'load' | 'history'>,
-  ports: RenderDeps,
+  deps: RenderDeps,
   options: OnceOptions,
 ): Promise<OnceResult> {
   const { pass = {}, stateDirectory, signal } = options;
@@ -65,11 +65,11 @@ export async function renderOnce(
   const mirror = new Mirror();
   const { report } = reporter;
   const { history } = source;
-  const context = createContext(ports, { pass, stateDirectory, mirror, history, stopping: signal, report });
+  const context = createContext(deps, { pass, stateDirectory, mirror, history, stopping: signal, report });
   for (const resource of options.declared ?? []) context.sensitivity.assess(resource);
   const files: OnceFile[] = [];
   // Nothing is retried after a one-shot run.
-  const agenda = new Agenda(ports.clock, ports.random, () => {});
+  const agenda = new Agenda(deps.clock, deps.random, () => {});
   agenda.close();
   const run = async (group: ReloadGroup): Promise<void> => {
     if (signal.aborted) return;
@@ -81,7 +81,7 @@ export async function renderOnce(
       const { command, dests, failure, outcome } = reloaded;
       reporter.emit(reloadEvent(reloaded, undefined));
       if (failure !== undefined)
-        ports.log.error({ command, dests, outcome }, describeReason(failure, dests[0] ?? ''));
+        deps.log.error({ command, dests, outcome }, describeReason(failure, dests[0] ?? ''));
     }
     for (const { result } of settled.files) {
       const { status, reason } = result;
@@ -89,7 +89,7 @@ export async function renderOnce(
       // A failed reload counts as a failure of its files: they are in place, but not in use.
       const failure = reason ?? (reloaded?.dests.includes(dest) === true ? reloaded.failure : undefined);
       const error = failure === undefined ? '' : describeReason(failure, dest);
-      if (reason !== undefined) ports.log.error({ dest, resource: name }, error);
+      if (reason !== undefined) deps.log.error({ dest, resource: name }, error);
       files.push({
         resource: name,
         dest,
@@ -98,7 +98,7 @@ export async function renderOnce(
       });
     }
   };
-  const templates = new Templates(options.templates, ports);
+  const templates = new Templates(options.templates, deps);
   const targets = new Targets();
   const setup = new TargetSetup(context, targets, templates);
   await context.pauses.load();
@@ -113,8 +113,8 @@ export async function renderOnce(
   const expansion = new Expansion(context, reservedDirectories(dirname(options.templates), {}));
   expansion.declare(resources);
   const expanded = await expansion.expand(() => true);
-  for (const { message } of expanded.errors) ports.log.error({}, message);
-  for (const { resource, message } of expanded.warnings) ports.log.warn({ resource }, message);
+  for (const { message } of expanded.errors) deps.log.error({}, message);
+  for (const { resource, message } of expanded.warnings) deps.log.warn({ resource }, message);
   if (expansion.isNeeded) await setup.apply(expanded.resources);
   report({ type: 'files', count: expanded.resources.length });
   await Promise.all(targets.groups.map(run));

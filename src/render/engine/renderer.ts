@@ -76,8 +76,8 @@ export class Renderer {
   /** Resolves when all requested adoptions have ended. They run one after another. */
   #adopting: Promise<void> = Promise.resolve();
 
-  constructor(source: Source, ports: RenderDeps, options: RendererOptions) {
-    const { clock, random, log } = ports;
+  constructor(source: Source, deps: RenderDeps, options: RendererOptions) {
+    const { clock, random, log } = deps;
     const { stateDirectory, pass, reserved = [] } = options;
     const mirror = new Mirror();
     const reporter = new Reporter(options);
@@ -94,7 +94,7 @@ export class Renderer {
         ),
       onChange: (dests) => this.#enqueue(this.#targetsAt(dests), 'keys'),
     });
-    this.#context = createContext(ports, {
+    this.#context = createContext(deps, {
       pass: { postponesReloads: true, holdsWithoutKeys: true, logsDifferences: false, ...pass },
       stateDirectory,
       redactions: this.#redactions,
@@ -105,11 +105,11 @@ export class Renderer {
       ended: this.#ended.signal,
       report: reporter.report,
     });
-    this.#templates = new Templates(options.templates, ports);
+    this.#templates = new Templates(options.templates, deps);
     this.#saved = new SavedConfiguration(this.#context.states, options.templates, log);
     this.#keys = new KeyFeed(source, mirror, this.#retention, clock, (event) => this.#onKeyEvent(event));
     this.#agenda = new Agenda(clock, random, () => this.#wake());
-    ports.slots?.onAvailable((rollout) => this.#enqueue(this.#targets.waitingFor(rollout), 'retry'));
+    deps.slots?.onAvailable((rollout) => this.#enqueue(this.#targets.waitingFor(rollout), 'retry'));
     const parts = { context: this.#context, targets: this.#targets, keys: this.#keys };
     this.#adoption = new Adoption({ ...parts, reserved, templates: this.#templates, saved: this.#saved });
     this.#report = new Report({ ...parts, reporter, agenda: this.#agenda, adoption: this.#adoption });
@@ -175,7 +175,7 @@ export class Renderer {
       this.#enqueue(await task(), 'configuration');
       this.#report.progress();
     }).catch((error: unknown) => {
-      const { log } = this.#context.ports;
+      const { log } = this.#context.deps;
       log.error({ error: messageOf(error) }, 'the items of a for_each could not be applied');
     });
   }
@@ -260,7 +260,7 @@ export class Renderer {
     for (const target of work.due) this.#agenda.forget(target);
     const pass = await runPass(work, this.#context);
     const settled = settle(group, work, pass, this.#agenda, this.#context);
-    this.#targets.endPass(group, work, this.#context.ports.clock.wallMs());
+    this.#targets.endPass(group, work, this.#context.deps.clock.wallMs());
     this.#report.passed(group, settled);
     this.#reviewRetention(work.due);
     for (const target of work.members)
@@ -293,7 +293,7 @@ export class Renderer {
 
   /** Like the watcher, loads all changed templates together, and only after a quiet period. Never rejects. */
   #loadChangedTemplates(): Promise<void> {
-    const { clock, log } = this.#context.ports;
+    const { clock, log } = this.#context.deps;
     return this.#adopt(async () => {
       const files = await this.#templates.changedFiles();
       // The watcher or another group may have noticed the same change.
@@ -341,7 +341,7 @@ export class Renderer {
    * them into account. Otherwise the next reconcile finds them.
    */
   async lookForEdits(targets: Iterable<Target> = this.#targets): Promise<void> {
-    const edited = await editedTargets(targets, this.#context.ports);
+    const edited = await editedTargets(targets, this.#context.deps);
     const { revision } = this.#context.mirror;
     for (const target of edited) this.#targets.settle(target, { from: revision, to: revision });
     this.#enqueue(edited, 'reconcile');
@@ -479,7 +479,7 @@ export class Renderer {
     for (const group of this.#targets.groups)
       if (group.failures === 0 && this.#agenda.inMs(group) !== undefined) this.#reload(group);
     this.#agenda.close();
-    const timer = this.#context.ports.clock.schedule(reloadTimeoutMs, () => this.#ended.abort());
+    const timer = this.#context.deps.clock.schedule(reloadTimeoutMs, () => this.#ended.abort());
     await this.#keys.close();
     await this.idle();
     await this.#retention.idle();

@@ -34,7 +34,7 @@ export class TargetSetup {
     this.#context = context;
     this.#targets = targets;
     this.#templates = templates;
-    this.#stale = new StaleFiles(context.ports.files);
+    this.#stale = new StaleFiles(context.deps.files);
   }
 
   /** Makes the next {@link apply} use the newest version of each template. */
@@ -47,7 +47,7 @@ export class TargetSetup {
    * templates are reported even if there are no items.
    */
   apply(resources: readonly Resource[], parents: readonly Resource[] = []): Promise<SetupResult> {
-    this.#stale = new StaleFiles(this.#context.ports.files);
+    this.#stale = new StaleFiles(this.#context.deps.files);
     const wanted = new Set(resources.map(({ dest }) => dest));
     const removed = [...this.#targets]
       .map(({ resource }) => resource.dest)
@@ -124,7 +124,7 @@ export class TargetSetup {
     this.#targets.remove(target);
     // A running pass must end before another resource may claim the destination.
     (await target.acquire())();
-    this.#context.ports.log.info(
+    this.#context.deps.log.info(
       { resource: name, dest },
       `${name} is no longer declared: ${dest} stays as it is`,
     );

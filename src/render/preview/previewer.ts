@@ -29,7 +29,7 @@ import { problemAt } from './locate-error.js';
 import { readOnly } from './read-only-files.js';
 
 export interface PreviewOptions {
-  readonly ports: RenderDeps;
+  readonly deps: RenderDeps;
   /** The directory that contains conf.d and templates. */
   readonly confdir: string;
   /** The renderer's state directory, which is only read; undefined if there is none. */
@@ -78,29 +78,29 @@ const RENDER_CONCURRENCY = 16;
 /** Renders resources as the daemon does, but stops before anything would be written, and runs no command. */
 export class Previewer {
   readonly #options: PreviewOptions;
-  readonly #ports: RenderDeps;
+  readonly #deps: RenderDeps;
   readonly #templates: Templates;
 
   constructor(options: PreviewOptions) {
     this.#options = options;
-    this.#ports = { ...options.ports, files: readOnly(options.ports.files) };
-    this.#templates = new Templates(join(options.confdir, 'templates'), this.#ports);
+    this.#deps = { ...options.deps, files: readOnly(options.deps.files) };
+    this.#templates = new Templates(join(options.confdir, 'templates'), this.#deps);
   }
 
   /** Expands the resources for a snapshot. Fails if the directory of a destination can't be read. */
   async at(snapshot: Snapshot, declared: readonly Resource[]): Promise<RevisionPreview> {
     const { confdir, stateDirectory, strict, signal, onActivity } = this.#options;
-    const ports = this.#ports;
+    const deps = this.#deps;
     const mirror = new Mirror(snapshot);
     const { report } = new Reporter({ onActivity });
     const pass = { isPreview: true, strict };
-    const context = createContext(ports, { pass, stateDirectory, mirror, stopping: signal, report });
+    const context = createContext(deps, { pass, stateDirectory, mirror, stopping: signal, report });
     await context.pauses.load();
     const expansion = new Expansion(context, reservedDirectories(confdir, {}));
     expansion.declare(declared);
     const expanded = await expansion.expand(() => true);
     for (const resource of expanded.resources) context.sensitivity.assess(resource);
-    return new RevisionPreview(context, this.#templates, this.#options.ports.files, expanded);
+    return new RevisionPreview(context, this.#templates, this.#options.deps.files, expanded);
   }
 }
 

@@ -27,7 +27,7 @@ import type { Previewer, PreviewFile, PreviewOptions, RevisionPreview } from './
 import { validateTemplates } from './validation.js';
 
 export interface ValidationRequest {
-  readonly ports: PreviewOptions['ports'];
+  readonly deps: PreviewOptions['deps'];
   /** An absolute path. */
   readonly confdir: string;
   readonly loadOptions: LoadOptions;
@@ -56,7 +56,7 @@ export interface ValidationResult extends CheckedFiles {
  * @throws `config` if `resourceFile` doesn't exist, and the errors of the optional checks.
  */
 export async function validateConfdir(request: ValidationRequest): Promise<ValidationResult> {
-  const { ports, confdir, checkBackend, checkMock } = request;
+  const { deps, confdir, checkBackend, checkMock } = request;
   const onlyFile =
     request.resourceFile === '' ? undefined : resolveResourceFile(confdir, request.resourceFile);
   const isSelected = (file: string): boolean => onlyFile === undefined || file === onlyFile;
@@ -68,7 +68,7 @@ export async function validateConfdir(request: ValidationRequest): Promise<Valid
     templates,
     problems: templateProblems,
     failed,
-  } = await validateTemplates({ ports, confdir, resources, all: onlyFile === undefined });
+  } = await validateTemplates({ deps, confdir, resources, all: onlyFile === undefined });
   const problems = [...generation.problems.filter(({ file }) => isSelected(file)), ...templateProblems];
   if (request.checksDests) problems.push(...resources.flatMap(checkDestDirectory));
   if (checkBackend !== undefined) problems.push(...(await checkBackend(resources)));

@@ -12,7 +12,7 @@ const MAX_FILES = 10_000;
 const MAX_DEPTH = 32;
 
 interface ValidationOptions {
-  readonly ports: RenderDeps;
+  readonly deps: RenderDeps;
   /** The directory that contains conf.d and templates. */
   readonly confdir: string;
   readonly resources: readonly Resource[];
@@ -30,10 +30,10 @@ interface Validation {
 
 /** Finds errors in templates that can be detected without any keys. Never fails: errors are returned as problems. */
 export async function validateTemplates(options: ValidationOptions): Promise<Validation> {
-  const { ports, confdir, resources, all } = options;
-  const files = readOnly(ports.files);
+  const { deps, confdir, resources, all } = options;
+  const files = readOnly(deps.files);
   const directory = join(confdir, 'templates');
-  const templates = new Templates(directory, { ...ports, files });
+  const templates = new Templates(directory, { ...deps, files });
   const problems: Problem[] = [];
   const failed = new Set<Resource>();
   /** For each file, the resources that include it. */
@@ -56,7 +56,7 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
       resourcesByFile.set(path, []);
       try {
         // The file may be a template of its own or a partial; it isn't known which.
-        const engine = await ports.engine(extname(path));
+        const engine = await deps.engine(extname(path));
         await engine?.compile(path, directory, 'partial');
       } catch (error) {
         problems.push(

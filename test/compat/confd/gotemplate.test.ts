@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { silentLog } from '../../../src/lib/io/log.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
-import { renderPorts } from '../../../src/main/adapters/render-ports.js';
+import { renderDeps } from '../../../src/main/adapters/render-deps.js';
 import { GoTemplateEngine } from '../../../src/render/template/engines/gotemplate/engine.js';
 import { HandlebarsEngine } from '../../../src/render/template/engines/handlebars/engine.js';
 import type { RenderSetup } from '../../unit/render/template/support.js';
@@ -60,7 +60,7 @@ describe('output recorded from confd', () => {
 });
 
 test('files with .tmpl and the other extensions of confd’s users are Go templates', async () => {
-  const ports = renderPorts(new NodeClock(), silentLog);
+  const ports = renderDeps(new NodeClock(), silentLog);
   for (const extension of ['.tmpl', '.cfg', '.conf', ''])
     expect(await ports.engine(extension)).toBeInstanceOf(GoTemplateEngine);
   expect(await ports.engine('.hbs')).toBeInstanceOf(HandlebarsEngine);

@@ -12,7 +12,7 @@ import {
   previewProposedKeys,
   requireHistory,
 } from '../../../render/preview/index.js';
-import { renderPorts } from '../../adapters/render-ports.js';
+import { renderDeps } from '../../adapters/render-deps.js';
 import type { MainThreadMethods, RendererSettings } from '../renderer/protocol.js';
 import { Rpc } from '../rpc.js';
 import type { PreviewMethods } from './client.js';
@@ -21,12 +21,12 @@ if (parentPort === null)
   throw new Error('preview-thread.cjs must be started as a worker thread of the daemon');
 const settings = workerData as RendererSettings;
 const clock = new NodeClock();
-const ports = renderPorts(clock, silentLog);
-const { env } = ports;
+const deps = renderDeps(clock, silentLog);
+const { env } = deps;
 const embedded = new EmbeddedSource({ post: (request) => rpc.notify('feed', request) });
 const sourcePromise = openSource(settings.source, {
   clock,
-  random: ports.random,
+  random: deps.random,
   log: silentLog,
   env,
   watch: (paths, listeners) => watchPaths(paths, { clock, ...listeners }),
@@ -39,7 +39,7 @@ async function preview(keys: readonly ProposedKey[], revision: number): Promise<
   const { signal } = new AbortController();
   const { confdir, pass } = settings;
   const { resources } = await load(confdir, { ...settings, env });
-  const previewer = new Previewer({ ports, confdir, strict: pass.strict === true, signal });
+  const previewer = new Previewer({ deps, confdir, strict: pass.strict === true, signal });
   const loadKeys = (subtrees: readonly Subtree[], atRevision: number) => {
     if (atRevision === 0) return source.load(subtrees, signal);
     if (settings.source.type === 'embedded') return embedded.load(subtrees, signal, atRevision);

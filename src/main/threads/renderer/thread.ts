@@ -2,9 +2,9 @@
 import { parentPort } from 'node:worker_threads';
 import { silentLog } from '../../../lib/io/index.js';
 import { NodeClock } from '../../../lib/node/index.js';
-import { renderPorts } from '../../adapters/render-ports.js';
+import { renderDeps } from '../../adapters/render-deps.js';
 import { serveRenderer } from './server.js';
 
 if (parentPort === null)
   throw new Error('renderer-thread.cjs must be started as a worker thread of the daemon');
-serveRenderer(parentPort, renderPorts(new NodeClock(), silentLog));
+serveRenderer(parentPort, renderDeps(new NodeClock(), silentLog));

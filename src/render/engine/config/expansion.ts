@@ -16,7 +16,7 @@ const MAX_BLAMED = 100;
 
 /** The parts of a pass context that determine the items. */
 export interface ExpansionContext {
-  readonly ports: { readonly files: RenderFiles };
+  readonly deps: { readonly files: RenderFiles };
   readonly states: StateDirectory;
   readonly mirror: Mirror;
 }
@@ -274,7 +274,7 @@ export class Expansion {
   async #real(dest: string): Promise<string> {
     for (let at = dest, rest = ''; ; rest = join(at.slice(dirname(at).length), rest), at = dirname(at)) {
       try {
-        return join(await this.#context.ports.files.resolve(at), rest);
+        return join(await this.#context.deps.files.resolve(at), rest);
       } catch (error) {
         if (dirname(at) === at) throw new Error(`can't resolve ${dest}: ${messageOf(error)}`);
       }

@@ -29,12 +29,12 @@ interface Copy {
   readonly texts: TemplateTexts;
 }
 
-type TemplatePorts = Pick<RenderDeps, 'files' | 'engine'>;
+type TemplateDeps = Pick<RenderDeps, 'files' | 'engine'>;
 
 /** The templates of one directory. Each is compiled again only when one of its files has changed. */
 export class Templates {
   readonly #directory: string;
-  readonly #ports: TemplatePorts;
+  readonly #deps: TemplateDeps;
   readonly #kept = new Map<string, Kept>();
   /** The versions of each template's files when it was last compiled, whether or not that succeeded. */
   readonly #attempted = new Map<string, ReadonlyMap<string, string>>();
@@ -42,9 +42,9 @@ export class Templates {
   /** Templates that were changed while confetd was stopped. */
   readonly #renewed = new Set<string>();
 
-  constructor(directory: string, ports: TemplatePorts) {
+  constructor(directory: string, deps: TemplateDeps) {
     this.#directory = directory;
-    this.#ports = ports;
+    this.#deps = deps;
   }
 
   /** Compiles the newest version. Returns the same object as before if none of the template's files has changed. */
@@ -54,7 +54,7 @@ export class Templates {
       return { template: kept.template };
     }
     try {
-      const engine = await this.#ports.engine(extname(path));
+      const engine = await this.#deps.engine(extname(path));
       if (engine === undefined) {
         throw new ConfetdError(
           'template',
@@ -65,7 +65,7 @@ export class Templates {
       const before = await this.#versionsByFile(kept?.template.files ?? [path]);
       if (before.get(path) === 'missing') throw new ConfetdError('template', `Missing template: ${path}`);
       const template = await engine.compile(path, this.#directory);
-      const content = (await this.#ports.files.read(path))?.content;
+      const content = (await this.#deps.files.read(path))?.content;
       const isEmpty = content?.length === 0;
       if (isEmpty && this.#hadText(path)) {
         throw new ConfetdError(
@@ -102,7 +102,7 @@ export class Templates {
     const changed = new Set<string>();
     for (const path of paths)
       for (const [file, version] of this.#attempted.get(path) ?? [])
-        if ((await this.#ports.files.version(file)) !== version) changed.add(file);
+        if ((await this.#deps.files.version(file)) !== version) changed.add(file);
     return changed;
   }
 
@@ -110,7 +110,7 @@ export class Templates {
   async areBeingWritten(files: Iterable<string>, clock: Pick<Clock, 'wallMs'>): Promise<boolean> {
     for (const file of files) {
       // Compiling reports a file that is missing or can't be read, and keeps the last valid version.
-      const now = await this.#ports.files.read(file).catch(() => undefined);
+      const now = await this.#deps.files.read(file).catch(() => undefined);
       // A time far in the future comes from another clock, and must not keep the file out of use.
       if (now !== undefined && Math.abs(clock.wallMs() - now.changedAtMs) < QUIET_PERIOD_MS) return true;
     }
@@ -134,7 +134,7 @@ export class Templates {
       if (this.#copies.get(path)?.template === template) continue;
       // Files are read synchronously, so renders must get a turn in between.
       await clock.yield();
-      const texts = await readTexts(template.files, this.#ports.files, read);
+      const texts = await readTexts(template.files, this.#deps.files, read);
       // If a file has changed since, it isn't what the template was compiled from. The change will be compiled, and
       // copied, next.
       if (isDeepStrictEqual(versions, await this.#versions(template.files)))
@@ -152,14 +152,14 @@ export class Templates {
   async #differsFromCopy(path: string): Promise<boolean> {
     const saved = this.#copies.get(path)?.texts;
     if (saved === undefined) return false;
-    return !isDeepStrictEqual(saved, await readTexts([...saved.keys()], this.#ports.files, new Map()));
+    return !isDeepStrictEqual(saved, await readTexts([...saved.keys()], this.#deps.files, new Map()));
   }
 
   async #fromCopy(path: string): Promise<Template | undefined> {
     const copy = this.#copies.get(path);
     if (copy === undefined) return undefined;
     try {
-      const engine = await this.#ports.engine(extname(path), new TextDisk(copy.texts));
+      const engine = await this.#deps.engine(extname(path), new TextDisk(copy.texts));
       const template = await engine?.compile(path, this.#directory);
       if (template === undefined) return undefined;
       this.#kept.set(path, { template, versions: [], isEmpty: copy.texts.get(path) === '' });
@@ -183,6 +183,6 @@ export class Templates {
   }
 
   #versions(files: readonly string[]): Promise<readonly string[]> {
-    return Promise.all(files.map((file) => this.#ports.files.version(file)));
+    return Promise.all(files.map((file) => this.#deps.files.version(file)));
   }
 }

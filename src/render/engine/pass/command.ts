@@ -35,7 +35,7 @@ export async function runCommand(
   spec: CommandSpec,
   timeoutMs: number,
   { kind, src, targets, revision }: CommandSubject,
-  { ports, report, stopping, ended, sensitivity }: PassContext,
+  { deps, report, stopping, ended, sensitivity }: PassContext,
 ): Promise<CommandRun> {
   const dests = targets.map(({ resource }) => resource.dest);
   const list = dests.join('\n');
@@ -51,22 +51,22 @@ export async function runCommand(
   const command = substitute(spec, { src, dest: dests[0] ?? src });
   const signal = kind === 'reload' ? ended : stopping;
   report({ type: 'command', kind, dests });
-  const running = { kind, sinceMs: ports.clock.monotonicMs() };
+  const running = { kind, sinceMs: deps.clock.monotonicMs() };
   for (const target of targets) target.command = running;
-  const ran = await ports.run(command, { timeoutMs, env, signal, ...input });
+  const ran = await deps.run(command, { timeoutMs, env, signal, ...input });
   const result = { ...ran, output: redactedOutput(ran.output, targets, sensitivity) };
   for (const target of targets) target.command = undefined;
   const { ok, exit, durationMs } = result;
   report({ type: 'command ended', kind, durationMs });
   const output = ok ? '' : lastLines(result.output);
-  ports.log.debug(
+  deps.log.debug(
     { command, outcome: describeExit(exit), ms: durationMs, output: result.output },
     'command ran',
   );
   // A staged file no longer exists when somebody reads this.
   const name = commandTitle(substitute(spec, { src: dests[0] ?? src, dest: dests[0] ?? src }));
   const record = {
-    at: ports.clock.wallMs(),
+    at: deps.clock.wallMs(),
     ok,
     exit,
     detail: '',

@@ -21,10 +21,10 @@ export interface Look {
 export async function look(target: Target, context: PassContext): Promise<Look> {
   const { resource } = target;
   const path = await realPath(resource, context);
-  const version = await context.ports.files.version(path);
+  const version = await context.deps.files.version(path);
   let now: FileNow | undefined;
   try {
-    now = await context.ports.files.read(path);
+    now = await context.deps.files.read(path);
   } catch (error) {
     throw unusable(resource, path, error);
   }
@@ -32,9 +32,9 @@ export async function look(target: Target, context: PassContext): Promise<Look> 
 }
 
 /** The current file; undefined if there is none or it can't be read. */
-export async function fileNow({ resource }: Target, { ports }: PassContext): Promise<FileNow | undefined> {
+export async function fileNow({ resource }: Target, { deps }: PassContext): Promise<FileNow | undefined> {
   try {
-    return await ports.files.read(await ports.files.resolve(resource.dest));
+    return await deps.files.read(await deps.files.resolve(resource.dest));
   } catch {
     return undefined;
   }
@@ -59,10 +59,10 @@ function unusable({ dest, position }: Resource, path: string, error: unknown): u
   );
 }
 
-async function realPath(resource: Resource, { ports, pass }: PassContext): Promise<string> {
+async function realPath(resource: Resource, { deps, pass }: PassContext): Promise<string> {
   const { dest } = resource;
   try {
-    return await ports.files.resolve(dest);
+    return await deps.files.resolve(dest);
   } catch (error) {
     if (systemCode(error) !== 'ENOENT') throw placed(resource, error);
     // If dest is a link, the missing directory is that of the file it points to.
@@ -74,8 +74,8 @@ async function realPath(resource: Resource, { ports, pass }: PassContext): Promi
       );
     }
     if (pass.isPreview) return dest;
-    await ports.files.makeDirectory(directory, 0o755);
-    return ports.files.resolve(dest);
+    await deps.files.makeDirectory(directory, 0o755);
+    return deps.files.resolve(dest);
   }
 }
 
@@ -86,7 +86,7 @@ async function wantedAttributes(
   context: PassContext,
 ): Promise<Attributes> {
   const { mode, uid, gid, owner, group } = target.resource;
-  const { accounts } = context.ports;
+  const { accounts } = context.deps;
   const missing: string[] = [];
   const numbered = async (key: 'owner' | 'group', name: string | undefined): Promise<number | undefined> => {
     if (name === undefined) return undefined;

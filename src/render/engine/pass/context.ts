@@ -64,7 +64,7 @@ export const DEFAULT_PASS: PassOptions = {
 
 /** What all passes share. */
 export interface PassContext {
-  readonly ports: RenderDeps;
+  readonly deps: RenderDeps;
   readonly pass: PassOptions;
   readonly states: StateDirectory;
   readonly pauses: Pauses;
@@ -90,7 +90,7 @@ export function warnOnce(target: Target, subject: Subject, warning: Warning, con
   const { name, dest } = target.resource;
   if (!target.warn(subject, warning)) return;
   const message = describeReason(warning, dest);
-  context.ports.log.warn({ dest, resource: name }, message);
+  context.deps.log.warn({ dest, resource: name }, message);
   context.report({ type: 'warning', resource: name, dest, message });
 }
 
@@ -112,10 +112,10 @@ export function createContext(outside: RenderDeps, parts: ContextParts): PassCon
   const { files, clock, log } = outside;
   const states = new StateDirectory(files, stateDirectory, log, clock);
   const limit = pLimit(MAX_COMMANDS);
-  const ports: RenderDeps = { ...outside, run: (...command) => limit(() => outside.run(...command)) };
+  const deps: RenderDeps = { ...outside, run: (...command) => limit(() => outside.run(...command)) };
   const pauses = new Pauses({ states, clock, log });
   return {
-    ports,
+    deps,
     pass: { ...DEFAULT_PASS, ...pass },
     states,
     pauses,

@@ -45,7 +45,7 @@ export async function renderDraft(target: Target, touched: boolean, context: Pas
     target.unsteady = isSame || target.isRenewed ? 0 : target.unsteady + 1;
     if (isSame) return draft;
   }
-  const now = { revision: context.mirror.revision, nowMs: context.ports.clock.wallMs() };
+  const now = { revision: context.mirror.revision, nowMs: context.deps.clock.wallMs() };
   const draft = await renderAt(target, template, now, context);
   target.stamp = draft.stamp;
   return draft;
@@ -83,7 +83,7 @@ export function absentDraft(target: Target, context: PassContext): Draft {
   if (target.stateError !== undefined) throw new ConfetdError('data_dir', target.stateError);
   guardSource(target, context);
   const { origin, revision } = context.mirror;
-  const stamp: Stamp = { revision, nowMs: context.ports.clock.wallMs(), sha256: NOTHING };
+  const stamp: Stamp = { revision, nowMs: context.deps.clock.wallMs(), sha256: NOTHING };
   return { content: undefined, stamp, origin, madeFromKeys: false, revision, warnings: [] };
 }
 
@@ -93,26 +93,26 @@ async function renderAt(
   at: Omit<Stamp, 'sha256'>,
   context: PassContext,
 ): Promise<Draft> {
-  const { mirror, ports, pass, sensitivity } = context;
+  const { mirror, deps, pass, sensitivity } = context;
   const { origin, revision } = mirror;
   const inputs = new Inputs();
   target.inputs = inputs;
   const contextOf = (view: MirrorView): RenderContext => ({
     keys: view,
-    env: inputs.watch(environmentOf(target, ports.env)),
+    env: inputs.watch(environmentOf(target, deps.env)),
     src: target.resource.src,
     dest: target.resource.dest,
     ...(target.resource.item === undefined ? {} : { item: target.resource.item }),
     nowMs: at.nowMs,
-    deadlineMs: ports.clock.monotonicMs() + target.resource.renderTimeoutMs,
+    deadlineMs: deps.clock.monotonicMs() + target.resource.renderTimeoutMs,
     maxBytes: target.resource.maxOutputBytes,
-    monotonicMs: () => ports.clock.monotonicMs(),
-    memory: ports.memory,
+    monotonicMs: () => deps.clock.monotonicMs(),
+    memory: deps.memory,
     lookupCache: target.answers,
     onLookup: inputs.asked,
     onTimeRead: (name) => (inputs.time = name),
   });
-  const beganAtMs = ports.clock.monotonicMs();
+  const beganAtMs = deps.clock.monotonicMs();
   target.renders++;
   const view = new MirrorView(mirror, target.resource, at.revision);
   // Set before rendering, so that a failed render is retried when something that it looked up changes.
@@ -142,10 +142,10 @@ async function renderAt(
     const still = new MirrorView(mirror.clone(), target.resource, at.revision);
     target.rendering = true;
     try {
-      const { clock } = ports;
+      const { clock } = deps;
       const limits = { timeoutMs: pass.lookupTimeoutMs, clock, lookupCache: target.answers };
       const signal = context.stopping;
-      result = await renderWithLookups(timed, contextOf(still), ports.resolver, { ...limits, signal });
+      result = await renderWithLookups(timed, contextOf(still), deps.resolver, { ...limits, signal });
     } catch (failure) {
       throw failureOf(failure);
     } finally {
@@ -153,7 +153,7 @@ async function renderAt(
       target.dependencies = still.dependencies;
     }
   } finally {
-    const tookMs = ports.clock.monotonicMs() - beganAtMs;
+    const tookMs = deps.clock.monotonicMs() - beganAtMs;
     target.renderMs += tookMs;
     context.report({ type: 'rendered', durationMs: tookMs });
   }

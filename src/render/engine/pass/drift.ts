@@ -43,15 +43,15 @@ export function countDrift(target: Target, { now }: Look, context: PassContext):
 
 /** Warns if the file has been repaired again and again. Each repair is in sync afterwards, and so looks healthy. */
 function warnOfOtherWriter(target: Target, context: PassContext): void {
-  const { clock } = context.ports;
+  const { clock } = context.deps;
   target.repairsAtMs = [...target.repairsAtMs, clock.monotonicMs()].slice(-MANY_REPAIRS);
   if (!isRepairedOften(target, clock.monotonicMs())) return;
   setWarning(target, 'drift', { code: 'OtherWriter' }, context);
 }
 
 /** Withdraws the warning of another writer when the file has been left alone for long enough. */
-export function forgetOtherWriter(target: Target, { ports }: PassContext): void {
-  if (!isRepairedOften(target, ports.clock.monotonicMs())) target.warn('drift', undefined);
+export function forgetOtherWriter(target: Target, { deps }: PassContext): void {
+  if (!isRepairedOften(target, deps.clock.monotonicMs())) target.warn('drift', undefined);
 }
 
 function isRepairedOften({ repairsAtMs: [first = 0, ...later] }: Target, nowMs: number): boolean {

@@ -83,7 +83,7 @@ async function proposeAll(
   { due, members }: Work,
   context: PassContext,
 ): Promise<readonly (Proposal | Result)[]> {
-  const beganAtMs = context.ports.clock.monotonicMs();
+  const beganAtMs = context.deps.clock.monotonicMs();
   const known = new Set(
     members.map(({ state }) => (state.applied === undefined ? undefined : state.item?.of)),
   );

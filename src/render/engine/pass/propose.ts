@@ -69,7 +69,7 @@ export async function propose(
   const context = withRetainedKeys(target, shared);
   const { resource } = target;
   const { dest } = resource;
-  const { log } = context.ports;
+  const { log } = context.deps;
   let revision = 0;
   let found: Look | undefined;
   const { lostRevision, lostKeys } = target.state;
@@ -143,14 +143,14 @@ export async function propose(
 async function saveLatch(
   { state, resource: { dest } }: Target,
   before: Pick<DestinationState, 'lostRevision' | 'lostKeys'>,
-  { states, ports }: PassContext,
+  { states, deps }: PassContext,
 ): Promise<void> {
   try {
     await states.save(state);
   } catch (error) {
     // The next pass notices it again, and saves it.
     Object.assign(state, before);
-    ports.log.warn({ dest }, `can't save the state of ${dest}: ${messageOf(error)}`);
+    deps.log.warn({ dest }, `can't save the state of ${dest}: ${messageOf(error)}`);
   }
 }
 

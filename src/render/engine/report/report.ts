@@ -61,7 +61,7 @@ export class Report {
 
   constructor(parts: ReportParts) {
     this.#parts = parts;
-    this.#outcomes = new Outcomes(parts.context.ports.clock);
+    this.#outcomes = new Outcomes(parts.context.deps.clock);
     this.#milestones = new Milestones(parts.reporter.emit);
   }
 
@@ -69,15 +69,15 @@ export class Report {
   source(event: Extract<KeyEvent, { type: 'lost' | 'back' }>): void {
     const { emit } = this.#parts.reporter;
     const name = this.#parts.keys.state.fields.source;
-    const { ports, mirror } = this.#parts.context;
+    const { deps, mirror } = this.#parts.context;
     if (event.type === 'lost') {
       const { reason } = event;
       // confd's log format omits the fields, so the message includes the reason.
-      ports.log.warn({ source: name, reason }, `the source is lost, files stay as they are: ${reason}`);
+      deps.log.warn({ source: name, reason }, `the source is lost, files stay as they are: ${reason}`);
       emit({ type: 'source lost', source: name, reason });
     } else {
       const { revision } = mirror;
-      ports.log.info({ source: name, where: event.where, revision }, 'the source is back');
+      deps.log.info({ source: name, where: event.where, revision }, 'the source is back');
       emit({ type: 'source back', source: name, revision });
     }
   }
@@ -122,8 +122,8 @@ export class Report {
   /** Records and reports the outcome of a pass. */
   passed(group: ReloadGroup, { files, reloaded, reloadInMs, caughtUp, applied }: Settled): void {
     const { emit } = this.#parts.reporter;
-    const { ports, pauses } = this.#parts.context;
-    const { log, clock } = ports;
+    const { deps, pauses } = this.#parts.context;
+    const { log, clock } = deps;
     const stuck = files.find(({ isFirst, result }) => isFirst && waitsForChange(result.target));
     // The reload was cut off in an earlier process.
     if (reloaded === undefined && stuck !== undefined) {
@@ -155,7 +155,7 @@ export class Report {
     reloadInMs: number | undefined,
     isRetry: boolean,
   ): void {
-    const { log } = this.#parts.context.ports;
+    const { log } = this.#parts.context.deps;
     const ms = Math.round(durationMs);
     const isKnown = isRetry && isDeepStrictEqual(this.#reloadErrors.get(group), failure);
     this.#reloadErrors.set(group, failure);
@@ -177,13 +177,13 @@ export class Report {
     if (warning === undefined || target === undefined) return;
     const { name, dest, reloadCmd } = target.resource;
     const message = describeReason(warning, dest);
-    this.#parts.context.ports.log.warn({ dest, resource: name, command: reloadCmd }, message);
+    this.#parts.context.deps.log.warn({ dest, resource: name, command: reloadCmd }, message);
     this.#parts.reporter.emit({ type: 'warning', resource: name, dest, message });
   }
 
   #file({ result, isFirst, isNews, retryInMs, waits }: SettledFile, reloadFailure: Reason | undefined): void {
     const { emit } = this.#parts.reporter;
-    const { log, clock } = this.#parts.context.ports;
+    const { log, clock } = this.#parts.context.deps;
     const { target, due, status, reason, revision, swappedAtMs } = result;
     const { name, dest } = target.resource;
     const at = clock.wallMs();
@@ -265,7 +265,7 @@ export class Report {
   #statusOf(target: Target, configErrors: readonly ConfigError[]): ResourceStatus {
     const { context, targets, agenda } = this.#parts;
     const { revision } = context.mirror;
-    const { clock } = context.ports;
+    const { clock } = context.deps;
     const { syncOnly } = context.pass;
     return statusOf(target, {
       revision,

@@ -46,7 +46,7 @@ export async function why(
     known: dependencies !== undefined,
     subtrees: [...resource.subtrees],
     ...looked,
-    others: othersOf(target, budget, context.ports.env),
+    others: othersOf(target, budget, context.deps.env),
     cause: history.cause,
     caused: caused && encodePass(caused, resource.dest),
     passes: passes.map((pass) => encodePass(pass, resource.dest)),
@@ -92,7 +92,7 @@ async function lookUp(
   { resource }: Target,
   dependencies: Dependencies | undefined,
   budget: Budget,
-  { mirror, ports: { clock } }: PassContext,
+  { mirror, deps: { clock } }: PassContext,
 ): Promise<LookedUp> {
   // As the template sees them, and all at one revision, although the mirror may change meanwhile.
   const view = new MirrorView(mirror.clone(), resource);

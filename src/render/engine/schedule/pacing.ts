@@ -24,7 +24,7 @@ const LAST_MOMENT_MS = 1_000;
 
 /** What determines the time of a reload, apart from its group. */
 export interface PacingContext {
-  readonly ports: { readonly clock: Clock; readonly random: Random };
+  readonly deps: { readonly clock: Clock; readonly random: Random };
   readonly pass: { readonly postponesReloads: boolean };
   /** Without a directory, a pending reload is forgotten when the process ends. */
   readonly states: { readonly directory: string | undefined };
@@ -98,27 +98,27 @@ export class Pacing {
   turnToSwap(
     changed: readonly Target[],
     members: readonly Target[],
-    { ports, pass }: PacingContext,
+    { deps, pass }: PacingContext,
   ): ReloadDelay {
-    const { clock, random } = ports;
+    const { clock, random } = deps;
     const postponedMs = Math.max(this.#loopRestMs(clock), intervalRestMs(members, clock));
     if (pass.postponesReloads && postponedMs > 0) return { postponedMs, restMs: 0 };
     return { postponedMs: 0, restMs: splayOf(changed, random) };
   }
 
   turn(members: readonly Target[], context: PacingContext): ReloadDelay {
-    const { ports, pass, stopping } = context;
+    const { deps, pass, stopping } = context;
     const due = members.filter((target) => isReloadDue(target, context.pauses));
     // Other hosts may receive the same change, but don't share the same retries.
-    const splayMs = this.#hasOwn || this.#hasOther ? splayOf(due, ports.random) : 0;
+    const splayMs = this.#hasOwn || this.#hasOther ? splayOf(due, deps.random) : 0;
     // A one-shot run has no later pass.
     if (!pass.postponesReloads || due.length === 0) return { postponedMs: 0, restMs: splayMs };
-    const loopMs = this.#loopRestMs(ports.clock);
-    const refusalMs = this.#restEndsAtMs - ports.clock.monotonicMs();
+    const loopMs = this.#loopRestMs(deps.clock);
+    const refusalMs = this.#restEndsAtMs - deps.clock.monotonicMs();
     // If the reload fails, the previous file is restored, which a later pass no longer has.
     if (due.some(({ resource }) => resource.rollbackOnReloadFailure))
       return { postponedMs: 0, restMs: Math.max(loopMs, splayMs) };
-    const postponedMs = Math.max(loopMs, refusalMs, intervalRestMs(members, ports.clock));
+    const postponedMs = Math.max(loopMs, refusalMs, intervalRestMs(members, deps.clock));
     const isLast =
       stopping.aborted && (postponedMs <= LAST_MOMENT_MS || context.states.directory === undefined);
     return postponedMs === 0 || isLast ? { postponedMs: 0, restMs: splayMs } : { postponedMs, restMs: 0 };
@@ -142,7 +142,7 @@ export class Pacing {
    * The service has taken or refused the files that stay in place. Some services end or restart with each attempt, so
    * the same files are only tried again after a rest.
    */
-  answered(isRefused: boolean, { ports: { clock } }: Pick<PacingContext, 'ports'>): void {
+  answered(isRefused: boolean, { deps: { clock } }: Pick<PacingContext, 'deps'>): void {
     this.#refusals = isRefused ? this.#refusals + 1 : 0;
     this.#restEndsAtMs = isRefused ? clock.monotonicMs() + refusalRestMs(this.#refusals) : 0;
   }

@@ -12,7 +12,7 @@ test('a one-shot tells how many files there are, which it renders, and which com
       resource('y', { reloadCmd: 'reload' }),
     ],
     rig.source,
-    rig.ports,
+    rig.deps,
     {
       templates: '/c/templates',
       stateDirectory: undefined,

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { renderPorts } from '../../../../src/main/adapters/render-ports.js';
+import { renderDeps } from '../../../../src/main/adapters/render-deps.js';
 import { Templates } from '../../../../src/render/engine/config/templates.js';
 import { nodeResolver } from '../../../../src/render/template/resolver.js';
 import { renderContext } from '../template/support.js';
@@ -26,8 +26,8 @@ function put(name: string, text: string): void {
 
 /** As the daemon compiles and renders it. */
 async function outcome(name: string, setup: Parameters<typeof renderContext>[0] = {}): Promise<string> {
-  const ports = renderPorts(new NodeClock(), silentLog);
-  const templates = new Templates(join(directory, 'templates'), ports);
+  const deps = renderDeps(new NodeClock(), silentLog);
+  const templates = new Templates(join(directory, 'templates'), deps);
   const { template, error = '' } = await templates.compile(join(directory, 'templates', name));
   if (template === undefined) return error.replaceAll(directory, '');
   try {
@@ -126,7 +126,7 @@ describe('a partial or include that was edited while confetd was stopped', () =>
     const clock = new NodeClock();
     const path = join(directory, 'templates', `t.${extension}`);
     const start = async (previous?: Templates): Promise<Templates> => {
-      const templates = new Templates(join(directory, 'templates'), renderPorts(clock, silentLog));
+      const templates = new Templates(join(directory, 'templates'), renderDeps(clock, silentLog));
       if (previous !== undefined) templates.restore(await previous.copies(clock));
       await templates.compile(path);
       return templates;

@@ -39,7 +39,7 @@ async function fileOf(extension: 'tmpl' | 'hbs', text: string, more: { outputFor
   const rig = new Rig({ source, files, templates: directory });
   const engine =
     extension === 'tmpl' ? new GoTemplateEngine(new NodeDisk()) : new HandlebarsEngine(new NodeDisk());
-  Object.assign(rig.ports, { engine: async () => engine });
+  Object.assign(rig.deps, { engine: async () => engine });
   const resolver = nodeResolver;
   rig.resolve = (lookup) => resolver.resolve(lookup, new AbortController().signal);
   rig.files.put(path, text);

@@ -9,7 +9,7 @@ function once(
   pass: Partial<PassOptions> = {},
   stateDirectory?: string,
 ) {
-  return renderOnce(resources, rig.source, rig.ports, {
+  return renderOnce(resources, rig.source, rig.deps, {
     templates: '/c/templates',
     stateDirectory,
     pass,

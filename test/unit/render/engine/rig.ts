@@ -237,7 +237,7 @@ export class Rig {
   exit: Exit | undefined;
   resolve: (lookup: Lookup) => Promise<LookupResults[Lookup['type']]> = () => Promise.resolve([]);
   readonly service: SimulatedService;
-  readonly ports: RenderDeps;
+  readonly deps: RenderDeps;
   readonly renderer: Renderer;
 
   constructor(
@@ -258,7 +258,7 @@ export class Rig {
     this.service = (options.service ?? new SimulatedService()).on(this.files);
     const prng = new Prng(7);
     const resolver = { resolve: (lookup: Lookup) => this.resolve(lookup) } as Resolver;
-    this.ports = {
+    this.deps = {
       clock: this.clock,
       random: { uint32: () => prng.uint32(), float: () => prng.float() },
       log: this.#logger(),
@@ -275,7 +275,7 @@ export class Rig {
       env: {},
       engine: (extension) => Promise.resolve(extension === '.hbs' ? this.engine : undefined),
     };
-    this.renderer = new Renderer(this.source, this.ports, {
+    this.renderer = new Renderer(this.source, this.deps, {
       templates: '/c/templates',
       stateDirectory: '/state',
       intervalMs: 0,

@@ -66,7 +66,7 @@ describe('reload_splay', () => {
     const delays: number[] = [];
     for (const turns of [0, 1, 2]) {
       const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
-      for (let turn = 0; turn < turns; turn++) rig.ports.random.float();
+      for (let turn = 0; turn < turns; turn++) rig.deps.random.float();
       await rig.renderer.start();
       await rig.adopt(resource('x', { reloadCmd: 'reload', reloadSplayMs: 10_000 }));
       rig.source.tell();

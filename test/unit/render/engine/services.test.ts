@@ -141,7 +141,7 @@ describe('a service that is stopped, or shows nothing', () => {
 describe('a run that only renders once', () => {
   async function once(rig: Rig, pass: Partial<PassOptions> = {}) {
     const options = { templates: '/c/templates', stateDirectory: undefined, pass };
-    const { ok, files } = await renderOnce(pair(), rig.source, rig.ports, {
+    const { ok, files } = await renderOnce(pair(), rig.source, rig.deps, {
       ...options,
       signal: new AbortController().signal,
     });

@@ -96,7 +96,7 @@ describe('a file without keys is written', () => {
       stateDirectory: '/state',
       signal: new AbortController().signal,
     };
-    expect(await renderOnce([resource('x')], rig.source, rig.ports, options)).toMatchObject({ ok: true });
+    expect(await renderOnce([resource('x')], rig.source, rig.deps, options)).toMatchObject({ ok: true });
     expect(rig.out('x')).toBe('servers: ');
   });
 

@@ -21,7 +21,7 @@ async function preview(
   { stateDirectory, disk = true, ignoreGroups = false, only }: Setup = {},
 ): Promise<{ readonly files: readonly PreviewFile[]; readonly errors: readonly string[] }> {
   const { signal } = new AbortController();
-  const previewer = new Previewer({ ports: rig.ports, confdir: '/c', stateDirectory, strict: false, signal });
+  const previewer = new Previewer({ deps: rig.deps, confdir: '/c', stateDirectory, strict: false, signal });
   const revision = await previewer.at(await rig.source.load(), resources);
   const files = await revision.render(({ dest }) => only === undefined || dest === only, {
     disk,
@@ -73,7 +73,7 @@ describe('a preview', () => {
     const activities: Activity[] = [];
     const { signal } = new AbortController();
     const onActivity = (activity: Activity): void => void activities.push(activity);
-    const previewer = new Previewer({ ports: rig.ports, confdir: '/c', strict: false, signal, onActivity });
+    const previewer = new Previewer({ deps: rig.deps, confdir: '/c', strict: false, signal, onActivity });
     const revision = await previewer.at(await rig.source.load(), [resource('app'), resource('web')]);
     await revision.render(() => true, { disk: true });
     expect(activities).toEqual([

@@ -9,7 +9,7 @@ const KEYS = { '/web/a': '1', '/web/b': '2', '/db': '3' };
 
 function proposal(rig: Rig, resources: readonly Resource[], ...keys: readonly ProposedKey[]) {
   const { signal } = new AbortController();
-  const previewer = new Previewer({ ports: rig.ports, confdir: '/c', strict: false, signal });
+  const previewer = new Previewer({ deps: rig.deps, confdir: '/c', strict: false, signal });
   return previewProposedKeys(previewer, resources, () => rig.source.load(), keys);
 }
 
@@ -33,7 +33,7 @@ test('shows which files a value would change, and how', async () => {
 test('shows what an earlier revision has changed', async () => {
   const rig = new Rig().template('a', 'a $/web/a').template('secret', '$/web/a $PATH');
   const { signal } = new AbortController();
-  const previewer = new Previewer({ ports: rig.ports, confdir: '/c', strict: false, signal });
+  const previewer = new Previewer({ deps: rig.deps, confdir: '/c', strict: false, signal });
   const load = (_: unknown, revision: number) => sourceOf({ '/web/a': `at ${revision}` }, revision).load();
   const resources = [resource('a', { subtrees: ['/web'] })];
   const { files } = await previewProposedKeys(

@@ -53,7 +53,7 @@ async function waitForTurn(
   if (postponedMs + restMs === 0) return 0;
   const isUnproven = members.some(({ state }) => state.reload === 'pending');
   if (!isUnproven && (await service.needsReload?.(proposals.map(changeOf))) === false) return 0;
-  if (restMs > 0) await sleep(context.ports.clock, restMs, context.stopping);
+  if (restMs > 0) await sleep(context.deps.clock, restMs, context.stopping);
   return postponedMs;
 }
 

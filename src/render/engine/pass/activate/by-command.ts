@@ -16,7 +16,7 @@ export async function reloadByCommand(
   previousFiles: PreviousFiles,
   context: PassContext,
 ): Promise<PassResult> {
-  const { clock } = context.ports;
+  const { clock } = context.deps;
   let results = swapped;
   const before = adopt(members);
   const unsaved = new Set(before.keys());

@@ -36,7 +36,7 @@ export async function applyToService(
   previousFiles: PreviousFiles,
   context: PassContext,
 ): Promise<PassResult> {
-  const { ports, pauses, stopping } = context;
+  const { deps, pauses, stopping } = context;
   const swapped = members.filter(({ state }) => state.swap !== undefined);
   for (const { state } of swapped) state.reload = 'pending';
   // A file that was never proved doesn't stay, even if its reload has ended confetd before.
@@ -46,7 +46,7 @@ export async function applyToService(
     // A restored file that the service hasn't taken yet, or one that another host has written.
     const { postponedMs, restMs } = pacing.turn(members, context);
     if (postponedMs > 0) return { results, reloaded: undefined, postponedMs };
-    if (restMs > 0) await sleep(ports.clock, restMs, stopping);
+    if (restMs > 0) await sleep(deps.clock, restMs, stopping);
   }
 
   const due = members.filter((target) => isReloadPending(target, pauses));
@@ -56,7 +56,7 @@ export async function applyToService(
   const settled = isLeft ? await takeBack(change, context) : await attempt(change, context);
   const saved = await clearRecords(settled.results, new Set(due), context);
   const { first, last } = settled;
-  if (first?.hasReloaded === true) pacing.ran(first.reloaded.beganAtMs, ports.clock.monotonicMs());
+  if (first?.hasReloaded === true) pacing.ran(first.reloaded.beganAtMs, deps.clock.monotonicMs());
   if (last?.reloaded.isCutOff === false)
     pacing.answered(last.result.status === 'rejected' && last.result.notified, context);
   // Until all files are restored, their own retries see to that.
@@ -128,7 +128,7 @@ function keep(due: readonly Target[], results: readonly Result[], told: Told, co
   const { command: service, dests } = told.reloaded;
   const warning = activationWarning(service, told.result);
   if (warning !== undefined && !context.pass.skipsUnavailable)
-    context.ports.log.warn(
+    context.deps.log.warn(
       { service, dests, status: told.result.status },
       describeReason(warning, dests[0] ?? ''),
     );

@@ -12,9 +12,9 @@ export interface Reader {
  * Undefined if no service reads the files, or if no commands may run. If the resources have different probes, the one of
  * a file that is due counts.
  */
-export function readerOf({ due, members }: Work, { ports, pass }: PassContext): Reader | undefined {
+export function readerOf({ due, members }: Work, { deps, pass }: PassContext): Reader | undefined {
   if (pass.syncOnly) return undefined;
   const specs = [...due, ...members].flatMap(({ resource }) => resource.service ?? []);
   const spec = specs.find(({ probe }) => probe !== undefined) ?? specs[0];
-  return spec && { spec, service: ports.services(spec) };
+  return spec && { spec, service: deps.services(spec) };
 }

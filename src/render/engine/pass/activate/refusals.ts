@@ -13,8 +13,8 @@ const MAX_SHARED = 10;
  * Records that the service has refused the files that were swapped in, and has to reload once the previous ones are
  * restored. If `splits` is set, several files are tried again in halves, since one of them is enough for a refusal.
  */
-export function recordRefusal(targets: readonly Target[], splits: boolean, { ports }: PassContext): void {
-  const at = ports.clock.wallMs();
+export function recordRefusal(targets: readonly Target[], splits: boolean, { deps }: PassContext): void {
+  const at = deps.clock.wallMs();
   for (const [index, target] of targets.entries()) {
     const { state } = target;
     if (state.swap === undefined) continue;
@@ -74,18 +74,18 @@ export function activationWarning(
 }
 
 /** Whether the service has refused these contents, and nothing has changed since that could help. */
-export function isRefused(target: Target, sha256: string, { pass, ports }: PassContext): boolean {
+export function isRefused(target: Target, sha256: string, { pass, deps }: PassContext): boolean {
   const { refused } = target.state;
   // A one-shot run was told to write the file now.
   if (refused === undefined || !pass.postponesReloads || target.triesRefused === 'now') return false;
   if (refused.digest !== digestOf(target, sha256)) return false;
-  return !isTriedAgain(target) || restMs(refused, ports.clock.wallMs()) > 0;
+  return !isTriedAgain(target) || restMs(refused, deps.clock.wallMs()) > 0;
 }
 
 /** Milliseconds until refused contents are tried again; undefined if only a change or an operator causes that. */
-export function refusalRetryMs(target: Target, { ports }: PassContext): number | undefined {
+export function refusalRetryMs(target: Target, { deps }: PassContext): number | undefined {
   const { refused } = target.state;
-  return refused && isTriedAgain(target) ? restMs(refused, ports.clock.wallMs()) : undefined;
+  return refused && isTriedAgain(target) ? restMs(refused, deps.clock.wallMs()) : undefined;
 }
 
 function isTriedAgain({ state, triesRefused }: Target): boolean {
@@ -93,13 +93,13 @@ function isTriedAgain({ state, triesRefused }: Target): boolean {
 }
 
 /** Makes refused files due again after other files of their service have changed: they may have lacked that. */
-export function retryRefused(group: ReloadGroup, written: ReadonlySet<Target>, { ports }: PassContext): void {
+export function retryRefused(group: ReloadGroup, written: ReadonlySet<Target>, { deps }: PassContext): void {
   if (written.size === 0) return;
   for (const target of group.involved) {
     const { refused } = target.state;
     if (refused === undefined || target.phase !== 'Failed' || written.has(target)) continue;
     if (target.triesRefused === 'no') target.triesRefused = 'after rest';
-    if (restMs(refused, ports.clock.wallMs()) === 0) group.add(target);
+    if (restMs(refused, deps.clock.wallMs()) === 0) group.add(target);
   }
 }
 

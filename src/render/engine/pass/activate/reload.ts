@@ -50,7 +50,7 @@ export async function reload(
   const revision = Math.max(...due.map(({ state }) => state.applied?.revision ?? 0));
   const subject = { kind: 'reload', src: dests[0] ?? '', targets: due, revision } as const;
   await recordRepetition(due, commandText(command), context);
-  const { clock } = context.ports;
+  const { clock } = context.deps;
   const beganAtMs = clock.monotonicMs();
   const { result, record } = await runCommand(command, timeoutMs, subject, context);
   if (result.exit.type === 'killed') await sleep(clock, STOP_FOLLOWS_MS, context.stopping);
@@ -127,6 +127,6 @@ export async function saveBefore(step: string, state: DestinationState, context:
     await context.states.save(state);
   } catch (error) {
     const fields = { dest: state.dest, error: messageOf(error) };
-    context.ports.log.warn(fields, `the state can't be saved: ${step} anyway`);
+    context.deps.log.warn(fields, `the state can't be saved: ${step} anyway`);
   }
 }

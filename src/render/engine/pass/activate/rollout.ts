@@ -50,7 +50,7 @@ export async function takeTurn(
   context: PassContext,
 ): Promise<Turn> {
   const {
-    ports: { slots, clock },
+    deps: { slots, clock },
     mirror,
     stopping,
   } = context;

@@ -22,7 +22,7 @@ export async function tell(
   context: PassContext,
 ): Promise<Told> {
   const {
-    ports: { clock },
+    deps: { clock },
     pass,
     report,
   } = context;
@@ -62,7 +62,7 @@ async function saveRestart(targets: readonly Target[], context: PassContext): Pr
 export function giveUp(reader: Reader, targets: readonly Target[], context: PassContext): Told {
   const reason = 'confetd has ended twice while it took the file. Does its reload restart confetd?';
   const result = { status: 'rejected', reason, output: '', notified: true, steps: [] } as const;
-  return record(reader, targets, result, context.ports.clock.monotonicMs(), context);
+  return record(reader, targets, result, context.deps.clock.monotonicMs(), context);
 }
 
 function record(
@@ -70,7 +70,7 @@ function record(
   targets: readonly Target[],
   result: ServiceResult,
   beganAtMs: number,
-  { ports: { clock }, ended }: PassContext,
+  { deps: { clock }, ended }: PassContext,
 ): Told {
   const dests = targets.map(({ resource }) => resource.dest);
   const durationMs = clock.monotonicMs() - beganAtMs;

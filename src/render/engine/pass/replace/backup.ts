@@ -18,7 +18,7 @@ export async function keepBackup(
 ): Promise<void> {
   const { directory } = context.states;
   if (backup === 0 || now === undefined || directory === undefined) return;
-  const { files } = context.ports;
+  const { files } = context.deps;
   const nth = (number: number): string => backupPath(directory, dest, number);
   try {
     if ((await files.read(nth(1)))?.content.equals(now.content) === true) return;
@@ -45,7 +45,7 @@ export async function keepOriginal(
   const isOwn = state.applied !== undefined || state.swap?.former === 'none';
   if (isOwn || now === undefined || directory === undefined) return;
   const { name, dest } = resource;
-  const { files, log } = context.ports;
+  const { files, log } = context.deps;
   const path = backupPath(directory, dest, 'orig');
   try {
     if ((await files.read(path)) !== undefined) return;
@@ -69,7 +69,7 @@ export async function keepEdit(resource: Resource, now: FileNow, context: PassCo
   if (directory === undefined) return;
   await keepBackup({ dest, backup: Math.max(1, backup) }, { now }, context);
   const path = backupPath(directory, dest, 1);
-  context.ports.log.warn({ dest, path }, `${dest} was edited meanwhile: the edit is kept as ${path}`);
+  context.deps.log.warn({ dest, path }, `${dest} was edited meanwhile: the edit is kept as ${path}`);
 }
 
 /**
@@ -106,7 +106,7 @@ async function write(
   { content, mode, uid, gid }: FileNow,
   context: PassContext,
 ): Promise<string> {
-  const { files } = context.ports;
+  const { files } = context.deps;
   await files.makeDirectory(dirname(path), 0o700);
   // A crash may have left one behind.
   await files.remove(path);
@@ -120,7 +120,7 @@ async function write(
   return path;
 }
 
-async function renameIfThere(from: string, to: string, { ports: { files } }: PassContext): Promise<void> {
+async function renameIfThere(from: string, to: string, { deps: { files } }: PassContext): Promise<void> {
   try {
     await files.rename(from, to);
   } catch (error) {

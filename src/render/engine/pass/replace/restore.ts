@@ -37,7 +37,7 @@ async function restoreFile(
   context: PassContext,
 ): Promise<boolean> {
   const { state, resource } = target;
-  const { files } = context.ports;
+  const { files } = context.deps;
   if (state.swap === undefined) return true;
   try {
     const path = previousFiles.get(target)?.path ?? (await files.resolve(resource.dest));
@@ -58,7 +58,7 @@ async function restoreFile(
     return true;
   } catch (error) {
     const { dest } = resource;
-    context.ports.log.error({ dest, error: messageOf(error) }, `the previous ${dest} can't be restored`);
+    context.deps.log.error({ dest, error: messageOf(error) }, `the previous ${dest} can't be restored`);
     return false;
   }
 }
@@ -70,7 +70,7 @@ async function clearRecord(target: Target, context: PassContext): Promise<void> 
   state.swap = undefined;
   state.reload = swap.reloadBefore;
   const { dest } = resource;
-  const { log } = context.ports;
+  const { log } = context.deps;
   log.warn({ dest }, `Target config ${dest} has been restored`);
   try {
     await context.states.save(state);
@@ -134,11 +134,11 @@ export async function repairGroup(members: readonly Target[], context: PassConte
   const swapped = await Promise.all(begun.map((target) => isInPlace(target, context)));
   if (swapped.every(Boolean)) return;
   const dests = begun.map(({ resource }) => resource.dest);
-  context.ports.log.warn({ dests }, 'a swap of these files was interrupted: the previous ones are restored');
+  context.deps.log.warn({ dests }, 'a swap of these files was interrupted: the previous ones are restored');
   await restoreAll(begun, new Map(), context);
 }
 
-async function isInPlace({ state, resource }: Target, { ports: { files } }: PassContext): Promise<boolean> {
+async function isInPlace({ state, resource }: Target, { deps: { files } }: PassContext): Promise<boolean> {
   try {
     const now = await files.read(await files.resolve(resource.dest));
     return (now === undefined ? '' : sha256(now.content)) === state.swap?.sha256;

@@ -66,7 +66,7 @@ async function stageThenCheck(proposal: Proposal, context: PassContext): Promise
   const { target, draft, look: found } = proposal;
   const { content, revision } = draft;
   if (content === undefined) return stageAndRecord(proposal, context);
-  const { files, log } = context.ports;
+  const { files, log } = context.deps;
   const { staged, like } = await prepare(target.resource, found, context);
   const copy = await files.createCheckCopy(staged, found.wanted, content, like);
   const path = copy?.path ?? (await writeDraft(proposal, content, context));
@@ -109,7 +109,7 @@ async function stageAndRecord(proposal: Proposal, context: PassContext): Promise
 async function discard(
   path: string | undefined,
   withdraw: (() => Promise<void>) | undefined,
-  { ports: { files } }: PassContext,
+  { deps: { files } }: PassContext,
 ): Promise<void> {
   await Promise.allSettled([path === undefined ? undefined : files.remove(path), withdraw?.()]);
 }
@@ -144,7 +144,7 @@ export async function stageFile(
   context: PassContext,
 ): Promise<string> {
   const { staged, like } = await prepare(target.resource, found, context);
-  await context.ports.files.create(staged, attributes, content, like);
+  await context.deps.files.create(staged, attributes, content, like);
   return staged;
 }
 
@@ -154,7 +154,7 @@ async function prepare(
   { path, now }: Pick<Look, 'path' | 'now'>,
   context: PassContext,
 ): Promise<{ readonly staged: string; readonly like: string | undefined }> {
-  const { files, random } = context.ports;
+  const { files, random } = context.deps;
   const { directory, beginning } = placeOf(resource, path);
   if (resource.stageDir !== undefined) await checkStageDir(resource, path, context);
   const staged = join(directory, `${beginning}${hex(files.process)}${hex(random.uint32())}`);
@@ -178,7 +178,7 @@ function placeOf({ stageDir }: Resource, path: string): StagingPlace {
 async function checkStageDir(
   resource: Resource,
   path: string,
-  { ports: { files } }: PassContext,
+  { deps: { files } }: PassContext,
 ): Promise<void> {
   const { stageDir = '', dest, position, inPlace, createDestDirs } = resource;
   const wrong = (what: string): ConfetdError =>
@@ -197,7 +197,7 @@ async function checkStageDir(
 export async function removeStale(
   resource: Resource,
   stale: StaleFiles,
-  { ports: { files, log } }: PassContext,
+  { deps: { files, log } }: PassContext,
 ): Promise<void> {
   const { dest } = resource;
   try {

@@ -15,7 +15,7 @@ export async function swap(staged: Staged, context: PassContext): Promise<Result
   const { resource } = target;
   const { dest } = resource;
   const { revision, content } = draft;
-  const { files, clock, log } = context.ports;
+  const { files, clock, log } = context.deps;
   let isReplaced = false;
   try {
     await keepOriginal(target, look, context);
@@ -65,7 +65,7 @@ export async function swapFile(
   target: Target,
   staged: string,
   { path, attributes, content }: { path: string; attributes: Attributes; content: Buffer },
-  { ports: { files } }: PassContext,
+  { deps: { files } }: PassContext,
 ): Promise<void> {
   const { inPlace, stageDir } = target.resource;
   // The destination has changed by then, so this can't make the swap fail. The next start removes what is left.

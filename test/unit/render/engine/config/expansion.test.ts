@@ -26,7 +26,7 @@ class Follower {
 
   constructor(declared: readonly Resource[]) {
     const states = new StateDirectory(this.disk, undefined, silentLog, new ManualClock());
-    const context = { ports: { files: this.disk }, states, mirror: this.mirror };
+    const context = { deps: { files: this.disk }, states, mirror: this.mirror };
     this.expansion = new Expansion(context, [{ directory: '/reserved', name: 'conf.d' }]);
     this.expansion.declare(declared);
   }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { silentLog } from '../../../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../../../src/lib/node/clock.js';
-import { renderPorts } from '../../../../../../src/main/adapters/render-ports.js';
+import { renderDeps } from '../../../../../../src/main/adapters/render-deps.js';
 import { Templates } from '../../../../../../src/render/engine/config/templates.js';
 import { renderContext } from '../../support.js';
 
@@ -20,7 +20,7 @@ it('a template with a computed include is recompiled when a file below the direc
   put('t.tmpl', '{{include (getv "/n")}}');
   put('plain.tmpl', '{{include "parts/a"}}');
   put('parts/a', 'one');
-  const ports = renderPorts(new NodeClock(), silentLog);
+  const ports = renderDeps(new NodeClock(), silentLog);
   const templates = new Templates(directory, ports);
   const compiled = async (name: string) => {
     const { template, error } = await templates.compile(join(directory, name));

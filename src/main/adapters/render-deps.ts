@@ -6,8 +6,8 @@ import { hostAccounts, isWorldReadable, NodeRenderFiles } from '../../render/ind
 import { createServices, linuxHost } from '../../render/service/index.js';
 import { nodeResolver } from '../../render/template/index.js';
 
-/** The real implementations of the renderer's injected dependencies ("ports" as in ports and adapters). */
-export function renderPorts(clock: Clock, log: Log): RenderDeps {
+/** The real implementations of the renderer's injected dependencies. */
+export function renderDeps(clock: Clock, log: Log): RenderDeps {
   const run = commandRunner(clock);
   const files = new NodeRenderFiles(clock, log);
   return {
