@@ -16,7 +16,7 @@ export function renderDeps(clock: Clock, log: Log): RenderDeps {
     memory: new NodeMemory(),
     log,
     files,
-    isWorldReadable,
+    isWorldReadable: async (dest, workspace) => isWorldReadable(dest, workspace),
     accounts: hostAccounts,
     resolver: nodeResolver,
     run,

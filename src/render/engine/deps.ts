@@ -5,7 +5,6 @@ import type { Resolver, TemplateDisk, TemplateEngine } from '../template/index.j
 import type { RolloutSlots } from './controller/rollout-slots.js';
 import type { Accounts } from './disk/accounts.js';
 import type { RenderFiles } from './disk/files.js';
-import type { isWorldReadable } from './disk/world-readable.js';
 
 /** What the renderer needs from outside. */
 export interface RenderDeps {
@@ -15,7 +14,11 @@ export interface RenderDeps {
   readonly memory?: Memory;
   readonly log: Log;
   readonly files: RenderFiles;
-  readonly isWorldReadable: typeof isWorldReadable;
+  /**
+   * Whether every account may read the file at `dest`, or could if it were created with mode 0644. False if that can't
+   * be found out. The directory `workspace` and those above it count as open to all.
+   */
+  readonly isWorldReadable: (dest: string, workspace: string) => Promise<boolean>;
   readonly accounts: Accounts;
   readonly resolver: Resolver;
   readonly run: RunCommand;

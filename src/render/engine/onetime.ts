@@ -66,7 +66,7 @@ export async function renderOnce(
   const { report } = reporter;
   const { history } = source;
   const context = createContext(deps, { pass, stateDirectory, mirror, history, stopping: signal, report });
-  for (const resource of options.declared ?? []) context.sensitivity.assess(resource);
+  for (const resource of options.declared ?? []) await context.sensitivity.assess(resource);
   const files: OnceFile[] = [];
   // Nothing is retried after a one-shot run.
   const agenda = new Agenda(deps.clock, deps.random, () => {});

@@ -71,7 +71,7 @@ export class TargetSetup {
       if (error !== undefined) errors.add(error, parent, parent.srcPath);
     }
     await mapConcurrently(resources, AT_ONCE, async (resource) => {
-      this.#context.sensitivity.assess(resource);
+      await this.#context.sensitivity.assess(resource);
       const compiled = await this.#template(resource.srcPath);
       if (compiled.error !== undefined) errors.add(compiled.error, resource, resource.srcPath);
       const known = this.#targets.at(resource.dest);

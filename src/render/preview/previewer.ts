@@ -99,7 +99,7 @@ export class Previewer {
     const expansion = new Expansion(context, reservedDirectories(confdir, {}));
     expansion.declare(declared);
     const expanded = await expansion.expand(() => true);
-    for (const resource of expanded.resources) context.sensitivity.assess(resource);
+    for (const resource of expanded.resources) await context.sensitivity.assess(resource);
     return new RevisionPreview(context, this.#templates, this.#options.deps.files, expanded);
   }
 }

@@ -154,7 +154,7 @@ export class RenderingHost {
       random: this.#prng,
       log: this.#log(),
       files,
-      isWorldReadable: () => true,
+      isWorldReadable: async () => true,
       accounts: { user: unused, group: unused },
       resolver: { resolve: unused } as unknown as Resolver,
       run: unused,

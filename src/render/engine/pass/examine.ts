@@ -23,7 +23,7 @@ export async function examine(
 ): Promise<Examined> {
   const { resource } = target;
   context.report({ type: 'rendering', dest: resource.dest, revision: context.mirror.revision });
-  context.sensitivity.assess(resource);
+  await context.sensitivity.assess(resource);
   let draft: Draft | undefined;
   try {
     draft = resource.absent ? absentDraft(target, context) : await renderDraft(target, touched, context);

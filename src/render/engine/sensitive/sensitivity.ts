@@ -1,7 +1,8 @@
 import { ConfetdError, codeOf, messageOf, positionOf } from '../../../lib/index.js';
 import { substitute } from '../../../lib/subprocess/index.js';
 import type { Generation, Resource } from '../../confdir/index.js';
-import { type isWorldReadable, OTHERS_READ } from '../disk/world-readable.js';
+import type { RenderDeps } from '../deps.js';
+import { OTHERS_READ } from '../disk/world-readable.js';
 import { discard, type Redact, type Redactions } from './redactions.js';
 
 const unchanged: Redact = (text) => text;
@@ -11,7 +12,7 @@ const unchanged: Redact = (text) => text;
  * failed, and when a command or a service has answered.
  */
 export class Sensitivity {
-  readonly #isWorldReadable: typeof isWorldReadable;
+  readonly #isWorldReadable: RenderDeps['isWorldReadable'];
   readonly #redactions: Redactions | undefined;
   /** What {@link assess} has found last, by destination. */
   readonly #assessed = new Map<
@@ -22,15 +23,15 @@ export class Sensitivity {
   readonly #counts = new Map<string, number>();
 
   /** Without `redactions`, what is redacted is discarded. */
-  constructor(isReadable: typeof isWorldReadable, redactions?: Redactions) {
+  constructor(isReadable: RenderDeps['isWorldReadable'], redactions?: Redactions) {
     this.#isWorldReadable = isReadable;
     this.#redactions = redactions;
   }
 
   /** Finds out whether a file is sensitive now. Must be called for each file of conf.d, and again before each render. */
-  assess(resource: Resource): void {
+  async assess(resource: Resource): Promise<void> {
     const { dest, workspace } = resource;
-    const isSensitive = declaredAs(resource) ?? !this.#isWorldReadable(dest, workspace);
+    const isSensitive = declaredAs(resource) ?? !(await this.#isWorldReadable(dest, workspace));
     const groups = isSensitive ? groupsOf(resource) : [];
     this.forget(dest);
     this.#assessed.set(dest, { isSensitive, groups });

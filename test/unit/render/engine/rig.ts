@@ -263,7 +263,7 @@ export class Rig {
       random: { uint32: () => prng.uint32(), float: () => prng.float() },
       log: this.#logger(),
       files: this.files,
-      isWorldReadable: options.isWorldReadable ?? (() => true),
+      isWorldReadable: async (dest) => options.isWorldReadable?.(dest) ?? true,
       accounts: options.accounts ?? { user: () => Promise.resolve(33), group: () => Promise.resolve(44) },
       resolver,
       run: (spec, runOptions) => this.#run(spec, runOptions),

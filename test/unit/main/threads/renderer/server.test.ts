@@ -48,7 +48,7 @@ function connect(): RendererConnection {
     random: new NodeRandom(),
     files: new NodeRenderFiles(clock, silentLog),
     accounts: hostAccounts,
-    isWorldReadable: () => true,
+    isWorldReadable: async () => true,
     resolver: nodeResolver,
     run: commandRunner(clock),
     services: () => {
