@@ -88,13 +88,14 @@ export function checkCommands(
   recipe: FilledRecipe,
   dest: string | undefined,
   overrides: Pick<Resource, 'checkCmd' | 'verifyCmd'>,
-): Pick<Resource, 'checkCmd' | 'verifyCmd' | 'mainFileHint'> {
+): Pick<Resource, 'checkCmd' | 'verifyCmd' | 'jointVerifyCmd' | 'mainFileHint'> {
   // Some services, such as dnsmasq with its hosts, read files that need no main file to be checked.
   const isSelfContained = recipe.config === undefined || dest === recipe.config;
   const isCheckedBeforeSwap = isSelfContained && recipe.checkCmd !== undefined;
   return {
     checkCmd: overrides.checkCmd ?? (isCheckedBeforeSwap ? recipe.checkCmd : undefined),
     verifyCmd: overrides.verifyCmd ?? (isCheckedBeforeSwap ? undefined : recipe.verifyCmd),
+    jointVerifyCmd: isCheckedBeforeSwap && overrides.checkCmd === undefined ? recipe.verifyCmd : undefined,
     mainFileHint: recipe.mainFileHint,
   };
 }

@@ -73,6 +73,11 @@ export interface Resource extends ReloadSettings {
    * only included by it.
    */
   readonly mainFileHint?: string | undefined;
+  /**
+   * Set if `checkCmd` is the recipe's check of the main file, which can't see other new files of the service. If they
+   * change together, this command is run after the swap instead.
+   */
+  readonly jointVerifyCmd?: CommandSpec | undefined;
   readonly checkTimeoutMs: number;
   /**
    * If its subtrees have fewer pairs than this, the destination isn't changed; 0 disables the check. With `forEach`

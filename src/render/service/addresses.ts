@@ -1,6 +1,6 @@
 import { isIP, isIPv6 } from 'node:net';
 import type { Listener } from './host.js';
-import { findMatches } from './regex-search.js';
+import { findMatchesInEach } from './regex-search.js';
 import type { FileChange, ServiceSpec } from './types.js';
 
 /** A listen address in a configuration file. */
@@ -10,22 +10,38 @@ export interface Address {
   readonly port: number;
 }
 
+interface FileAddress extends Address {
+  /** The file that contains the address. */
+  readonly dest: string;
+}
+
 const MAX_PORT = 65_535;
 /** Maximum number of addresses in one file, after port ranges are expanded. */
 const MAX_ADDRESSES = 65_536;
 
-/** Returns the addresses that the new files listen on and the old ones didn't. */
-export function addedAddresses(spec: ServiceSpec, files: readonly FileChange[]): readonly Address[] {
-  const before = new Set(files.flatMap(({ before }) => parseAddresses(before, spec)).map(formatAddress));
-  const after = files.flatMap((file) => parseAddresses(file.after, spec));
-  return after.filter((address) => !before.has(formatAddress(address)));
+/** Returns the addresses that the new files listen on and none of the old ones did. */
+export function addedAddresses(spec: ServiceSpec, files: readonly FileChange[]): readonly FileAddress[] {
+  const old = new Set(listenAddresses(spec, files, 'before').map(formatAddress));
+  return listenAddresses(spec, files, 'after').filter((address) => !old.has(formatAddress(address)));
 }
 
-/** Returns the listen addresses in a file. Other matches, such as the path of a Unix socket, are skipped. */
-export function parseAddresses(file: Buffer | undefined, { listen }: ServiceSpec): readonly Address[] {
+/** Returns the listen addresses in the old or the new version of the files. */
+export function listenAddresses(
+  { listen }: ServiceSpec,
+  files: readonly FileChange[],
+  version: 'before' | 'after',
+): readonly FileAddress[] {
+  const contents = files.map((file) => file[version]);
+  const matches = listen.map((pattern) => findMatchesInEach(contents, pattern));
+  return files.flatMap(({ dest }, index) =>
+    parseAddresses(matches.flatMap((byFile) => byFile[index] ?? [])).map((address) => ({ ...address, dest })),
+  );
+}
+
+/** Matches that aren't addresses, such as the path of a Unix socket, are skipped. */
+function parseAddresses(matches: readonly RegExpExecArray[]): readonly Address[] {
   let remaining = MAX_ADDRESSES;
-  return listen
-    .flatMap((pattern) => findMatches(file, pattern))
+  return matches
     .flatMap(([, list = '']) => list.split(','))
     .flatMap((item) => {
       const [, hostPart = '', first, last = first] =

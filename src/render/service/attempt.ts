@@ -2,7 +2,7 @@ import { formatSeconds } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import { sleep, unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { commandText } from '../../lib/subprocess/index.js';
-import { type Address, addedAddresses, parseAddresses } from './addresses.js';
+import { type Address, addedAddresses, listenAddresses } from './addresses.js';
 import type { Host, ProcessInfo } from './host.js';
 import { type ProbeResult, probe } from './probe.js';
 import { findMainProcess, type NotRunning, type ProcessLookup } from './process/find.js';
@@ -332,6 +332,7 @@ export class Attempt {
           ? addedAddresses(spec, change.files)
           : this.#addresses().filter(({ port }) => state.portsBeforeChange.has(port)),
       timeoutMs: this.#timeoutMs,
+      healthyForMs: spec.healthyForMs,
       redact: this.#redact,
     };
     const proof = await this.#steps.record('proof', async () => {
@@ -408,7 +409,7 @@ export class Attempt {
   /** The listen addresses in the files that are in place. */
   #addresses(): readonly Address[] {
     const { spec, change } = this.#options;
-    return change.files.flatMap(({ after }) => parseAddresses(after, spec));
+    return listenAddresses(spec, change.files, 'after');
   }
 
   #find(): Promise<ProcessLookup> {

@@ -25,7 +25,9 @@ export { EXEC_DEFAULTS, type ExecSettings } from './supervisor/settings.js';
 export { FORWARDED_SIGNALS, Supervisor } from './supervisor/supervisor.js';
 export {
   type FileChange,
+  type Health,
   MIN_RELOAD_INTERVAL_MS,
+  type Preparation,
   type Probe,
   type Proof,
   type ProofQuery,

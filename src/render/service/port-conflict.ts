@@ -1,20 +1,21 @@
-import { addedAddresses, conflicts, parseAddresses } from './addresses.js';
+import { addedAddresses, conflicts, listenAddresses } from './addresses.js';
 import type { Host, Listener, ProcessInfo } from './host.js';
 import { socketsOfTree } from './process/tree.js';
 import type { FileChange, ServiceSpec } from './types.js';
 
 /**
- * Describes a new listen address of a service that another process is already bound to. The service's own check rarely
- * detects this, and many services exit if they can't bind after a reload.
+ * Describes, by destination, new listen addresses that another process is already bound to. A service's own check
+ * rarely detects this, and many services exit if they can't bind after a reload.
  */
-export async function findPortConflict(
+export async function findPortConflicts(
   spec: ServiceSpec,
   host: Host,
   main: ProcessInfo | undefined,
   files: readonly FileChange[],
-): Promise<string | undefined> {
+): Promise<ReadonlyMap<string, string>> {
+  const found = new Map<string, string>();
   const added = addedAddresses(spec, files);
-  if (added.length === 0) return undefined;
+  if (added.length === 0) return found;
   const listeners = await host.sockets.listeners(main?.pid);
   const own = main === undefined ? new Set<number>() : await socketsOfTree(main, host);
   const protocols = protocolsInUse(
@@ -22,15 +23,16 @@ export async function findPortConflict(
     files,
     listeners.filter(({ inode }) => own.has(inode)),
   );
+  const foreign = listeners.filter(({ protocol, inode }) => protocols.has(protocol) && !own.has(inode));
+  const owners = new Map<Listener, string>();
   for (const address of added) {
-    const conflicting = listeners.find(
-      (listener) =>
-        protocols.has(listener.protocol) && !own.has(listener.inode) && conflicts(address, listener),
-    );
-    if (conflicting !== undefined)
-      return `port ${address.port} is in use by ${await describeOwner(conflicting, host)}`;
+    const listener = found.has(address.dest) ? undefined : foreign.find((other) => conflicts(address, other));
+    if (listener === undefined) continue;
+    const owner = owners.get(listener) ?? (await describeOwner(listener, host));
+    owners.set(listener, owner);
+    found.set(address.dest, `port ${address.port} is in use by ${owner}`);
   }
-  return undefined;
+  return found;
 }
 
 /** A file doesn't state the protocol of its addresses, so it is inferred from the service's existing listeners. */
@@ -39,7 +41,7 @@ function protocolsInUse(
   files: readonly FileChange[],
   own: readonly Listener[],
 ): ReadonlySet<Listener['protocol']> {
-  const ports = new Set(files.flatMap(({ before }) => parseAddresses(before, spec)).map(({ port }) => port));
+  const ports = new Set(listenAddresses(spec, files, 'before').map(({ port }) => port));
   const protocols = own.filter(({ port }) => ports.has(port)).map(({ protocol }) => protocol);
   return new Set(protocols.length > 0 ? protocols : ['tcp']);
 }

@@ -5,8 +5,10 @@ const MAX_SEARCH_MS = 500;
 const LINE_END = '[\\n\\r\\u2028\\u2029]';
 const BLANK_LINES = new RegExp(`${LINE_END}\\s*${LINE_END}`, 'g');
 
+type Text = Buffer | string | undefined;
+
 /** Only code that runs in a `vm` context can be given a timeout. */
-const context: { search?: () => readonly RegExpExecArray[] } = {};
+const context: { search?: () => void } = {};
 createContext(context);
 const script = new Script('search()');
 
@@ -14,18 +16,33 @@ const script = new Script('search()');
  * Finds all matches of a regular expression from a service's definition in a file or log. Some inputs take quadratic
  * time, so a search that runs out of time or memory is treated as having no matches.
  */
-export function findMatches(file: Buffer | string | undefined, pattern: string): readonly RegExpExecArray[] {
-  if (file === undefined) return [];
+export function findMatches(file: Text, pattern: string): readonly RegExpExecArray[] {
+  return findMatchesInEach([file], pattern)[0] ?? [];
+}
+
+/** Like {@link findMatches} for many files, which share a timeout where possible: each one starts a thread. */
+export function findMatchesInEach(
+  files: readonly Text[],
+  pattern: string,
+): readonly (readonly RegExpExecArray[])[] {
+  const results: (readonly RegExpExecArray[])[] = [];
   context.search = () => {
-    // Blank lines are collapsed, because `^\s*` would scan all following ones from each of them.
-    const text = file.toString().replace(BLANK_LINES, '\n');
-    return [...text.matchAll(new RegExp(pattern, 'gm'))];
+    const expression = new RegExp(pattern, 'gm');
+    for (const file of files.slice(results.length)) {
+      // Blank lines are collapsed, because `^\s*` would scan all following ones from each of them.
+      const text = file?.toString().replace(BLANK_LINES, '\n');
+      results.push(text === undefined ? [] : [...text.matchAll(expression)]);
+    }
   };
-  try {
-    return script.runInContext(context, { timeout: MAX_SEARCH_MS }) as readonly RegExpExecArray[];
-  } catch {
-    return [];
-  } finally {
-    delete context.search;
+  while (results.length < files.length) {
+    const first = results.length;
+    try {
+      script.runInContext(context, { timeout: MAX_SEARCH_MS });
+    } catch {
+      // A file is skipped only if it had the whole time to itself.
+      if (results.length === first) results.push([]);
+    }
   }
+  delete context.search;
+  return results;
 }

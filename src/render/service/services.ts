@@ -2,18 +2,29 @@ import { isDeepStrictEqual } from 'node:util';
 import { Mutex } from '../../lib/index.js';
 import { unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { Attempt, type ServiceState } from './attempt.js';
-import type { Host, ProcessInfo } from './host.js';
+import type { Host } from './host.js';
 import { markLogEnd } from './log-tail.js';
-import { findPortConflict } from './port-conflict.js';
-import { findMainProcess } from './process/find.js';
+import { findPortConflicts } from './port-conflict.js';
+import { findMainProcess, type ProcessLookup } from './process/find.js';
 import { findOwningUnit } from './process/systemd.js';
 import { describeObservationError } from './proof/prove.js';
 import { createProofStrategy } from './proof/select.js';
 import type { ProofPoll, ProofStrategy } from './proof/strategy.js';
-import type { FileChange, Service, ServiceChange, ServiceResult, ServiceSpec, Services } from './types.js';
+import type {
+  FileChange,
+  Health,
+  Preparation,
+  Service,
+  ServiceChange,
+  ServiceResult,
+  ServiceSpec,
+  Services,
+} from './types.js';
 
-/** Timeout for inspecting a service before its files are swapped. */
+/** Timeout for inspecting a service without changing it. */
 const INSPECT_TIMEOUT_MS = 5_000;
+
+const PLAIN_RELOAD: Preparation = { method: 'reload', pressure: undefined, conflicts: new Map() };
 
 /** Creates the registry of a host's services, which lives as long as the renderer. */
 export function createServices(host: Host): Services {
@@ -57,23 +68,20 @@ class ManagedService implements Service {
     this.#strategy = createProofStrategy(spec, this.#host);
   }
 
-  findConflict(files: readonly FileChange[]): Promise<string | undefined> {
-    return this.#inspect(async (main, signal) => {
-      const portConflict = await findPortConflict(this.#spec, this.#host, main, files);
-      if (portConflict !== undefined || main === undefined) return portConflict;
-      const conflict = await this.#strategy.findConflict?.(files, main, signal);
-      // If the service detects replaced files by itself, the state to compare with must be captured before the swap.
-      if (this.#spec.reload === undefined)
-        this.#preSwapPoll = await this.#strategy.captureBaseline(main, signal);
-      return conflict;
-    });
+  async health(): Promise<Health> {
+    const lookup = await this.#inspect((signal) => this.#find(signal));
+    if (lookup === undefined) return { status: 'unknown', reason: "its process can't be looked up" };
+    if (lookup.state === 'running') return { status: 'running', reason: `process ${lookup.main.pid}` };
+    if (lookup.state === 'oneshot') return { status: 'running', reason: `${lookup.unit.name} is active` };
+    const hasCrashed = lookup.state === 'stopped' && this.#state.hasCrashed;
+    return { status: hasCrashed ? 'crashed' : lookup.state, reason: lookup.reason };
   }
 
-  async needsReload(files: readonly FileChange[]): Promise<boolean> {
-    const canUpdate = await this.#inspect(async (main, signal) =>
-      main === undefined ? false : await this.#strategy.canUpdate?.(files, main, signal),
+  prepare(files: readonly FileChange[]): Promise<Preparation> {
+    return this.#locks.run(
+      this.#spec,
+      async () => (await this.#inspect((signal) => this.#prepare(files, signal))) ?? PLAIN_RELOAD,
     );
-    return canUpdate !== true;
   }
 
   apply(change: ServiceChange, signal: AbortSignal): Promise<ServiceResult> {
@@ -126,23 +134,38 @@ class ManagedService implements Service {
     return found === undefined || found === logFile ? this.#spec : { ...this.#spec, logFile: found };
   }
 
-  /**
-   * Inspects a service before its files are swapped. Resolves with undefined on an error or a timeout, so that neither
-   * blocks the change.
-   */
-  #inspect<T>(
-    action: (main: ProcessInfo | undefined, signal: AbortSignal) => Promise<T | undefined>,
-  ): Promise<T | undefined> {
-    const findAndRun = async (deadline: AbortSignal): Promise<T | undefined> => {
-      const lookup = await findMainProcess(this.#spec, this.#host, this.#state.lastMain, deadline);
-      if (lookup.state === 'running') return action(lookup.main, deadline);
-      return lookup.state === 'crashed' ? action(undefined, deadline) : undefined;
+  async #prepare(files: readonly FileChange[], signal: AbortSignal): Promise<Preparation> {
+    const [spec, strategy] = [this.#spec, this.#strategy];
+    const lookup = await this.#find(signal);
+    if (lookup.state === 'crashed')
+      return { ...PLAIN_RELOAD, conflicts: await findPortConflicts(spec, this.#host, undefined, files) };
+    if (lookup.state !== 'running') return PLAIN_RELOAD;
+    const { main } = lookup;
+    // Each of these can fail by itself, as for lack of permission, and must not hide the results of the others.
+    const [ports, others, canUpdate, poll] = await Promise.all([
+      findPortConflicts(spec, this.#host, main, files).catch(() => undefined),
+      strategy.findConflicts?.(files, main).catch(() => undefined),
+      strategy.canUpdate?.(files, main, signal).catch(() => false),
+      // If the service detects replaced files by itself, the state to compare with must be captured before the swap.
+      spec.reload === undefined ? strategy.captureBaseline(main, signal).catch(() => undefined) : undefined,
+    ]);
+    if (!signal.aborted) this.#preSwapPoll = poll;
+    return {
+      method: canUpdate === true ? 'runtime' : 'reload',
+      pressure: undefined,
+      conflicts: new Map([...(others ?? []), ...(ports ?? [])]),
     };
-    const inspectWithTimeout = (): Promise<T | undefined> =>
-      withDeadline(this.#host.clock, INSPECT_TIMEOUT_MS, undefined, (deadline) =>
-        unlessAborted(findAndRun(deadline), deadline),
-      );
-    return this.#locks.run(this.#spec, inspectWithTimeout).catch(() => undefined);
+  }
+
+  #find(signal: AbortSignal): Promise<ProcessLookup> {
+    return findMainProcess(this.#spec, this.#host, this.#state.lastMain, signal);
+  }
+
+  /** Resolves with undefined on an error or a timeout, so that neither blocks a change or a status request. */
+  #inspect<T>(action: (signal: AbortSignal) => Promise<T>): Promise<T | undefined> {
+    return withDeadline(this.#host.clock, INSPECT_TIMEOUT_MS, undefined, (deadline) =>
+      unlessAborted(action(deadline), deadline),
+    ).catch(() => undefined);
   }
 }
 

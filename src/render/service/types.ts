@@ -57,6 +57,8 @@ export interface ServiceSpec {
    * Time within which the service must load a small configuration. It is extended if the check of the files is slow.
    */
   readonly proofTimeoutMs: number;
+  /** How long the service must keep running after it has loaded its files. Some exit a moment later. */
+  readonly healthyForMs: number;
 }
 
 /** How to verify that a service has loaded its new configuration: the `proof` of a recipe. */
@@ -171,19 +173,39 @@ export interface ServiceStep {
   readonly durationMs: number;
 }
 
-/** A service on this host. Calls are serialized, never reject, and are bounded by timeouts. */
+/** The state of a service at this moment. */
+export interface Health {
+  /** `crashed` includes a crash loop, even while the service has a process. `stopped`: on purpose, or never started. */
+  readonly status: 'running' | 'stopped' | 'crashed' | 'unknown';
+  /** A message for the operator, such as `nginx.service is failed`. It never quotes the service or its files. */
+  readonly reason: string;
+}
+
+/** What a change would mean for a service. */
+export interface Preparation {
+  /**
+   * `runtime`: the running process can be changed through its own interface, as HAProxy's servers can. Such a change
+   * isn't rate-limited.
+   */
+  readonly method: 'reload' | 'runtime';
+  /**
+   * The load from workers that earlier reloads have left behind. From 1 on, further reloads should be delayed.
+   * Undefined if the proof of the service sees no workers.
+   */
+  readonly pressure: number | undefined;
+  /**
+   * By destination: a problem that the service's own check doesn't detect, such as a new port that another process
+   * listens on. The caller must redact the descriptions.
+   */
+  readonly conflicts: ReadonlyMap<string, string>;
+}
+
+/** A service on this host. Calls never reject and are bounded by timeouts. `prepare` and `apply` are serialized. */
 export interface Service {
-  /**
-   * Called before the files are swapped. Describes a conflict that the service's own check doesn't detect, such as a
-   * new port that another process listens on. Resolves with undefined if there is none.
-   */
-  findConflict(files: readonly FileChange[]): Promise<string | undefined>;
-  /**
-   * Called before the files are swapped. Returns false if the running process can be changed to these files through its
-   * own interface, as HAProxy's servers can. Such a change is applied immediately, while one that needs a reload waits
-   * until min_reload_interval has passed. Services without this method always reload.
-   */
-  needsReload?(files: readonly FileChange[]): Promise<boolean>;
+  /** Observes the service without changing it, and without waiting for an `apply` in progress. */
+  health(): Promise<Health>;
+  /** Called before the files are swapped, possibly more than once. Doesn't change the service. */
+  prepare(files: readonly FileChange[]): Promise<Preparation>;
   /** Activates the files that are in place, and verifies that the service has loaded them. */
   apply(change: ServiceChange, signal: AbortSignal): Promise<ServiceResult>;
 }

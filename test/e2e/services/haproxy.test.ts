@@ -87,6 +87,7 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
       probe: { http: `http://127.0.0.1:${port}/`, tcp: undefined, command: undefined, timeoutMs: 5_000 },
       reloadTimeoutMs: 10_000,
       proofTimeoutMs: 5_000,
+      healthyForMs: 500,
     };
     service = createServices(linuxHost(new NodeClock()))(spec);
     await eventually(() => fetchPage(), { what: () => haproxy.output });
@@ -144,9 +145,9 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     const another = createServer().listen(socket);
     await Promise.all([once(other, 'listening'), once(another, 'listening')]);
     const usedPort = (other.address() as { port: number }).port;
-    const findConflictFor = (bind: string): Promise<string | undefined> => {
+    const findConflictFor = async (bind: string): Promise<string | undefined> => {
       const after = Buffer.from(configuration(['a', 1]).replace('    bind', `    bind ${bind}\n    bind`));
-      return service.findConflict([{ dest: file, before: readFileSync(file), after }]);
+      return (await service.prepare([{ dest: file, before: readFileSync(file), after }])).conflicts.get(file);
     };
     const mine = `\\S+ \\(process ${process.pid}\\)`;
     expect(await findConflictFor(`127.0.0.1:${usedPort}`)).toMatch(

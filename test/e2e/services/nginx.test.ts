@@ -43,6 +43,7 @@ describe.skipIf(peer('nginx') === undefined)('a proven reload of nginx', () => {
       probe: { http: `http://127.0.0.1:${port}/`, tcp: undefined, command: undefined, timeoutMs: 5_000 },
       reloadTimeoutMs: 10_000,
       proofTimeoutMs: 3_000,
+      healthyForMs: 0,
     };
     services = createServices(linuxHost(new NodeClock()));
     service = services(spec);
@@ -115,7 +116,7 @@ http {
     const usedPort = (other.address() as { port: number }).port;
     const text = configuration('second', `listen 127.0.0.1:${usedPort};`);
     const files = [{ dest: file, before: readFileSync(file), after: Buffer.from(text) }];
-    expect(await service.findConflict(files)).toMatch(
+    expect((await service.prepare(files)).conflicts.get(file)).toMatch(
       new RegExp(`^port ${usedPort} is in use by \\S+ \\(process ${process.pid}\\)$`),
     );
     const [result, restored] = await change(text);
@@ -124,7 +125,7 @@ http {
     expect(restored).toMatchObject({ status: 'active' });
     expect(await fetchPage()).toBe('first');
     other.close();
-    expect(await service.findConflict(files)).toBeUndefined();
+    expect((await service.prepare(files)).conflicts.get(file)).toBeUndefined();
   });
 
   test('a missing include is rejected', async () => {

@@ -51,6 +51,7 @@ export function fillRecipe(recipe: Recipe, values: SettingValues): FilledRecipe 
       proof: fillProof(recipe.proof, values),
       probe: recipe.probe && fillProbe(recipe.probe, values),
       proofTimeoutMs: recipe.proofTimeoutMs,
+      healthyForMs: recipe.healthyForMs,
     },
   };
 }

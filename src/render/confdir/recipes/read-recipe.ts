@@ -9,6 +9,7 @@ import { readProbe } from './probe.js';
 import type { Recipe, Setting } from './types.js';
 
 const DEFAULT_PROOF_TIMEOUT_MS = 5_000;
+const DEFAULT_HEALTHY_FOR_MS = 500;
 
 /** A recipe's `proof` says how to verify that the service has loaded its files. It has exactly one of these keys. */
 const PROOF_KINDS = ['exit', 'workers', 'sockets', 'log', 'command', 'http', 'socket', 'haproxy'] as const;
@@ -48,6 +49,7 @@ export function readRecipe(bytes: Buffer, file: string, name: string, base?: Rec
     restartFor: reader.patterns(root, 'restart_for') ?? base?.restartFor ?? [],
     startCmd: reader.serviceCommand(root, 'start_cmd') ?? base?.startCmd,
     listen: reader.addresses(root, 'listen') ?? base?.listen ?? [],
+    healthyForMs: root.duration('healthy_for', 'zero') ?? base?.healthyForMs ?? DEFAULT_HEALTHY_FOR_MS,
     probe: readProbe(root, reader) ?? base?.probe,
     settings,
   };

@@ -1,6 +1,6 @@
 import type { Host, ProcessInfo } from '../host.js';
 import { socketsOfTree } from '../process/tree.js';
-import { findMatches } from '../regex-search.js';
+import { findMatchesInEach } from '../regex-search.js';
 import type { FileChange } from '../types.js';
 
 /** The flags of a listening socket in /proc/net/unix. */
@@ -8,33 +8,45 @@ const LISTENING_FLAGS = '00010000';
 const MAX_TABLE_BYTES = 16 << 20;
 
 /**
- * Describes a new Unix socket path that another process already listens on. HAProxy would replace the socket file, and
- * the other process would be unreachable even after a rollback.
+ * Describes, by destination, new Unix socket paths that another process already listens on. HAProxy would replace the
+ * socket file, and the other process would be unreachable even after a rollback.
  */
-export async function findSocketConflict(
+export async function findSocketConflicts(
   files: readonly FileChange[],
   main: ProcessInfo,
   host: Host,
-): Promise<string | undefined> {
-  const old = new Set(files.flatMap(({ before }) => socketPaths(before)));
-  const added = new Set(files.flatMap(({ after }) => socketPaths(after)).filter((path) => !old.has(path)));
-  if (added.size === 0) return undefined;
+): Promise<ReadonlyMap<string, string>> {
+  const found = new Map<string, string>();
+  const old = new Set(socketPaths(files, 'before').map(({ path }) => path));
+  const added = socketPaths(files, 'after').filter(({ path }) => !old.has(path));
+  if (added.length === 0) return found;
   const table = (await host.files.read(`/proc/${main.pid}/net/unix`, MAX_TABLE_BYTES))?.text ?? '';
   const own = await socketsOfTree(main, host);
+  const foreign = new Set<string>();
   for (const line of table.split('\n')) {
     const [, , , flags, , , inode, ...words] = line.trim().split(' ');
     // HAProxy creates a socket under a temporary name, which the table keeps after it was renamed.
     const path = words.join(' ').replace(/\.\d+\.tmp$/, '');
-    if (flags === LISTENING_FLAGS && added.has(path) && !own.has(Number(inode)))
-      return `another process listens on ${path}, and HAProxy would take its place`;
+    if (flags === LISTENING_FLAGS && !own.has(Number(inode))) foreign.add(path);
   }
-  return undefined;
+  for (const { dest, path } of added) {
+    if (foreign.has(path))
+      found.set(dest, `another process listens on ${path}, and HAProxy would take its place`);
+  }
+  return found;
 }
 
 /** Returns the paths of Unix sockets in `bind` and `stats socket` lines. */
-function socketPaths(file: Buffer | undefined): readonly string[] {
-  return findMatches(file, String.raw`^\s*(?:bind|stats\s+socket)\s+([^\s#]+)`)
-    .flatMap(([, addresses = '']) => addresses.split(','))
-    .map((address) => address.replace(/^unix@/, ''))
-    .filter((address) => address.startsWith('/'));
+function socketPaths(
+  files: readonly FileChange[],
+  version: 'before' | 'after',
+): readonly { readonly dest: string; readonly path: string }[] {
+  const contents = files.map((file) => file[version]);
+  const matches = findMatchesInEach(contents, String.raw`^\s*(?:bind|stats\s+socket)\s+([^\s#]+)`);
+  return files.flatMap(({ dest }, index) =>
+    (matches[index] ?? [])
+      .flatMap(([, addresses = '']) => addresses.split(','))
+      .map((address) => ({ dest, path: address.replace(/^unix@/, '') }))
+      .filter(({ path }) => path.startsWith('/')),
+  );
 }

@@ -5,7 +5,7 @@ import type { ProofPoll, ProofStrategy } from '../proof/strategy.js';
 import { serverChanges } from './changes.js';
 import { CommandSocket, type ProcessList, processList } from './command-socket.js';
 import { DrainingServers } from './draining-servers.js';
-import { findSocketConflict } from './socket-conflict.js';
+import { findSocketConflicts } from './socket-conflict.js';
 import { ServerUpdate } from './update.js';
 
 const RETRY_INTERVAL_MS = 20;
@@ -125,7 +125,7 @@ export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
       };
     },
 
-    findConflict: (files, main) => findSocketConflict(files, main, host),
+    findConflicts: (files, main) => findSocketConflicts(files, main, host),
 
     async canUpdate(files, main, signal) {
       const changes = serverChanges(files);

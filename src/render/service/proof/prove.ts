@@ -8,11 +8,7 @@ const INITIAL_POLL_INTERVAL_MS = 20;
 const MAX_POLL_INTERVAL_MS = 200;
 /** Less than a backoff's doubling, so that a reload is detected soon after it has finished. */
 const POLL_INTERVAL_GROWTH = 1.5;
-/**
- * How long a service must keep running after it has loaded its files. Some load a configuration and exit a moment
- * later.
- */
-const STABILITY_MS = 500;
+const LAST_POLL_TIMEOUT_MS = 500;
 
 /**
  * A service counts as exited after this long without a main process. A shorter gap is normal while it re-executes
@@ -31,6 +27,8 @@ interface ProofTask {
   /** Addresses that the service must listen on. */
   readonly addresses: readonly Address[];
   readonly timeoutMs: number;
+  /** See ServiceSpec.healthyForMs. */
+  readonly healthyForMs: number;
   /** See ServiceChange.redact. */
   readonly redact: (text: string) => string;
 }
@@ -59,7 +57,7 @@ export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSig
   const { state, reason, output = '' } = await pollFor(task.timeoutMs);
   const activeReason = `${reason} after ${formatSeconds(clock.monotonicMs() - start)}`;
   if (!monitor.hasExited)
-    await monitor.checkFor(state === 'active' || state === 'unverified' ? STABILITY_MS : 0, signal);
+    await monitor.checkFor(state === 'active' || state === 'unverified' ? task.healthyForMs : 0, signal);
   if (monitor.hasExited) {
     const exitReason = `it exited ${formatSeconds(monitor.lastSeenMs - start)} after the reload`;
     return { status: 'rejected', reason: exitReason, output, main: undefined };
@@ -67,7 +65,7 @@ export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSig
   if (signal.aborted) return { status: 'unverified', reason: STOPPING, output, main: monitor.main };
   if (state === 'active') {
     // Poll once more: some services log the reload before its errors, and systemd restarts a unit that has exited.
-    const later = await pollFor(STABILITY_MS);
+    const later = await pollFor(LAST_POLL_TIMEOUT_MS);
     if (later.state !== 'rejected')
       return { status: state, reason: activeReason, output, main: monitor.main };
     return { status: 'rejected', reason: later.reason, output: later.output ?? '', main: monitor.main };

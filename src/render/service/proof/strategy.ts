@@ -13,14 +13,10 @@ export interface ProofStrategy {
    */
   captureBaseline(main: ProcessInfo | undefined, signal: AbortSignal): Promise<ProofPoll>;
   /**
-   * Called before the files are swapped. Describes a conflict that is specific to this service, and that its own check
-   * doesn't detect. Port conflicts are detected for all services, from the patterns in `listen`.
+   * Called before the files are swapped. Describes, by destination, conflicts that are specific to this service. Port
+   * conflicts are detected for all services, from the patterns in `listen`.
    */
-  findConflict?(
-    files: readonly FileChange[],
-    main: ProcessInfo,
-    signal: AbortSignal,
-  ): Promise<string | undefined>;
+  findConflicts?(files: readonly FileChange[], main: ProcessInfo): Promise<ReadonlyMap<string, string>>;
   /** Called before the files are swapped: whether `update` can bring the running process to the new files. */
   canUpdate?(files: readonly FileChange[], main: ProcessInfo, signal: AbortSignal): Promise<boolean>;
   /**

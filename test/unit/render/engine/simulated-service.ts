@@ -1,6 +1,8 @@
 import { basename } from 'node:path';
 import type {
   FileChange,
+  Health,
+  Preparation,
   Service,
   ServiceChange,
   ServiceResult,
@@ -24,6 +26,7 @@ export const SPEC: ServiceSpec = {
   probe: undefined,
   reloadTimeoutMs: 1000,
   proofTimeoutMs: 1000,
+  healthyForMs: 500,
 };
 
 type Contents = Readonly<Record<string, string>>;
@@ -53,6 +56,9 @@ export class SimulatedService implements Service {
   /** Called with the files that it has taken. */
   onTaken: (dests: readonly string[]) => void = () => {};
   needsReload?: (files: readonly FileChange[]) => Promise<boolean>;
+  pressure: number | undefined;
+  /** Overrides the result of `health()`, which otherwise follows `status` and `running`. */
+  reportedHealth: Health | undefined;
   calls = 0;
   #files: MemoryFiles | undefined;
 
@@ -63,12 +69,21 @@ export class SimulatedService implements Service {
     return this;
   }
 
-  async findConflict(files: readonly FileChange[]): Promise<string | undefined> {
-    for (const { after } of files) {
+  async health(): Promise<Health> {
+    if (this.reportedHealth !== undefined) return this.reportedHealth;
+    if (this.status === 'is stopped') return { status: 'stopped', reason: 'it was stopped' };
+    if (this.running === undefined) return { status: 'crashed', reason: 'it has exited' };
+    return { status: 'running', reason: 'process 100' };
+  }
+
+  async prepare(files: readonly FileChange[]): Promise<Preparation> {
+    const conflicts = new Map<string, string>();
+    for (const { dest, after } of files) {
       const found = this.obstacleIn(after?.toString() ?? '');
-      if (found !== undefined) return found;
+      if (found !== undefined) conflicts.set(dest, found);
     }
-    return undefined;
+    const method = (await this.needsReload?.(files)) === false ? 'runtime' : 'reload';
+    return { method, pressure: this.pressure, conflicts };
   }
 
   async apply({ files, purpose, isResumed }: ServiceChange, signal: AbortSignal): Promise<ServiceResult> {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { addedAddresses, conflicts, parseAddresses } from '../../../../src/render/service/addresses.js';
+import { addedAddresses, conflicts, listenAddresses } from '../../../../src/render/service/addresses.js';
 import { webSpec } from './fake-web-server.js';
 
 const spec = { ...webSpec, listen: ['^\\s*listen\\s+([^\\s;]+)', 'bind (\\S+)'] };
@@ -14,7 +14,9 @@ test('addresses are found by the patterns of a service', () => {
     listen 127.0.0.1;
     bind *:85,:86,web.test:87,8000-8002
   `;
-  expect(parseAddresses(Buffer.from(file), spec)).toEqual([
+  expect(
+    listenAddresses(spec, [{ dest: 'a', before: undefined, after: Buffer.from(file) }], 'after'),
+  ).toMatchObject([
     { host: undefined, port: 80 },
     { host: '10.0.0.1', port: 81 },
     { host: '::1', port: 84 },
@@ -30,7 +32,7 @@ test('an address that moves to another file isn’t new', () => {
     { dest: 'a', before: Buffer.from('listen 80;'), after: Buffer.from('') },
     { dest: 'b', before: undefined, after: Buffer.from('listen 80;\nlisten 81;') },
   ];
-  expect(addedAddresses(spec, files)).toEqual([{ host: undefined, port: 81 }]);
+  expect(addedAddresses(spec, files)).toEqual([{ host: undefined, port: 81, dest: 'b' }]);
 });
 
 test.each([

@@ -21,6 +21,7 @@ export const webSpec: ServiceSpec = {
   probe: undefined,
   reloadTimeoutMs: 10_000,
   proofTimeoutMs: 3_000,
+  healthyForMs: 500,
 };
 
 /**

@@ -1,9 +1,17 @@
 import { expect, test } from 'vitest';
-import { parseAddresses } from '../../../../src/render/service/addresses.js';
-import { findSocketConflict } from '../../../../src/render/service/haproxy/socket-conflict.js';
+import { listenAddresses } from '../../../../src/render/service/addresses.js';
+import { findSocketConflicts } from '../../../../src/render/service/haproxy/socket-conflict.js';
+import { findMatchesInEach } from '../../../../src/render/service/regex-search.js';
 import { needsRestart } from '../../../../src/render/service/reload.js';
+import type { ServiceSpec } from '../../../../src/render/service/types.js';
 import { webSpec } from './fake-web-server.js';
 import { SimulatedHost } from './simulated-host.js';
+
+const parseAddresses = (after: Buffer, spec: ServiceSpec) =>
+  listenAddresses(spec, [{ dest: 'a', before: undefined, after }], 'after').map(({ host, port }) => ({
+    host,
+    port,
+  }));
 
 const change = (before: string, after: string) => [
   { dest: '/etc/web.conf', before: Buffer.from(before), after: Buffer.from(after) },
@@ -20,7 +28,9 @@ test.each(['\n', '\r\n', '\r', ' \t\n'])('many blank lines don’t slow a search
   const host = new SimulatedHost();
   const main = host.start('haproxy');
   host.texts.set(`/proc/${main.pid}/net/unix`, '0: 00000002 00000000 00010000 0001 01 999 /run/web\n');
-  expect(await findSocketConflict(change('', `${blank}bind /run/web`), main, host)).toContain('/run/web');
+  expect(
+    [...(await findSocketConflicts(change('', `${blank}bind /run/web`), main, host)).values()].join(),
+  ).toContain('/run/web');
 });
 
 test('a pattern that takes too long finds nothing', () => {
@@ -32,4 +42,9 @@ test('a pattern that takes too long finds nothing', () => {
 test('ranges of ports don’t fill the memory', () => {
   const file = Buffer.from('listen 1-65535\n'.repeat(20_000));
   expect(parseAddresses(file, { ...webSpec, listen: ['^listen (.*)'] })).toHaveLength(65_536);
+});
+
+test('a search that runs out of time affects no other file', () => {
+  const found = findMatchesInEach(['aa', `${'a'.repeat(50)}b`, undefined, 'a'], '^(a+)+$');
+  expect(found.map((matches) => matches.map(([text]) => text))).toEqual([['aa'], [], [], ['a']]);
 });

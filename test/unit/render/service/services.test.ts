@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { sleep } from '../../../../src/lib/io/clock.js';
 import { CONFIG, webSpec } from './fake-web-server.js';
 import { apply, filesWith, host, newHost, services, setSpec, spec, steps, web } from './service-fixture.js';
@@ -308,7 +308,8 @@ test('after a rollback, a service must listen where it did before', async () => 
 });
 
 describe('a port in use', () => {
-  const findConflict = (text: string) => host.finish(services(spec).findConflict(filesWith(text)));
+  const findConflict = async (text: string) =>
+    (await host.finish(services(spec).prepare(filesWith(text)))).conflicts.get(CONFIG);
 
   test('is a conflict if another process listens on it', async () => {
     const other = host.start('python3');
@@ -319,6 +320,19 @@ describe('a port in use', () => {
     );
     expect(await findConflict('listen 127.0.0.1:8080')).toContain('port 8080');
     expect(await findConflict('listen 53')).toBeUndefined();
+  });
+
+  test('is attributed to the files that add it, with one search for its owner', async () => {
+    host.listen(host.start('python3'), 8080);
+    const files = Array.from({ length: 5_000 }, (_, index) => ({
+      dest: `/etc/sites/${index}`,
+      before: undefined,
+      after: Buffer.from(`listen ${index % 2_000 === 7 ? 8080 : 80}`),
+    }));
+    const scans = vi.spyOn(host.processes, 'all');
+    const { conflicts } = await host.finish(services(spec).prepare(files));
+    expect([...conflicts.keys()]).toEqual(['/etc/sites/7', '/etc/sites/2007', '/etc/sites/4007']);
+    expect(scans.mock.calls.length).toBeLessThanOrEqual(2);
   });
 
   test('is no conflict if the service listens on it itself, or isn’t running', async () => {

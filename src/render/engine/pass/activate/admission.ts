@@ -52,7 +52,7 @@ async function waitForTurn(
   const { postponedMs, restMs } = pacing.turnToSwap(changed, members, context);
   if (postponedMs + restMs === 0) return 0;
   const isUnproven = members.some(({ state }) => state.reload === 'pending');
-  if (!isUnproven && (await service.needsReload?.(proposals.map(changeOf))) === false) return 0;
+  if (!isUnproven && (await service.prepare(proposals.map(changeOf))).method === 'runtime') return 0;
   if (restMs > 0) await sleep(context.deps.clock, restMs, context.stopping);
   return postponedMs;
 }
@@ -64,18 +64,13 @@ export async function avoidObstacles(
   { sensitivity }: PassContext,
 ): Promise<readonly (Staged | Result)[]> {
   const staged = prepared.filter(isStaged);
-  const obstacle = staged.length === 0 ? undefined : await service.findConflict(staged.map(changeOf));
-  if (obstacle === undefined) return prepared;
-  const own = new Map<Staged | Result, string>();
-  for (const one of staged) {
-    const found = staged.length === 1 ? obstacle : await service.findConflict([changeOf(one)]);
-    if (found !== undefined) own.set(one, found);
-  }
+  if (staged.length === 0) return prepared;
+  const { conflicts } = await service.prepare(staged.map(changeOf));
   return Promise.all(
     prepared.map(async (one) => {
-      // If none is an obstacle by itself, they are in the way of each other.
-      const found = own.size === 0 ? obstacle : own.get(one);
-      if (!isStaged(one) || found === undefined) return one;
+      if (!isStaged(one)) return one;
+      const found = conflicts.get(one.target.resource.dest);
+      if (found === undefined) return one;
       const redact = sensitivity.outputRedactor([one.target.resource]);
       return withdraw(one, 'failed', { code: 'ServiceConflict', service: spec.name, detail: redact(found) });
     }),

@@ -33,6 +33,7 @@ describe('a recipe', () => {
       listen: [],
       proof: { type: 'exit' },
       proofTimeoutMs: 5_000,
+      healthyForMs: 500,
       probe: undefined,
       settings: new Map(),
     });

@@ -163,7 +163,8 @@ test('a Unix socket that another process listens on is a conflict', async () => 
   const files = [{ dest: 'haproxy.cfg', before, after }];
   const table = (path: string): string =>
     `Num RefCount Protocol Flags Type St Inode Path\n0000: 00000002 00000000 00010000 0001 01 77 ${path}\n`;
-  const findConflict = () => haproxyStrategy(STATS, host).findConflict?.(files, main, forever);
+  const findConflict = async () =>
+    (await haproxyStrategy(STATS, host).findConflicts?.(files, main))?.get('haproxy.cfg');
   host.texts.set(`/proc/${main.pid}/net/unix`, table('/run/other.sock'));
   expect(await findConflict()).toContain('another process listens on /run/other.sock');
   // Another HAProxy's socket still has its temporary name there.
