@@ -4,6 +4,7 @@ import { sleep, unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { commandText } from '../../lib/subprocess/index.js';
 import { type Address, addedAddresses, listenAddresses } from './addresses.js';
 import type { Host, ProcessInfo } from './host.js';
+import { type OldWorkers, seesWorkers } from './old-workers.js';
 import { type ProbeResult, probe } from './probe.js';
 import { findMainProcess, type NotRunning, type ProcessLookup } from './process/find.js';
 import { describeUnresponsiveSystemd, findUnit, resetStartLimit, type Unit } from './process/systemd.js';
@@ -39,6 +40,12 @@ export interface ServiceState {
   wasRestarted: boolean;
   /** Ports that were in use before the last change, on the host or in the container of the service. */
   portsBeforeChange: ReadonlySet<number>;
+  readonly oldWorkers: OldWorkers;
+  /**
+   * Whether the last reload was verified and kept the main process. If not, `oldWorkers` doesn't show what reloads cost:
+   * a reload_cmd that restarts the service leaves no workers behind.
+   */
+  reloadsInPlace: boolean;
 }
 
 interface AttemptOptions {
@@ -48,6 +55,9 @@ interface AttemptOptions {
   /** Modified by the attempt. */
   readonly state: ServiceState;
   readonly change: ServiceChange;
+  /** The service as it was found after the swap. */
+  readonly lookup: ProcessLookup;
+  readonly isCrashLooping: boolean;
   /**
    * The proof's poll, if its baseline was captured before the files were replaced: for a service that detects new files
    * by itself.
@@ -69,12 +79,16 @@ export class Attempt {
   readonly #timeoutMs: number;
   /** Why the probe failed before the change, if it did. */
   #baselineProbeError: string | undefined;
+  #childrenBeforeReload: readonly ProcessInfo[] = [];
   readonly #redact: (text: string) => string;
 
   constructor(options: AttemptOptions) {
     const { spec, change, state } = options;
     if (change.purpose === 'change') state.wasRestarted = needsRestart(spec, change.files);
-    this.#options = state.wasRestarted ? { ...options, spec: { ...spec, reload: 'restart' } } : options;
+    this.#options =
+      state.wasRestarted || options.isCrashLooping
+        ? { ...options, spec: { ...spec, reload: 'restart' } }
+        : options;
     this.#redact = change.redact ?? ((text) => text);
     this.#steps = new StepRecorder(options.host.clock);
     this.#timeoutMs =
@@ -129,17 +143,12 @@ export class Attempt {
   }
 
   async #apply(): Promise<AttemptResult> {
-    const { host } = this.#options;
-    const notNotified = { output: '', notified: false };
-    if (!(await host.processes.visible())) {
-      const reason =
-        'this host has no /proc, so confetd sees no processes and has not reloaded it: set a reload_cmd';
-      return { status: 'unverified', reason, ...notNotified };
-    }
-    const lookup = await this.#find();
-    if (lookup.state === 'running') return this.#update(lookup.main);
+    const { lookup, isCrashLooping } = this.#options;
+    if (lookup.state === 'running')
+      return isCrashLooping ? this.#restartCrashLoop(lookup.main) : this.#update(lookup.main);
     if (lookup.state === 'oneshot') return this.#reloadUnit(lookup.unit);
-    if (lookup.state === 'unknown') return { status: 'rejected', reason: lookup.reason, ...notNotified };
+    if (lookup.state === 'unknown')
+      return { status: 'rejected', reason: lookup.reason, output: '', notified: false };
     return this.#startIfCrashed(lookup);
   }
 
@@ -151,14 +160,24 @@ export class Attempt {
       : leftStopped(lookup);
   }
 
+  /**
+   * The process of a crash loop will exit because of the files that it was started with. After a reload, that would be
+   * blamed on the new ones, which are probably the correction.
+   */
+  async #restartCrashLoop(main: ProcessInfo): Promise<AttemptResult> {
+    this.#options.state.lastMain = main;
+    const result = await this.#reload(main, await this.#captureStartBaseline());
+    return { ...result, reason: `it was in a crash loop, which takes a restart: ${result.reason}` };
+  }
+
   /** Applies the change by a live update if the service supports that, and otherwise by a reload. */
   async #update(main: ProcessInfo): Promise<AttemptResult> {
     const { spec, host, strategy, change, state, signal } = this.#options;
     state.lastMain = main;
     state.hasCrashed = false;
     if (change.purpose === 'rollback') return this.#rollBack(main);
+    await this.#recordPorts(main);
     state.pidBeforeChange = main.pid;
-    state.portsBeforeChange = new Set((await host.sockets.listeners(main.pid)).map(({ port }) => port));
     if (spec.probe !== undefined && change.isResumed !== true) {
       const { ok, text } = await probe(spec.probe, host, signal, BASELINE_ATTEMPTS);
       this.#baselineProbeError = ok ? undefined : text;
@@ -174,6 +193,20 @@ export class Attempt {
   }
 
   /**
+   * Records the ports that a rollback has to get back. Reading them delays the reload by several milliseconds, so it is
+   * skipped if the same process was already seen listening on all ports of the old files.
+   */
+  async #recordPorts(main: ProcessInfo): Promise<void> {
+    const { spec, host, state, change } = this.#options;
+    const areKnown =
+      main.pid === state.pidBeforeChange &&
+      change.isResumed !== true &&
+      listenAddresses(spec, change.files, 'before').every(({ port }) => state.portsBeforeChange.has(port));
+    if (!areKnown)
+      state.portsBeforeChange = new Set((await host.sockets.listeners(main.pid)).map(({ port }) => port));
+  }
+
+  /**
    * Reloads the previous files. If the change made the service crash, systemd may be in the middle of restarting it.
    * The reload signal then kills the new process and the unit appears to be stopped on purpose, so it is started here.
    */
@@ -185,11 +218,11 @@ export class Attempt {
     return this.#recover(current, 'it was reloaded during its start');
   }
 
-  async #reload(main: ProcessInfo): Promise<AttemptResult> {
-    const { spec, host, change, preSwapPoll, signal } = this.#options;
+  async #reload(main: ProcessInfo, baseline = this.#options.preSwapPoll): Promise<AttemptResult> {
+    const { spec, host, change, signal } = this.#options;
     // This precedes the baseline of the proof, because it also clears the unit's NRestarts.
     await this.#resetStartLimitForCommand();
-    const poll = preSwapPoll ?? (await this.#captureBaseline(main));
+    const poll = baseline ?? (await this.#captureBaseline(main));
     if (signal.aborted) return { status: 'unverified', reason: STOPPING, output: '', notified: false };
     if (poll === undefined) {
       const reason = `it didn't respond within ${formatSeconds(this.#timeoutMs)}, so it wasn't reloaded`;
@@ -207,6 +240,7 @@ export class Attempt {
     // systemd stops its units itself.
     if (unit !== undefined) return restart();
     if (spec.reload === 'restart') await change.recordRestart?.();
+    if (seesWorkers(spec)) this.#childrenBeforeReload = await host.processes.children(main.pid);
     const { ok, text, output, notified } = await this.#steps.record('reload', () =>
       reload(spec, host, main, change, signal),
     );
@@ -265,9 +299,14 @@ export class Attempt {
       reloadByCommand(command, spec, host, signal),
     );
     if (signal.aborted) return { status: 'unverified', reason: STOPPING, output, notified };
-    const state = (await findUnit(spec, host, signal))?.state;
+    const { state, mainPid } = (await findUnit(spec, host, signal)) ?? {};
     if (!ok || state !== 'active')
       return { status: 'rejected', reason: ok ? `${name} is ${state}` : text, output, notified };
+    // /proc may hide the processes of other users.
+    if (mainPid !== undefined && (await host.processes.find(mainPid)) === undefined) {
+      const reason = `confetd can't see process ${mainPid} of ${name}: run confetd as root or as the user of the service`;
+      return this.#probe({ status: 'unverified', reason, output, notified });
+    }
     return this.#probe({ status: 'active', reason: `${name} is active`, output, notified });
   }
 
@@ -340,6 +379,8 @@ export class Attempt {
       return { ...result, ok: result.status !== 'rejected', text: result.reason };
     });
     const { status, reason, main } = proof;
+    if (status === 'active') state.oldWorkers.recordReload(this.#childrenBeforeReload);
+    state.reloadsInPlace = status === 'active' && main?.pid === state.pidBeforeChange;
     const result = { status, reason, output: `${output}${proof.output}`, notified: true };
     if (main === undefined) return this.#rejectedOrStopped(await this.#find(), result);
     state.lastMain = main;

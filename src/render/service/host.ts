@@ -49,6 +49,12 @@ export interface Processes {
   hasOpen(pid: number, path: string): Promise<boolean>;
   /** The PIDs of a process in each of its PID namespaces, from confetd's to its own. */
   namespacePids(pid: number): Promise<readonly number[]>;
+  /** How long a process has been running. */
+  ageMs(process: ProcessInfo): Promise<number>;
+  /** The resident memory of a process, without files and shared memory; 0 if it has exited. */
+  memoryBytes(pid: number): Promise<number>;
+  /** The host's RAM, or the limit of a process's control group if that is lower. */
+  memoryLimitBytes(pid: number): Promise<number>;
   /** How long the host or container has been running. */
   uptimeMs(): Promise<number>;
   /**

@@ -8,8 +8,9 @@
  * again; one that was stopped on purpose stays stopped. This module never writes the files: the engine swaps them, and
  * rolls them back if the result is `rejected`.
  *
- * Start with `types.ts`, then read `services.ts` and `attempt.ts`. They reach the operating system through `host.ts`,
- * which `linux/` implements. `supervisor/` is separate: it runs the child process of `[exec]`.
+ * Start with `types.ts`, then read `services.ts`, `attempt.ts` for a change and `observer.ts` for the time between
+ * changes. They reach the operating system through `host.ts`, which `linux/` implements. `supervisor/` is separate: it
+ * runs the child process of `[exec]`.
  */
 
 export type { Host, ProcessInfo } from './host.js';

@@ -3,6 +3,7 @@ import type { CommandSpec } from '../../lib/subprocess/index.js';
 import { commandTitle, describeExit, substitute } from '../../lib/subprocess/index.js';
 import type { Host, ProcessInfo } from './host.js';
 import { pollUntil } from './poll.js';
+import { findUnit } from './process/systemd.js';
 import { terminateProcesses } from './process/terminate.js';
 import { findMatches } from './regex-search.js';
 import { hasSupervisor } from './start.js';
@@ -26,6 +27,18 @@ export function needsRestart({ restartFor }: ServiceSpec, files: readonly FileCh
     const found = (file: Buffer | undefined): string => findMatches(file, pattern).join('\n');
     return files.some(({ before, after }) => found(before) !== found(after));
   });
+}
+
+/** Whether something would start the service again after it is stopped. */
+export async function canRestart(
+  spec: ServiceSpec,
+  host: Host,
+  main: ProcessInfo,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const unit = await findUnit(spec, host, signal);
+  if (unit !== undefined) return unit.disabledAs !== 'masked';
+  return spec.startCmd !== undefined || hasSupervisor(main, host);
 }
 
 /**

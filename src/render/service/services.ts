@@ -2,14 +2,16 @@ import { isDeepStrictEqual } from 'node:util';
 import { Mutex } from '../../lib/index.js';
 import { unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { Attempt, type ServiceState } from './attempt.js';
-import type { Host } from './host.js';
+import type { Host, ProcessInfo } from './host.js';
 import { markLogEnd } from './log-tail.js';
+import { ServiceObserver } from './observer.js';
+import { OldWorkers, seesWorkers } from './old-workers.js';
 import { findPortConflicts } from './port-conflict.js';
-import { findMainProcess, type ProcessLookup } from './process/find.js';
-import { findOwningUnit } from './process/systemd.js';
+import type { ProcessLookup } from './process/find.js';
 import { describeObservationError } from './proof/prove.js';
 import { createProofStrategy } from './proof/select.js';
 import type { ProofPoll, ProofStrategy } from './proof/strategy.js';
+import { canRestart } from './reload.js';
 import type {
   FileChange,
   Health,
@@ -25,6 +27,7 @@ import type {
 const INSPECT_TIMEOUT_MS = 5_000;
 
 const PLAIN_RELOAD: Preparation = { method: 'reload', pressure: undefined, conflicts: new Map() };
+const NO_PROC = 'this host has no /proc, so confetd sees no processes';
 
 /** Creates the registry of a host's services, which lives as long as the renderer. */
 export function createServices(host: Host): Services {
@@ -42,24 +45,28 @@ export function createServices(host: Host): Services {
 /** A {@link Service} on a {@link Host}. It keeps the state between changes; {@link Attempt} applies each of them. */
 class ManagedService implements Service {
   readonly #host: Host;
-  readonly #state: ServiceState = {
-    lastMain: undefined,
-    hasCrashed: false,
-    wasRestarted: false,
-    portsBeforeChange: new Set(),
-  };
+  readonly #observer: ServiceObserver;
+  readonly #state: ServiceState;
+  readonly #locks: ServiceLocks;
   #spec: ServiceSpec;
   #strategy: ProofStrategy;
   #preSwapPoll: ProofPoll | undefined;
-  /** The unit that ran the service when it was last seen, if the configuration doesn't name it. */
-  #detectedUnit: string | undefined;
-  readonly #locks: ServiceLocks;
+  #isApplying = false;
 
   constructor(spec: ServiceSpec, host: Host, locks: ServiceLocks) {
     this.#host = host;
     this.#locks = locks;
     this.#spec = spec;
     this.#strategy = createProofStrategy(spec, host);
+    this.#observer = new ServiceObserver(host);
+    this.#state = {
+      lastMain: undefined,
+      hasCrashed: false,
+      wasRestarted: false,
+      portsBeforeChange: new Set(),
+      oldWorkers: new OldWorkers(host.processes),
+      reloadsInPlace: true,
+    };
   }
 
   configure(spec: ServiceSpec): void {
@@ -69,12 +76,15 @@ class ManagedService implements Service {
   }
 
   async health(): Promise<Health> {
-    const lookup = await this.#inspect((signal) => this.#find(signal));
-    if (lookup === undefined) return { status: 'unknown', reason: "its process can't be looked up" };
-    if (lookup.state === 'running') return { status: 'running', reason: `process ${lookup.main.pid}` };
-    if (lookup.state === 'oneshot') return { status: 'running', reason: `${lookup.unit.name} is active` };
-    const hasCrashed = lookup.state === 'stopped' && this.#state.hasCrashed;
-    return { status: hasCrashed ? 'crashed' : lookup.state, reason: lookup.reason };
+    if (!(await this.#host.processes.visible())) return { status: 'unknown', reason: NO_PROC };
+    const state = this.#state;
+    const wasApplying = this.#isApplying;
+    const health = await this.#inspect((signal) => this.#observer.health(this.#spec, state.lastMain, signal));
+    if (health === undefined) return { status: 'unknown', reason: "its process can't be looked up" };
+    if (health.status === 'running') return health;
+    // confetd may be restarting the service itself, and the result of the change will tell more.
+    if (wasApplying || this.#isApplying) return { status: 'unknown', reason: 'a change is being applied' };
+    return health.status === 'stopped' && state.hasCrashed ? { ...health, status: 'crashed' } : health;
   }
 
   prepare(files: readonly FileChange[]): Promise<Preparation> {
@@ -86,79 +96,90 @@ class ManagedService implements Service {
 
   apply(change: ServiceChange, signal: AbortSignal): Promise<ServiceResult> {
     return this.#locks.run(this.#spec, async () => {
-      const spec = await this.#resolveLogFile(signal).catch(() => this.#spec);
-      await this.#detectUnit(signal).catch(() => undefined);
-      const attempt = new Attempt({
-        spec:
-          this.#detectedUnit === undefined
-            ? spec
-            : { ...spec, unit: this.#detectedUnit, isUnitAssumed: false },
-        host: this.#host,
-        strategy: spec === this.#spec ? this.#strategy : createProofStrategy(spec, this.#host),
-        state: this.#state,
-        change,
-        preSwapPoll: this.#preSwapPoll,
-        signal,
-      });
-      this.#preSwapPoll = undefined;
-      const readLogTail = await markLogEnd(spec, this.#host);
-      try {
-        const result = await attempt.run();
-        const output = [result.output.trimEnd(), await readLogTail()].filter(Boolean).join('\n');
-        return { ...result, output };
-      } catch (error) {
-        const reason = `it can't be observed: ${describeObservationError(error)}`;
-        return { status: 'unverified', reason, output: '', notified: true, steps: attempt.steps };
-      }
+      this.#isApplying = true;
+      const result = await this.#apply(change, signal);
+      this.#isApplying = false;
+      return result;
     });
-  }
-
-  /** Detects the unit of the running service, so that `start_cmd` doesn't later start it outside of that unit. */
-  async #detectUnit(signal: AbortSignal): Promise<void> {
-    if (this.#spec.startCmd === undefined || !(await this.#host.hasSystemd())) return;
-    const lookup = await findMainProcess(this.#spec, this.#host, this.#state.lastMain, signal);
-    if (lookup.state === 'running')
-      this.#detectedUnit = await findOwningUnit(lookup.main.pid, this.#spec, this.#host, signal);
-  }
-
-  /**
-   * If the configured log file is missing or empty, substitutes the file to which the main process writes its standard
-   * error.
-   */
-  async #resolveLogFile(signal: AbortSignal): Promise<ServiceSpec> {
-    const { files, processes } = this.#host;
-    const { logFile } = this.#spec;
-    if (logFile === undefined || (await files.size(logFile)) > 0) return this.#spec;
-    const lookup = await findMainProcess(this.#spec, this.#host, this.#state.lastMain, signal);
-    const found = lookup.state === 'running' ? await processes.errorFile(lookup.main.pid) : undefined;
-    return found === undefined || found === logFile ? this.#spec : { ...this.#spec, logFile: found };
   }
 
   async #prepare(files: readonly FileChange[], signal: AbortSignal): Promise<Preparation> {
     const [spec, strategy] = [this.#spec, this.#strategy];
-    const lookup = await this.#find(signal);
+    const lookup = await this.#observer.observe(spec, this.#state.lastMain, signal);
     if (lookup.state === 'crashed')
       return { ...PLAIN_RELOAD, conflicts: await findPortConflicts(spec, this.#host, undefined, files) };
     if (lookup.state !== 'running') return PLAIN_RELOAD;
     const { main } = lookup;
     // Each of these can fail by itself, as for lack of permission, and must not hide the results of the others.
-    const [ports, others, canUpdate, poll] = await Promise.all([
+    const [ports, others, canUpdate, pressure, poll] = await Promise.all([
       findPortConflicts(spec, this.#host, main, files).catch(() => undefined),
       strategy.findConflicts?.(files, main).catch(() => undefined),
-      strategy.canUpdate?.(files, main, signal).catch(() => false),
+      !this.#observer.isCrashLooping && strategy.canUpdate?.(files, main, signal).catch(() => false),
+      this.#pressure(main).catch(() => undefined),
       // If the service detects replaced files by itself, the state to compare with must be captured before the swap.
       spec.reload === undefined ? strategy.captureBaseline(main, signal).catch(() => undefined) : undefined,
     ]);
     if (!signal.aborted) this.#preSwapPoll = poll;
     return {
       method: canUpdate === true ? 'runtime' : 'reload',
-      pressure: undefined,
+      pressure,
       conflicts: new Map([...(others ?? []), ...(ports ?? [])]),
     };
   }
 
-  #find(signal: AbortSignal): Promise<ProcessLookup> {
-    return findMainProcess(this.#spec, this.#host, this.#state.lastMain, signal);
+  async #pressure(main: ProcessInfo): Promise<number | undefined> {
+    const { oldWorkers, reloadsInPlace } = this.#state;
+    const isKnown = seesWorkers(this.#spec) && this.#spec.reload !== 'restart' && reloadsInPlace;
+    return isKnown ? oldWorkers.pressure(main) : undefined;
+  }
+
+  async #apply(change: ServiceChange, signal: AbortSignal): Promise<ServiceResult> {
+    const [host, state, configured, preSwapPoll] = [this.#host, this.#state, this.#spec, this.#preSwapPoll];
+    this.#preSwapPoll = undefined;
+    if (!(await host.processes.visible())) {
+      const reason = `${NO_PROC} and has not reloaded it: set a reload_cmd`;
+      return { status: 'unverified', reason, output: '', notified: false, steps: [] };
+    }
+    let attempt: Attempt | undefined;
+    try {
+      const lookup = await this.#observer.observe(configured, state.lastMain, signal);
+      const logFile = await this.#findLogFile(lookup).catch(() => configured.logFile);
+      const spec = { ...this.#observer.withUnit(configured), logFile };
+      const strategy = logFile === configured.logFile ? this.#strategy : createProofStrategy(spec, host);
+      const isCrashLooping =
+        this.#observer.isCrashLooping &&
+        lookup.state === 'running' &&
+        (await canRestart(spec, host, lookup.main, signal));
+      attempt = new Attempt({
+        spec,
+        host,
+        strategy,
+        state,
+        change,
+        lookup,
+        isCrashLooping,
+        preSwapPoll,
+        signal,
+      });
+      const readLogTail = await markLogEnd(spec, host);
+      const result = await attempt.run();
+      if (state.lastMain !== undefined && (result.status === 'active' || result.status === 'unverified'))
+        await this.#observer.recordActivation(configured, state.lastMain, signal);
+      const output = [result.output.trimEnd(), await readLogTail()].filter(Boolean).join('\n');
+      return { ...result, output };
+    } catch (error) {
+      const reason = `it can't be observed: ${describeObservationError(error)}`;
+      return { status: 'unverified', reason, output: '', notified: true, steps: attempt?.steps ?? [] };
+    }
+  }
+
+  /** If the configured log file is missing or empty, returns the file to which the service writes its standard error. */
+  async #findLogFile(lookup: ProcessLookup): Promise<string | undefined> {
+    const { files, processes } = this.#host;
+    const { logFile } = this.#spec;
+    if (logFile === undefined || lookup.state !== 'running' || (await files.size(logFile)) > 0)
+      return logFile;
+    return (await processes.errorFile(lookup.main.pid)) ?? logFile;
   }
 
   /** Resolves with undefined on an error or a timeout, so that neither blocks a change or a status request. */

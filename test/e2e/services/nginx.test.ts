@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { NodeClock } from '../../../src/lib/node/clock.js';
@@ -102,6 +103,31 @@ http {
     expect(pid()).toBe(main);
   });
 
+  test('each of several reloads without a pause is proven by its own workers', async () => {
+    service = services({ ...spec, probe: undefined });
+    for (let version = 0; version < 8; version++) {
+      const [result] = await change(configuration(`version ${version}`));
+      expect([result.status, await fetchPage()]).toEqual(['active', `version ${version}`]);
+    }
+  });
+
+  test('workers that are finishing long requests are the pressure', async () => {
+    const pressure = async () => (await service.prepare([])).pressure;
+    expect(await pressure()).toBe(0);
+    const uploads = [];
+    for (let version = 0; version < 4; version++) {
+      // nginx responds at once, and then waits for the rest of the body.
+      const upload = connect(port, '127.0.0.1');
+      upload.write('POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 100\r\n\r\n');
+      await once(upload, 'data');
+      uploads.push(upload);
+      await change(configuration(`version ${version}`));
+    }
+    await eventually(async () => expect(await pressure()).toBe(4 / 16));
+    for (const upload of uploads) upload.destroy();
+    await eventually(async () => expect(await pressure()).toBe(0));
+  });
+
   test('an invalid file is rejected with nginx’s error, and the previous one is loaded again', async () => {
     const [result, restored] = await change(configuration('second', 'nonsense;'));
     expect(result).toMatchObject({ status: 'rejected', reason: 'no new workers within 3 s' });
@@ -141,13 +167,16 @@ http {
     // The process group contains the master and all workers.
     process.kill(-main, 'SIGKILL');
     await eventually(() => expect(fetchPage()).rejects.toThrow());
+    expect(await service.health()).toMatchObject({ status: 'crashed' });
     const [started] = await change(configuration('second'));
+    expect(await service.health()).toMatchObject({ status: 'running' });
     expect(started).toMatchObject({ status: 'active', reason: expect.stringContaining('was started again') });
     expect(await fetchPage()).toBe('second');
     expect(pid()).not.toBe(main);
 
     process.kill(pid(), 'SIGTERM');
     await eventually(() => expect(existsSync(join(directory, 'nginx.pid'))).toBe(false));
+    await eventually(async () => expect(await service.health()).toMatchObject({ status: 'stopped' }));
     const [stopped] = await change(configuration('third'));
     expect(stopped).toMatchObject({ status: 'stopped', notified: false });
     expect(readFileSync(file, 'utf8')).toContain('third');

@@ -97,8 +97,12 @@ export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
       if ((await listWorkers(main)).some((pid) => !old.includes(pid)))
         return { state: 'active', reason: 'a new worker process' };
       if (clock.monotonicMs() > resignalAtMs && (await processes.handles(main.pid, 'SIGUSR2'))) {
-        processes.signal(main, 'SIGUSR2');
         resignalAtMs = Number.POSITIVE_INFINITY;
+        try {
+          processes.signal(main, 'SIGUSR2');
+        } catch {
+          // confetd may only be allowed to run a reload_cmd. The missing worker still shows that the reload has failed.
+        }
       }
       return { state: 'pending', reason: 'no new worker process', output: NO_SOCKET };
     };

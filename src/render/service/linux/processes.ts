@@ -4,6 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import { systemCode } from '../../../lib/index.js';
 import { isTrusted } from '../../../lib/node/index.js';
 import type { Processes, ProcessInfo } from '../host.js';
+import { memoryLimit } from './memory.js';
 
 // This file reads /proc synchronously: that takes a tenth of the processor time, and never waits for a disk.
 
@@ -20,7 +21,11 @@ export const linuxProcesses: Processes = {
 
   all,
 
-  children: async (pid) => (await all()).filter(({ parent }) => parent === pid),
+  async children(pid) {
+    const pids = listChildren(pid);
+    const candidates = await (pids === undefined ? all() : mapInBatches(pids, find));
+    return candidates.filter(({ parent }) => parent === pid);
+  },
 
   // Some daemons overwrite their arguments with a title, padded with NULs or spaces.
   commandLine: (pid) => Promise.resolve(read(`/proc/${pid}/cmdline`).replaceAll('\0', ' ').trimEnd()),
@@ -50,10 +55,16 @@ export const linuxProcesses: Processes = {
     return Promise.resolve(pids === undefined ? [pid] : pids.split(/\s+/).map(Number));
   },
 
-  uptimeMs() {
-    const seconds = Number.parseFloat(read('/proc/uptime'));
-    return Promise.resolve(seconds * 1000 - (find(1)?.started ?? 0) * TICK_MS);
+  ageMs: ({ started }) => Promise.resolve(Math.max(0, sinceBootMs() - started * TICK_MS)),
+
+  memoryBytes(pid) {
+    const [, kibibytes = 0] = /^RssAnon:\s*(\d+)/m.exec(read(`/proc/${pid}/status`)) ?? [];
+    return Promise.resolve(Number(kibibytes) * 1024);
   },
+
+  memoryLimitBytes: (pid) => Promise.resolve(memoryLimit(read(`/proc/${pid}/cgroup`))),
+
+  uptimeMs: () => Promise.resolve(sinceBootMs() - (find(1)?.started ?? 0) * TICK_MS),
 
   handles(pid, signal) {
     const bit = 1n << BigInt(constants.signals[signal] - 1);
@@ -69,6 +80,27 @@ export const linuxProcesses: Processes = {
     process.kill(pid, signal);
   },
 };
+
+function sinceBootMs(): number {
+  return Number.parseFloat(read('/proc/uptime')) * 1000;
+}
+
+/**
+ * Lists the children of a process without a scan of all processes. Returns undefined if the kernel has no such list, or
+ * if it is changing: a child that exits while the list is read can hide another one (proc_tid_children(5)).
+ */
+function listChildren(pid: number): readonly number[] | undefined {
+  const readList = (): string =>
+    readdirSync(`/proc/${pid}/task`)
+      .map((thread) => readFileSync(`/proc/${pid}/task/${thread}/children`, 'utf8'))
+      .join(' ');
+  try {
+    const list = readList();
+    return list === readList() ? (list.match(/\d+/g) ?? []).map(Number) : undefined;
+  } catch {
+    return undefined;
+  }
+}
 
 function isSameFile(path: string, otherPath: string): boolean {
   try {

@@ -16,6 +16,10 @@ export interface Unit {
   /** `active`, `inactive`, `failed`, `activating` and so on, or `unknown` if systemd doesn't respond. */
   readonly state: string;
   readonly mainPid: number | undefined;
+  /** Whether the unit has crashed, and systemd is about to start it again. */
+  readonly isAwaitingRestart?: boolean;
+  /** The number of automatic restarts. A deliberate start and `reset-failed` set it to 0. */
+  readonly restarts?: number;
   /** How the operator has disabled the unit, if at all. A unit that is merely disabled can still be started by hand. */
   readonly disabledAs: 'masked' | 'disabled' | undefined;
 }
@@ -31,7 +35,7 @@ export async function findUnit(
 ): Promise<Unit | undefined> {
   const { unit, pidFile, isUnitAssumed } = spec;
   if (unit === undefined || !(await host.hasSystemd())) return undefined;
-  const properties = 'LoadState,ActiveState,MainPID,PIDFile,UnitFileState';
+  const properties = 'LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts';
   const { ok, output } = await host.run(['systemctl', 'show', `--property=${properties}`, '--', unit], {
     timeoutMs: SYSTEMCTL_TIMEOUT_MS,
     signal,
@@ -56,6 +60,8 @@ export async function findUnit(
     name: unit,
     state: values.get('ActiveState') ?? '',
     mainPid: mainPid > 0 ? mainPid : undefined,
+    isAwaitingRestart: values.get('SubState')?.includes('auto-restart') === true,
+    restarts: Number(values.get('NRestarts')) || 0,
     disabledAs: DISABLED_AS.get(values.get('UnitFileState') ?? ''),
   };
 }

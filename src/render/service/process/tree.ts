@@ -1,5 +1,10 @@
 import type { Host, Listener, ProcessInfo } from '../host.js';
 
+/** Identifies a process even after its PID is reused. */
+export function processKey({ pid, started }: ProcessInfo): string {
+  return `${pid} ${started}`;
+}
+
 /** Returns a process and all of its running descendants. */
 async function processTree(main: ProcessInfo, host: Host): Promise<readonly ProcessInfo[]> {
   const all = await host.processes.all();

@@ -4,10 +4,10 @@ import type { Address } from '../addresses.js';
 import type { Host, ProcessInfo } from '../host.js';
 import type { PollResult, ProofPoll } from './strategy.js';
 
-const INITIAL_POLL_INTERVAL_MS = 20;
+const MIN_POLL_INTERVAL_MS = 10;
 const MAX_POLL_INTERVAL_MS = 200;
-/** Less than a backoff's doubling, so that a reload is detected soon after it has finished. */
-const POLL_INTERVAL_GROWTH = 1.5;
+/** The interval as a share of the time since the reload, and thus how late its end is detected at most. */
+const POLL_INTERVAL_SHARE = 0.2;
 const LAST_POLL_TIMEOUT_MS = 500;
 
 /**
@@ -54,7 +54,7 @@ export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSig
       const { quote, ...result } = await pollUntilFinal(task, monitor, deadline);
       return quote === undefined ? result : { ...result, reason: `${result.reason} ${task.redact(quote)}` };
     });
-  const { state, reason, output = '' } = await pollFor(task.timeoutMs);
+  const { state, reason, output = '', isInconclusive } = await pollFor(task.timeoutMs);
   const activeReason = `${reason} after ${formatSeconds(clock.monotonicMs() - start)}`;
   if (!monitor.hasExited)
     await monitor.checkFor(state === 'active' || state === 'unverified' ? task.healthyForMs : 0, signal);
@@ -71,6 +71,7 @@ export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSig
     return { status: 'rejected', reason: later.reason, output: later.output ?? '', main: monitor.main };
   }
   if (state !== 'pending') return { status: state, reason, output, main: monitor.main };
+  if (isInconclusive === true) return { status: 'unverified', reason, output, main: monitor.main };
   const timeoutReason = `${reason} within ${formatSeconds(task.timeoutMs)}`;
   return { status: 'rejected', reason: timeoutReason, output, main: monitor.main };
 }
@@ -91,7 +92,7 @@ async function pollUntilFinal(
 ): Promise<PollResult> {
   const { host, poll } = task;
   let last: PollResult = { state: 'pending', reason: 'no response' };
-  let delayMs = INITIAL_POLL_INTERVAL_MS;
+  const startMs = host.clock.monotonicMs();
   while (!deadline.aborted && !monitor.hasExited) {
     if (await monitor.check()) {
       const polled = poll(monitor.main, deadline).catch(
@@ -101,8 +102,12 @@ async function pollUntilFinal(
       if (last.state === 'active') last = await requireListeners(last, task, monitor.main);
       if (last.state !== 'pending') break;
     }
-    await sleep(host.clock, delayMs, deadline);
-    delayMs = Math.min(delayMs * POLL_INTERVAL_GROWTH, MAX_POLL_INTERVAL_MS);
+    const delayMs = (host.clock.monotonicMs() - startMs) * POLL_INTERVAL_SHARE;
+    await sleep(
+      host.clock,
+      Math.min(Math.max(delayMs, MIN_POLL_INTERVAL_MS), MAX_POLL_INTERVAL_MS),
+      deadline,
+    );
   }
   return last;
 }

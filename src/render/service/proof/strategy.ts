@@ -39,6 +39,8 @@ export type ProofPoll = (main: ProcessInfo, signal: AbortSignal) => Promise<Poll
 export interface PollResult {
   /** `pending` becomes `rejected` at the timeout. `unverified` means that the service gives no indication. */
   readonly state: 'active' | 'rejected' | 'pending' | 'unverified';
+  /** With `pending`: confetd can't see enough to blame the files, so the timeout means `unverified`. */
+  readonly isInconclusive?: boolean;
   /** The observation, such as `2 new workers` or `no new workers`. The caller appends the elapsed time. */
   readonly reason: string;
   /** Text from the service or its files. It is redacted if necessary, and appended to the reason. */

@@ -1,4 +1,6 @@
-import type { Host, ProcessInfo } from '../host.js';
+import type { Host, Listener, ProcessInfo } from '../host.js';
+import { processKey } from '../process/tree.js';
+import { describeObservationError } from './prove.js';
 import type { ProofStrategy } from './strategy.js';
 
 /** Verifies the reload of a service that replaces its workers when it loads a new configuration. */
@@ -11,7 +13,17 @@ export function workersStrategy(title: string, host: Host): ProofStrategy {
   };
   return {
     async captureBaseline(before) {
-      const old = new Set(before === undefined ? [] : (await listWorkers(before)).map(processKey));
+      // All children count as old: one that was just forked doesn't have a worker's title yet.
+      const old = new Set(
+        before === undefined ? [] : (await host.processes.children(before.pid)).map(processKey),
+      );
+      // Read only once, because the kernel scans its table of all connections for it.
+      let listeners: readonly Listener[] | undefined;
+      const isListening = async ({ pid }: ProcessInfo, main: ProcessInfo): Promise<boolean> => {
+        const own = await host.sockets.openedBy(pid);
+        listeners ??= await host.sockets.listeners(main.pid);
+        return listeners.some(({ inode }) => own.has(inode));
+      };
       return async (main) => {
         const workers = await listWorkers(main);
         const remaining = workers.filter((worker) => old.has(processKey(worker)));
@@ -20,21 +32,17 @@ export function workersStrategy(title: string, host: Host): ProofStrategy {
         const reason = `${newCount} new worker${newCount === 1 ? '' : 's'}`;
         // A crashed worker is replaced too, but then the others keep listening. After a reload, old workers may remain
         // until their last connection closes, but without listeners.
-        for (const { pid } of remaining) {
-          if (await isListening(pid, host))
-            return { state: 'pending', reason: `${reason}, but old ones still listen` };
+        try {
+          for (const worker of remaining) {
+            if (await isListening(worker, main))
+              return { state: 'pending', reason: `${reason}, but old ones still listen` };
+          }
+        } catch (error) {
+          // Without permission to see their sockets, it is still a proof if the old workers exit or change their titles.
+          return { state: 'pending', reason: describeObservationError(error), isInconclusive: true };
         }
         return { state: 'active', reason };
       };
     },
   };
-}
-
-async function isListening(pid: number, { sockets }: Host): Promise<boolean> {
-  const [own, listeners] = await Promise.all([sockets.openedBy(pid), sockets.listeners(pid)]);
-  return listeners.some(({ inode }) => own.has(inode));
-}
-
-function processKey({ pid, started }: ProcessInfo): string {
-  return `${pid} ${started}`;
 }

@@ -140,6 +140,32 @@ describe('a change of a running service', () => {
     });
   });
 
+  test.each([
+    ['active if the old workers exit', 300, { status: 'active' }],
+    ['unverified if they stay', 60_000, { status: 'unverified', reason: expect.stringContaining('as root') }],
+  ])('whose sockets confetd may not see is %s', async (_what, exitMs, expected) => {
+    host.sockets.openedBy = () => Promise.reject(systemError('EACCES'));
+    const { main } = web;
+    if (main === undefined) throw new Error('it must be running');
+    for (const { pid } of await host.processes.children(main.pid))
+      host.clock.schedule(exitMs, () => host.kill(pid));
+    main.onSignal = () => host.start('web', { parent: main.pid, title: 'web: worker' });
+    expect(await apply('second')).toMatchObject(expected);
+  });
+
+  test('is signalled without a scan of processes or sockets, once its ports are known', async () => {
+    setSpec({ ...webSpec, healthyForMs: 0 });
+    await apply('listen 80');
+    await apply('listen 80\nsecond');
+    const scans = [vi.spyOn(host.processes, 'all'), vi.spyOn(host.sockets, 'listeners')];
+    const start = host.clock.monotonicMs();
+    await host.finish(services(spec).prepare(filesWith('listen 80\nthird')));
+    expect(await apply('listen 80\nthird')).toMatchObject({ status: 'active' });
+    for (const scan of scans) expect(scan).not.toHaveBeenCalled();
+    // The server takes 50 ms.
+    expect(host.clock.monotonicMs() - start).toBeLessThanOrEqual(60);
+  });
+
   test('is unverified on a host without /proc', async () => {
     host.hasProc = false;
     expect(await apply('second')).toMatchObject({
@@ -238,7 +264,7 @@ describe('an unresponsive service', () => {
 
 describe('a unit without a process', () => {
   const show =
-    'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState -- rules.service';
+    'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts -- rules.service';
   let state: string;
   beforeEach(() => {
     host.systemd = true;

@@ -5,6 +5,9 @@ import { VirtualClock } from '../../../sim/clock.js';
 
 export interface SimulatedProcess extends ProcessInfo {
   title: string;
+  /** In the clock's time. */
+  readonly startedAtMs: number;
+  memoryBytes?: number;
   /** When it has installed its signal handlers, in the clock's time. */
   handlesSignalsAtMs?: number;
   /** Its PIDs from this namespace to its own. */
@@ -51,6 +54,7 @@ export class SimulatedHost implements Host {
       group: pid,
       program,
       started: this.#nextPid++,
+      startedAtMs: this.clock.monotonicMs(),
       title: program,
       pids: [pid],
       sockets: new Set(),
@@ -140,6 +144,9 @@ export class SimulatedHost implements Host {
     errorFile: (pid) => Promise.resolve(this.running.get(pid)?.errorFile),
     hasOpen: (pid, path) => Promise.resolve(this.running.get(pid)?.files.has(path) ?? false),
     namespacePids: (pid) => Promise.resolve(this.running.get(pid)?.pids ?? [pid]),
+    ageMs: ({ pid }) => Promise.resolve(this.clock.monotonicMs() - (this.running.get(pid)?.startedAtMs ?? 0)),
+    memoryBytes: (pid) => Promise.resolve(this.running.get(pid)?.memoryBytes ?? 0),
+    memoryLimitBytes: () => Promise.resolve(2 ** 30),
     uptimeMs: () => Promise.resolve(3_600_000),
     handles: (pid) =>
       Promise.resolve(this.clock.monotonicMs() >= (this.running.get(pid)?.handlesSignalsAtMs ?? 0)),

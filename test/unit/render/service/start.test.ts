@@ -79,7 +79,7 @@ describe('a service that isn’t running', () => {
     setSpec({ ...webSpec, unit: 'web.service' });
     let state = 'active';
     host.commands.set(
-      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState -- web.service',
+      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts -- web.service',
       () => ({ output: `MainPID=0\nLoadState=loaded\nActiveState=${state}\nPIDFile=\n` }),
     );
     host.clock.schedule(1_000, () => {
@@ -124,7 +124,7 @@ describe('a service that isn’t running', () => {
     setSpec({ ...webSpec, unit: 'web.service' });
     const state = { output: 'MainPID=0\nLoadState=loaded\nActiveState=failed\nPIDFile=\n' };
     host.commands.set(
-      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState -- web.service',
+      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts -- web.service',
       () => state,
     );
     host.commands.set('systemctl reset-failed -- web.service', () => ({}));
@@ -142,7 +142,7 @@ describe('a service that isn’t running', () => {
     host.systemd = true;
     setSpec({ ...webSpec, unit: 'web.service', reload: 'restart' });
     host.commands.set(
-      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState -- web.service',
+      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts -- web.service',
       () => new Promise(() => {}),
     );
     const expected = {

@@ -83,6 +83,16 @@ test('without a master socket, only a new worker process shows a success, and a 
   expect(await poll(main, forever)).toEqual({ state: 'active', reason: 'a new worker process' });
 });
 
+test('a reload without a new worker doesn’t count as loaded because confetd may not signal HAProxy', async () => {
+  host.start('haproxy', { parent: main.pid });
+  host.processes.signal = () => {
+    throw systemError('EPERM');
+  };
+  const poll = await host.finish(haproxyStrategy(STATS, host).captureBaseline(main, forever));
+  await host.clock.advance(2_000);
+  expect(await poll(main, forever)).toMatchObject({ state: 'pending', reason: 'no new worker process' });
+});
+
 test('a process of another user can name only that user’s socket', async () => {
   const requests: string[] = [];
   host.unixSockets.set(MASTER, (text) => {

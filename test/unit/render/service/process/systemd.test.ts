@@ -2,7 +2,8 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { webSpec } from '../fake-web-server.js';
 import { apply, host, newHost, setSpec, spec, web } from '../service-fixture.js';
 
-const SHOW = 'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState -- web.service';
+const SHOW =
+  'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts -- web.service';
 const RESET = 'systemctl reset-failed -- web.service';
 const RESTART = 'systemctl restart -- web.service';
 

@@ -42,6 +42,13 @@ describe('workers', () => {
     expect(await poll(main, forever)).toEqual({ state: 'active', reason: '1 new worker' });
   });
 
+  test('that were forked before the reload are old, even if they had no title yet', async () => {
+    const late = worker('web: master');
+    const poll = await captureBaseline(proof);
+    late.title = 'web: worker';
+    expect(await poll(main, forever)).toEqual({ state: 'pending', reason: 'no new workers' });
+  });
+
   test('with the PID of an old one are new', async () => {
     const { pid } = worker();
     const poll = await captureBaseline(proof);

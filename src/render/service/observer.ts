@@ -1,0 +1,100 @@
+import { CrashLoopDetector } from './crash-loop.js';
+import type { Host, ProcessInfo } from './host.js';
+import { findMainProcess, type NotRunning, type ProcessLookup } from './process/find.js';
+import { findOwningUnit, findUnit } from './process/systemd.js';
+import type { Health, ServiceSpec } from './types.js';
+
+/** Follows the main process of one service over time, to know its unit and whether it keeps crashing. */
+export class ServiceObserver {
+  readonly #host: Host;
+  readonly #crashes: CrashLoopDetector;
+  /** The unit that ran the service when it was last seen, if the configuration doesn't name it. */
+  #detectedUnit: string | undefined;
+
+  constructor(host: Host) {
+    this.#host = host;
+    this.#crashes = new CrashLoopDetector(host.clock);
+  }
+
+  get isCrashLooping(): boolean {
+    return this.#crashes.loop !== undefined;
+  }
+
+  /** Fills in the detected unit, so that `start_cmd` doesn't start the service outside of it. */
+  withUnit(spec: ServiceSpec): ServiceSpec {
+    return this.#detectedUnit === undefined
+      ? spec
+      : { ...spec, unit: this.#detectedUnit, isUnitAssumed: false };
+  }
+
+  /** Finds the main process, and records it if it is new. `lastMain` is the one from the last change. */
+  async observe(
+    spec: ServiceSpec,
+    lastMain: ProcessInfo | undefined,
+    signal: AbortSignal,
+  ): Promise<ProcessLookup> {
+    const lookup = await findMainProcess(this.withUnit(spec), this.#host, lastMain, signal);
+    if (lookup.state === 'running') await this.#record(spec, lookup.main, signal);
+    else if (lookup.state === 'stopped' && lookup.unit?.state !== 'deactivating') this.#crashes.reset();
+    return lookup;
+  }
+
+  /** Like {@link observe}, but without a PID file, it saves the query to systemd while the same process runs. */
+  async health(spec: ServiceSpec, lastMain: ProcessInfo | undefined, signal: AbortSignal): Promise<Health> {
+    const { current } = this.#crashes;
+    if (spec.pidFile === undefined && current !== undefined && (await this.#isAlive(current)))
+      return this.#runningHealth(current);
+    const lookup = await this.observe(spec, lastMain, signal);
+    switch (lookup.state) {
+      case 'running':
+        return this.#runningHealth(lookup.main);
+      case 'oneshot':
+        return this.#crashLoopHealth() ?? { status: 'running', reason: `${lookup.unit.name} is active` };
+      case 'unknown':
+        return { status: 'unknown', reason: lookup.reason };
+      default:
+        return this.#crashLoopHealth() ?? { status: statusWithoutProcess(lookup), reason: lookup.reason };
+    }
+  }
+
+  /** Records that the service runs with new files as `main`. Crashes before that no longer count. */
+  async recordActivation(spec: ServiceSpec, main: ProcessInfo, signal: AbortSignal): Promise<void> {
+    await this.#record(spec, main, signal);
+    this.#crashes.reset();
+  }
+
+  #runningHealth({ pid }: ProcessInfo): Health {
+    return this.#crashLoopHealth() ?? { status: 'running', reason: `process ${pid}` };
+  }
+
+  #crashLoopHealth(): Health | undefined {
+    const reason = this.#crashes.loop;
+    return reason === undefined ? undefined : { status: 'crashed', reason };
+  }
+
+  async #record(spec: ServiceSpec, main: ProcessInfo, signal: AbortSignal): Promise<void> {
+    const host = this.#host;
+    const previous = this.#crashes.current;
+    if (previous?.pid === main.pid && previous.started === main.started) return;
+    if (spec.startCmd !== undefined && (await host.hasSystemd()))
+      this.#detectedUnit = await findOwningUnit(main.pid, spec, host, signal).catch(() => this.#detectedUnit);
+    const unit = await findUnit(this.withUnit(spec), host, signal);
+    const isHandover = previous !== undefined && (await this.#isAlive(previous));
+    const startedAtMs = host.clock.monotonicMs() - (await host.processes.ageMs(main));
+    // A concurrent call may have recorded this process, or a newer one, in the meantime.
+    if (this.#crashes.current !== previous || signal.aborted) return;
+    const restarts = unit?.state === 'inactive' ? undefined : unit?.restarts;
+    this.#crashes.record({ process: main, startedAtMs, restarts }, isHandover);
+  }
+
+  async #isAlive({ pid, started }: ProcessInfo): Promise<boolean> {
+    return (await this.#host.processes.find(pid))?.started === started;
+  }
+}
+
+function statusWithoutProcess({ state, unit }: NotRunning): Health['status'] {
+  // A unit is also `activating` during a deliberate start.
+  if (unit?.state === 'activating') return unit.isAwaitingRestart ? 'crashed' : 'unknown';
+  // A unit remains `failed` after it is stopped, so only disabling it shows that it is meant to stay down.
+  return unit?.disabledAs === undefined ? state : 'stopped';
+}
