@@ -6,7 +6,7 @@ import { puts } from './cluster/puts.js';
 import { writePage } from './page/page.js';
 import type { PartName } from './page/sections.js';
 import { type MainRow, quick } from './quick.js';
-import { badChanges, reloads } from './reloads/reloads.js';
+import { badChanges, longRequests, reloads } from './reloads/reloads.js';
 import { describeMachine, save } from './results.js';
 import { Bench, type Options } from './runner.js';
 import { command } from './scenarios/command.js';
@@ -28,6 +28,7 @@ type Scenario = (bench: Bench) => Promise<void>;
 const PARTS: Readonly<Record<PartName, Scenario>> = {
   'bad-changes': badChanges,
   reloads,
+  'long-requests': longRequests,
   kv,
   command,
   tls,
@@ -64,6 +65,7 @@ figures again that are more than 15 % lower, and fails if they stay so.
 BENCH_ROUNDS=5        pairs of short measurements
 BENCH_LONG_ROUNDS=1   repetitions of measurements that take minutes
 BENCH_KINDS=confetd,etcd
+BENCH_ONLY=REGEXP     in reloads, long-requests and render: only the measurements whose names match
 `;
 
 function isPart(name: string): name is PartName {
@@ -136,15 +138,18 @@ async function main(args: readonly string[]): Promise<void> {
   }
   const { version: confetd } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   const versions = { confetd, ...(options.kinds.includes('etcd') && etcd !== undefined ? { etcd } : {}) };
+  const only = process.env.BENCH_ONLY;
+  const wants = ({ name }: { name: string }) => only === undefined || new RegExp(only).test(name);
   for (const part of parts) {
     const machine = await describeMachine();
-    const bench = await run([PARTS[part]], part, options);
+    const bench = await run([PARTS[part]], part, { ...options, wants });
     bench.report.print();
     if (bench.report.isEmpty) continue;
     const results = { machine, versions, ...bench.results() };
     process.stdout.write(`${await save(part, results)}\n`);
-    // Figures from a smoke test, or without etcd's for comparison, aren't published.
-    if (!isQuick && options.kinds.length === 2) process.stdout.write(`${await writePage(part, results)}\n`);
+    // Figures from a smoke test, of only some measurements, or without etcd's for comparison, aren't published.
+    if (!isQuick && only === undefined && options.kinds.length === 2)
+      process.stdout.write(`${await writePage(part, results)}\n`);
     else process.stdout.write('docs/benchmarks.md keeps its figures, which are more exact or complete\n');
   }
 }

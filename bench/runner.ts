@@ -26,7 +26,7 @@ export interface Options {
   /** Requests before the first measurement. */
   readonly warmUpCalls?: number;
   /** Figures to measure, as far as they can be measured separately; by default all. */
-  readonly wants?: (figure: Figure) => boolean;
+  readonly wants?: (figure: Pick<Figure, 'name' | 'isMain'>) => boolean;
 }
 
 type Requests = Omit<Load, 'warmUpMs' | 'measureMs'> & { readonly client: { close(): void } };
@@ -45,7 +45,7 @@ export class Bench {
   readonly kinds: readonly ServerKind[];
   readonly quick: boolean;
   readonly longRounds: number;
-  readonly wants: (figure: Figure) => boolean;
+  readonly wants: NonNullable<Options['wants']>;
   readonly #rounds: number;
   readonly #warmUpCalls: number;
 

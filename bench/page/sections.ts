@@ -20,6 +20,11 @@ confetd uses its recipes for \`haproxy\` and \`nginx\`. confd checks the new fil
 
 consul-template runs once without and once with its \`wait\` setting, which is 2 to 10 s in the example in its documentation.`,
   },
+  'long-requests': {
+    title: 'Changes of servers during long requests',
+    about:
+      'The same changes with nginx, but five times a second a client sends a request that takes 10 minutes, like a WebSocket or a large download. Those outlast the measurement, so no old worker process can exit, and each reload adds one. Their memory is the proportional set size, which counts shared pages once.',
+  },
   kv: {
     title: 'Puts, ranges and transactions',
     about:
@@ -55,12 +60,12 @@ consul-template runs once without and once with its \`wait\` setting, which is 2
   render: {
     title: 'Rendering',
     about:
-      'The time from the start of a put until the file is replaced, without a check or reload command, and a run with `--onetime` that writes 500 upstreams; confd uses an etcd for both. Then how the store responds while a template is rendered that takes two seconds.',
+      'The time from the start of a put until the file is replaced, without a check or reload command, for a file with 20 servers and one with 10,000, and a run with `--onetime` that writes 500 upstreams; confd uses an etcd for all. Then how the store responds while a template is rendered that takes two seconds.',
   },
   scale: {
     title: 'Ten thousand files',
     about:
-      'A `for_each` with one reload command, with 100 files and with almost 10,000: the time from the start of a put until the file is written, and the processor time of the daemon, which includes its store.',
+      'A `for_each` with one reload command, with 100 files and with almost 10,000: the time from the start of a put until the file is written, and the processor time of the daemon, which includes its store. After a restart, a key is changed as soon as the store responds, while the daemon still compares its files with the keys. confd has no `for_each`.',
   },
   cluster: {
     title: 'Clusters of three',

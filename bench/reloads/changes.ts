@@ -1,15 +1,18 @@
+import { totalmem } from 'node:os';
 import { Load } from '../../test/e2e/services/load.js';
 import { percentiles } from '../closed-loop.js';
 import { sleep } from '../timeout.js';
 import type { Program, RunningProgram } from './programs.js';
 import { Service, type ServiceKind } from './services.js';
-import { SLOW, Upstreams, upstreamNumber } from './upstreams.js';
+import { SLOW_PATH, Upstreams, upstreamNumber } from './upstreams.js';
 
 /** Servers of the service at any time. Each change replaces the one that has been there longest. */
 const SERVERS = 4;
 const WARM_UP_CHANGES = 2;
-const SLOW_EVERY_MS = 2_000;
 const POLL_MS = 20;
+const MEMORY_POLL_MS = 2_000;
+/** A program that reloads without limit must not exhaust the machine's memory. */
+const MAX_WORKER_BYTES = totalmem() / 4;
 const START_TIMEOUT_MS = 60_000;
 const LAST_CHANGE_TIMEOUT_MS = 30_000;
 
@@ -17,6 +20,8 @@ export interface Pace {
   readonly changes: number;
   readonly everyMs: number;
   readonly requestsPerSecond: number;
+  /** Additional requests, which keep old workers alive. */
+  readonly slow: { readonly everyMs: number; readonly lastsMs: number };
 }
 
 export interface ReloadResult {
@@ -25,6 +30,8 @@ export interface ReloadResult {
   readonly reloads: number;
   /** Peak number of worker processes. */
   readonly workers: number;
+  /** Their peak memory. */
+  readonly workerBytes: number;
   /** From a change until a request reached the new server, or one that came later. */
   readonly p50Ms: number;
   readonly p99Ms: number;
@@ -33,7 +40,7 @@ export interface ReloadResult {
 /** Replaces servers one by one under load. */
 export async function changeServers(program: Program, kind: ServiceKind, pace: Pace): Promise<ReloadResult> {
   const last = SERVERS + WARM_UP_CHANGES + pace.changes;
-  const upstreams = await Upstreams.start(last);
+  const upstreams = await Upstreams.start(last, pace.slow.lastsMs);
   const key = (number: number): string => `/web/s${number % SERVERS}`;
   const keys = new Map(
     Array.from({ length: SERVERS }, (_, at) => [key(at + 1), upstreams.address(at + 1)] as const),
@@ -74,7 +81,7 @@ export async function changeServers(program: Program, kind: ServiceKind, pace: P
           throw new Error(`no request reached the new server:\n${renderer?.output.slice(-1_000)}`);
     };
 
-    const warmUp = new Load(port, 20, onResponse);
+    const warmUp = new Load(port, 20, { onResponse });
     try {
       for (let number = SERVERS + 1; number <= SERVERS + WARM_UP_CHANGES; number++) {
         await change(number);
@@ -93,24 +100,38 @@ export async function changeServers(program: Program, kind: ServiceKind, pace: P
       for (const pid of now) seen.add(pid);
       workers = Math.max(workers, now.length);
     }, POLL_MS);
-    const load = new Load(port, pace.requestsPerSecond, onResponse);
-    const slow = setInterval(() => load.send(SLOW.path, SLOW.ms * 2), SLOW_EVERY_MS);
+    const load = new Load(port, pace.requestsPerSecond, { onResponse });
+    const { everyMs, lastsMs } = pace.slow;
+    const outlastsRun = lastsMs > pace.changes * pace.everyMs + LAST_CHANGE_TIMEOUT_MS;
+    const slow = setInterval(
+      () => (outlastsRun ? load.sendEndless(SLOW_PATH) : load.send(SLOW_PATH, 2 * lastsMs)),
+      everyMs,
+    );
+    let workerBytes = 0;
+    const measureMemory = (): void => {
+      workerBytes = Math.max(workerBytes, process.childrenBytes());
+    };
+    const watchMemory = setInterval(measureMemory, MEMORY_POLL_MS);
     try {
       const start = performance.now();
       for (let count = 0; count < pace.changes; count++) {
+        if (workerBytes > MAX_WORKER_BYTES)
+          throw new Error(`${workers} workers use a quarter of the memory after ${count} changes`);
         await change(SERVERS + WARM_UP_CHANGES + count + 1);
         await sleep(Math.max(0, start + (count + 1) * pace.everyMs - performance.now()));
       }
       await waitForChanges(LAST_CHANGE_TIMEOUT_MS);
+      measureMemory();
     } catch (error) {
       await load.stop();
       throw error;
     } finally {
       clearInterval(slow);
       clearInterval(watch);
+      clearInterval(watchMemory);
     }
     const { requests, failures } = await load.stop();
     const { p50Ms, p99Ms } = percentiles(latencies);
-    return { requests, failures, reloads: seen.size - before.length, workers, p50Ms, p99Ms };
+    return { requests, failures, reloads: seen.size - before.length, workers, workerBytes, p50Ms, p99Ms };
   }
 }

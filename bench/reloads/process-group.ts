@@ -46,6 +46,11 @@ export class ProcessGroup {
     }
   }
 
+  /** The proportional set size of the child processes, in which a shared page counts once. */
+  childrenBytes(): number {
+    return this.children().reduce((sum, pid) => sum + proportionalBytes(pid), 0);
+  }
+
   /** Stops the main process, then kills the rest of its group. */
   async stop(): Promise<void> {
     if (this.running) {
@@ -64,5 +69,16 @@ export class ProcessGroup {
     } catch {
       // The group has no processes left.
     }
+  }
+}
+
+function proportionalBytes(pid: number): number {
+  try {
+    return (
+      Number(/^Pss:\s+(\d+) kB/m.exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8'))?.[1] ?? 0) * 1024
+    );
+  } catch {
+    // The process has exited.
+    return 0;
   }
 }

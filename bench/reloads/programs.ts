@@ -153,22 +153,40 @@ template {
 /** The directory in ~/.cache/confetd-peers, the program, and a hint on how to install it. */
 const INSTALLED = {
   confd: ['confd-0.16', 'confd', 'its release 0.16.0 belongs there'],
-  fork: ['confd-0.41', 'confd', 'release 0.41.1 of github.com/abtreece/confd belongs there'],
   consulTemplate: ['consul', 'consul-template', 'test/support/peers/consul.sh builds it'],
 } as const;
 
-/**
- * The programs to compare, with confetd first. Throws if one isn't installed, rather than publish an incomplete table.
- */
-export function programs(): readonly Program[] {
-  const old = installed(INSTALLED.confd);
-  const fork = installed(INSTALLED.fork);
-  const template = installed(INSTALLED.consulTemplate);
+/** confetd and confd's last release. */
+export function confetdAndConfd(): readonly Program[] {
+  const { path, version } = installed(INSTALLED.confd);
   return [
     confetd,
-    confd(`confd ${old.version}`, (node) => [old.path, ['-watch', '-backend', 'etcdv3', '-node', node]]),
-    confd(`confd ${fork.version} (fork)`, (node) => [fork.path, ['etcd', '--watch', '--node', node]]),
+    confd(`confd ${version}`, (node) => [path, ['-watch', '-backend', 'etcdv3', '-node', node]]),
+  ];
+}
+
+/**
+ * The programs to compare, with confetd first. Throws if confd or consul-template isn't installed, rather than publish
+ * a table without them.
+ */
+export function programs(): readonly Program[] {
+  const template = installed(INSTALLED.consulTemplate);
+  return [
+    ...confetdAndConfd(),
+    ...confdFork(),
     consulTemplate(`consul-template ${template.version}`, template.path, ''),
+  ];
+}
+
+/** The fork at github.com/abtreece/confd, if it is installed. */
+function confdFork(): readonly Program[] {
+  const path = benchPeer('confd-0.41', 'confd');
+  if (path === undefined) {
+    process.stderr.write('skipped: github.com/abtreece/confd isn’t in ~/.cache/confetd-peers/confd-0.41\n');
+    return [];
+  }
+  return [
+    confd(`confd ${programVersion(path)} (fork)`, (node) => [path, ['etcd', '--watch', '--node', node]]),
   ];
 }
 

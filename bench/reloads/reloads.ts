@@ -4,32 +4,47 @@ import type { Bench } from '../runner.js';
 import { programVersion } from '../servers.js';
 import { type BadChangeResult, tryBadChanges } from './bad-changes.js';
 import { changeServers, type Pace, type ReloadResult } from './changes.js';
-import { debouncedConsulTemplate, type Program, programs } from './programs.js';
-import { SERVICES, type ServiceKind } from './services.js';
+import { confetdAndConfd, debouncedConsulTemplate, type Program, programs } from './programs.js';
+import { nginx, SERVICES, type ServiceKind } from './services.js';
 
-const FULL: Pace = { changes: 100, everyMs: 600, requestsPerSecond: 500 };
-const QUICK: Pace = { changes: 10, everyMs: 600, requestsPerSecond: 50 };
+const FULL: Pace = {
+  changes: 100,
+  everyMs: 600,
+  requestsPerSecond: 500,
+  slow: { everyMs: 2_000, lastsMs: 20_000 },
+};
+const QUICK: Pace = { ...FULL, changes: 10, requestsPerSecond: 50 };
+/** Frequent enough that every worker gets one. */
+const LONG_REQUESTS: Pace['slow'] = { everyMs: 200, lastsMs: 600_000 };
 
 /** Replaces servers of HAProxy and nginx under load, with confetd, confd and consul-template. */
 export async function reloads(bench: Bench): Promise<void> {
   const all = [...programs(), debouncedConsulTemplate()];
-  const pace = bench.quick ? QUICK : FULL;
-  for (const kind of SERVICES) {
-    const rows: string[][] = [];
-    for (const program of all) {
-      const result = await attempt(bench, program, kind, () => changeServers(program, kind, pace));
-      rows.push([program.name, ...(result === undefined ? ['not measured'] : formatReloadResult(result))]);
-    }
-    const header = [
-      `${kind.name} ${programVersion(kind.program, '-v')}, ${pace.changes} changes`,
-      'failed requests',
-      'reloads',
-      'worker processes at once',
-      'new server in use, median',
-      'p99',
-    ];
-    bench.report.addTable({ header, rows });
+  for (const kind of SERVICES) await compare(bench, all, kind, bench.quick ? QUICK : FULL);
+}
+
+/** Replaces servers of nginx while no old worker can exit. */
+export function longRequests(bench: Bench): Promise<void> {
+  return compare(bench, confetdAndConfd(), nginx, { ...(bench.quick ? QUICK : FULL), slow: LONG_REQUESTS });
+}
+
+async function compare(bench: Bench, all: readonly Program[], kind: ServiceKind, pace: Pace): Promise<void> {
+  const rows: string[][] = [];
+  for (const program of all) {
+    if (!bench.wants({ name: `${kind.name}, ${program.name}` })) continue;
+    const result = await attempt(bench, program, kind, () => changeServers(program, kind, pace));
+    rows.push([program.name, ...(result === undefined ? ['not measured'] : formatReloadResult(result))]);
   }
+  const header = [
+    `${kind.name} ${programVersion(kind.program, '-v')}, ${pace.changes} changes`,
+    'failed requests',
+    'reloads',
+    'worker processes at once',
+    'their memory',
+    'new server in use, median',
+    'p99',
+  ];
+  if (rows.length > 0) bench.report.addTable({ header, rows });
 }
 
 /** Makes changes that HAProxy and nginx can't run with. */
@@ -64,7 +79,8 @@ async function attempt<T>(
   }
 }
 
-function formatReloadResult({ requests, failures, reloads, workers, p50Ms, p99Ms }: ReloadResult): string[] {
+function formatReloadResult(result: ReloadResult): string[] {
+  const { requests, failures, reloads, workers, workerBytes, p50Ms, p99Ms } = result;
   const kinds = new Map<string, number>();
   for (const failure of failures) {
     const kind = failure.replace(/ 127\.0\.0\.1.*|\s+$/g, '') || 'no response';
@@ -72,7 +88,14 @@ function formatReloadResult({ requests, failures, reloads, workers, p50Ms, p99Ms
   }
   const details = [...kinds].map(([kind, count]) => `${count} × ${kind}`).join(', ');
   const failed = `${failures.length} of ${format(requests)}${details === '' ? '' : ` (${details})`}`;
-  return [failed, String(reloads), String(workers), `${format(p50Ms)} ms`, `${format(p99Ms)} ms`];
+  return [
+    failed,
+    String(reloads),
+    String(workers),
+    `${format(workerBytes / 2 ** 20)} MiB`,
+    `${format(p50Ms)} ms`,
+    `${format(p99Ms)} ms`,
+  ];
 }
 
 /** Lists only the problems, in bold. */

@@ -56,7 +56,7 @@ ${more}
   }),
 };
 
-const nginx: ServiceKind = {
+export const nginx: ServiceKind = {
   name: 'nginx',
   file: 'nginx.conf',
   program: peer('nginx') ?? 'nginx',
@@ -75,7 +75,7 @@ ${servers('    server ADDRESS;')}
   }
   server {
     listen 127.0.0.1:${port};
-    location / { proxy_pass http://web; }
+    location / { proxy_pass http://web; proxy_read_timeout 15m; }
   }
 ${more}
 }

@@ -14,7 +14,7 @@ const TIMEOUT_MS = 60_000;
 const FILE = 'upstreams.conf';
 
 /** One upstream per service and one line per server. Both languages produce the same file. */
-const TEMPLATES = {
+export const TEMPLATES = {
   hbs: `{{#each (lsdir "/services") as |service|}}
 upstream {{service}} {
 {{#each (gets (printf "/services/%s/*" service)) as |instance|}}

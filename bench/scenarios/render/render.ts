@@ -1,6 +1,7 @@
 import type { Bench } from '../../runner.js';
 import { change } from './change.js';
 import { fanout } from './fanout.js';
+import { largeFile } from './large-file.js';
 import { matching } from './matching.js';
 import { onetime } from './onetime.js';
 import { slow } from './slow.js';
@@ -12,11 +13,12 @@ const CONFETD_ONLY = { fanout, slow, matching };
 export async function render(bench: Bench): Promise<void> {
   if (!bench.kinds.includes('confetd')) return;
   await change(bench);
+  await largeFile(bench);
   await onetime(bench);
   for (let round = 1; round <= bench.longRounds; round++) {
     bench.report.round = round;
     for (const [name, run] of Object.entries(CONFETD_ONLY)) {
-      await bench.attempt(`render: ${name}`, 'confetd', () => run(bench));
+      if (bench.wants({ name })) await bench.attempt(`render: ${name}`, 'confetd', () => run(bench));
     }
   }
 }

@@ -32,10 +32,18 @@ interface Cost {
   readonly cpuMs: number;
 }
 
+/** Times since the start of the process. */
+interface Restart {
+  /** Until a key that was changed as early as possible has reached its file. */
+  readonly changeMs: number;
+  readonly idleMs: number;
+  readonly cpuMs: number;
+}
+
 interface Costs {
   readonly key: Cost;
   readonly item: Cost;
-  readonly restartCpuMs: number;
+  readonly restart: Restart;
 }
 
 function figure(name: string, unit: string, limit?: number): Figure {
@@ -64,7 +72,9 @@ export async function scale(bench: Bench): Promise<void> {
       add(figure(`${what}, processor time: ${FEW} files`, 'ms'), few[kind].cpuMs);
       add(figure(`${what}, processor time: ${files}, of ${FEW}`, '×'), many[kind].cpuMs / few[kind].cpuMs);
     }
-    add(figure(`restart, processor time: ${files}`, 's'), many.restartCpuMs / 1000);
+    add(figure(`restart, processor time: ${files}`, 's', 6.9), many.restart.cpuMs / 1000);
+    add(figure(`restart, until a changed key is in its file: ${files}`, 's'), many.restart.changeMs / 1000);
+    add(figure(`restart, until the daemon is idle: ${files}`, 's'), many.restart.idleMs / 1000);
   }
 }
 
@@ -107,12 +117,15 @@ async function measure(count: number): Promise<Costs> {
     // The restart comes first, so that neither daemon is warmed up by writing its files.
     client.close();
     await server.stop();
+    const began = performance.now();
     await server.run();
     client = await LoadClient.connect(server.endpoint);
-    await setPort('site-0', 82);
-    const restartCpuMs = await cpuMsOnceIdle(server);
+    await setPort(`site-${count - 1}`, 82);
+    const changeMs = performance.now() - began;
+    const cpuMs = await cpuMsOnceIdle(server);
+    const restart = { changeMs, cpuMs, idleMs: performance.now() - began - QUIET_MS };
     const key = await costOf((index) => `site-${index}`);
-    return { key, item: await costOf((index) => `new-${index}`), restartCpuMs };
+    return { key, item: await costOf((index) => `new-${index}`), restart };
   } finally {
     client.close();
     destinations.close();
