@@ -33,14 +33,17 @@ export class Load {
     this.#port = port;
     this.#options = options;
     const start = performance.now();
-    this.#timer = setInterval(() => {
-      const due = ((performance.now() - start) / 1000) * perSecond;
-      while (this.#requests < due) {
-        this.#requests++;
-        if (this.#open.size < MAX_OPEN) this.send();
-        else this.#fail('not sent: too many open requests');
-      }
-    }, TICK_MS);
+    this.#timer = setInterval(
+      () => {
+        const due = ((performance.now() - start) / 1000) * perSecond;
+        while (this.#requests < due) {
+          this.#requests++;
+          if (this.#open.size < MAX_OPEN) this.send();
+          else this.#fail('not sent: too many open requests');
+        }
+      },
+      Math.max(TICK_MS, 1000 / perSecond),
+    );
   }
 
   /** Sends one more request, whose response may take longer. */
