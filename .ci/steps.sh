@@ -27,7 +27,7 @@ tests() {
 
 # Debian's packages that the tests use. Its etcd is the last one with the v2 API.
 PACKAGES=(
-  acl attr chromium curl debhelper debootstrap iproute2 systemd-container
+  acl attr bindfs chromium curl debhelper debootstrap iproute2 systemd-container
   etcd-client etcd-server patroni postgresql python3-etcd python3-etcd3 redis-server
   apache2 bind9 bird2 caddy dnsmasq haproxy keepalived knot libfcgi-bin lighttpd mosquitto nginx-light nsd openssh-server
   pgbouncer php-fpm prometheus rsyslog squid stunnel4 supervisor unbound varnish

@@ -15,10 +15,13 @@ export { type ClientTlsOptions, HttpTimeoutError, HttpTransport, httpClient } fr
 export { createLog, logConsoleErrors } from './log.js';
 export { logDestination } from './log-destination.js';
 export { NodeMemory } from './memory.js';
+export { isolate } from './mounts/isolate.js';
+export type { PathOperation } from './mounts/protocol.js';
 export { type Account, findGroup, findUser } from './name-service.js';
 export { alternativeNames, certificateIn, certificateWithKey, type PemFile } from './pem.js';
 export { NodeRandom } from './random.js';
 export { readToEnd } from './read-to-end.js';
+export { REAL_PATH, realPath, realPaths } from './real-path.js';
 export { loadReloadableTls } from './reloadable-tls.js';
 export { type Entry, type OpenFile, openFile, renameFile, withEntry, withSocket } from './safe-path.js';
 export { SdNotify } from './sd-notify.js';

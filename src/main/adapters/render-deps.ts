@@ -2,21 +2,21 @@ import type { Clock, Log } from '../../lib/io/index.js';
 import { NodeDisk, NodeMemory, NodeRandom } from '../../lib/node/index.js';
 import { commandRunner } from '../../lib/subprocess/index.js';
 import type { RenderDeps } from '../../render/index.js';
-import { hostAccounts, isWorldReadable, NodeRenderFiles } from '../../render/index.js';
+import { hostAccounts, isolatedFiles, isWorldReadable } from '../../render/index.js';
 import { createServices, linuxHost } from '../../render/service/index.js';
 import { nodeResolver } from '../../render/template/index.js';
 
 /** The real implementations of the renderer's injected dependencies. */
 export function renderDeps(clock: Clock, log: Log): RenderDeps {
   const run = commandRunner(clock);
-  const files = new NodeRenderFiles(clock, log);
+  const files = isolatedFiles(clock, log);
   return {
     clock,
     random: new NodeRandom(),
     memory: new NodeMemory(),
     log,
     files,
-    isWorldReadable: async (dest, workspace) => isWorldReadable(dest, workspace),
+    isWorldReadable,
     accounts: hostAccounts,
     resolver: nodeResolver,
     run,

@@ -1,6 +1,5 @@
-import { readlink, realpath } from 'node:fs/promises';
-import { basename, dirname, join, resolve } from 'node:path';
 import { isWithin } from '../../lib/index.js';
+import { realPath, realPaths } from '../../lib/node/index.js';
 import type { ConfdFile, Resource } from './types.js';
 
 /** A directory that must not contain any destination. */
@@ -107,44 +106,4 @@ export class Claims {
   #realDest({ dest }: Resource): string {
     return this.#real.get(dest) ?? dest;
   }
-}
-
-/** Linux follows at most this many symbolic links in one path (path_resolution(7)). */
-const MAX_LINKS = 40;
-
-/**
- * Resolves the symbolic links in a path, including links to files that don't exist yet. Missing components are kept as
- * written.
- */
-async function realPath(path: string, links = 0): Promise<string> {
-  const missing: string[] = [];
-  for (let existing = path; ; existing = dirname(existing)) {
-    try {
-      return join(await realpath(existing), ...missing);
-    } catch {
-      const target = links < MAX_LINKS ? await readlink(existing).catch(() => undefined) : undefined;
-      if (target !== undefined) {
-        const directory = await realPath(dirname(existing), links + 1);
-        return realPath(join(resolve(directory, target), ...missing), links + 1);
-      }
-      if (dirname(existing) === existing) return path;
-      missing.unshift(basename(existing));
-    }
-  }
-}
-
-/** Applies {@link realPath} to many paths, resolving each directory once. */
-async function realPaths(paths: Iterable<string>): Promise<ReadonlyMap<string, string>> {
-  const directories = new Map<string, Promise<string>>();
-  const real = async (path: string): Promise<string> => {
-    const isLink = (await readlink(path).catch(() => undefined)) !== undefined;
-    const directory = dirname(path);
-    if (isLink || directory === path) return realPath(path);
-    const known = directories.get(directory) ?? realPath(directory);
-    directories.set(directory, known);
-    return join(await known, basename(path));
-  };
-  return new Map(
-    await Promise.all([...new Set(paths)].map(async (path) => [path, await real(path)] as const)),
-  );
 }

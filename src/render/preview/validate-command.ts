@@ -1,4 +1,4 @@
-import { describeReason } from '../engine/index.js';
+import { describeReason, type RenderFiles } from '../engine/index.js';
 import { problemOf } from './previewer.js';
 
 // The checks and the output of `confetd validate`. Its flags are in main/commands/validate.ts.
@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, isAbsolute, join } from 'node:path';
-import { ConfetdError } from '../../lib/index.js';
+import { ConfetdError, messageOf } from '../../lib/index.js';
 import { writeStdout } from '../../lib/node/index.js';
 import { plural } from '../../lib/text/index.js';
 import type { Snapshot, Source } from '../backends/index.js';
@@ -70,7 +70,8 @@ export async function validateConfdir(request: ValidationRequest): Promise<Valid
     failed,
   } = await validateTemplates({ deps, confdir, resources, all: onlyFile === undefined });
   const problems = [...generation.problems.filter(({ file }) => isSelected(file)), ...templateProblems];
-  if (request.checksDests) problems.push(...resources.flatMap(checkDestDirectory));
+  if (request.checksDests)
+    for (const resource of resources) problems.push(...(await checkDestDirectory(resource, deps.files)));
   if (checkBackend !== undefined) problems.push(...(await checkBackend(resources)));
   const invalid = resources.filter((resource) => failed.has(resource));
   const valid = resources.filter((resource) => !failed.has(resource));
@@ -92,10 +93,20 @@ function resolveResourceFile(confdir: string, name: string): string {
 }
 
 /** Returns an error if the directory of the destination is missing and won't be created. */
-function checkDestDirectory({ position, dest, createDestDirs, forEach }: Resource): readonly Problem[] {
+async function checkDestDirectory(
+  { position, dest, createDestDirs, forEach }: Resource,
+  files: Pick<RenderFiles, 'version'>,
+): Promise<readonly Problem[]> {
   const directory = dirname(dest);
   const dependsOnItem = forEach !== undefined && directory.includes('{{');
-  if (createDestDirs || dependsOnItem || existsSync(directory)) return [];
+  if (createDestDirs || dependsOnItem) return [];
+  try {
+    if ((await files.version(directory)) !== 'missing') return [];
+  } catch (error) {
+    return [
+      { severity: 'error', ...position, message: `dest ${dest} can't be reached: ${messageOf(error)}` },
+    ];
+  }
   const message = `the directory ${directory} of dest ${dest} doesn't exist: make it, or write create_dest_dirs = true`;
   return [{ severity: 'error', ...position, message }];
 }

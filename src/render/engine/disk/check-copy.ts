@@ -1,6 +1,6 @@
-import { chmodSync, mkdtempSync, readdirSync, symlinkSync } from 'node:fs';
+import { chmodSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { ConfetdError, messageOf } from '../../../lib/index.js';
 import {
   type Directory,
@@ -51,6 +51,11 @@ export function planCopy(directory: string, { mode, uid = 0 }: Attributes): Copy
     const gids = (gate.mode & 0o010) === 0 ? [] : [gate.gid];
     return { temporary, mode: mode & 0o750, uids: [...uids, gate.uid], gids };
   });
+}
+
+/** Removes a copy that isn't in the place of the staged file, with its temporary directory. */
+export function removeTemporary(copy: string): void {
+  rmSync(dirname(copy), { recursive: true, force: true });
 }
 
 /** The nearest directory on the way that not everybody may enter. */

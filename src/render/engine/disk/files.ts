@@ -35,6 +35,9 @@ export interface CheckCopy {
  *
  * Each operation refuses, with a `config` error, a symbolic or hard link by which another account could redirect it to
  * a file that this account doesn't own. `create`, `rename` and `remove` act on a link in the last component itself.
+ *
+ * Each operation fails with ETIMEDOUT if its mount doesn't respond. It may then still take effect, but not after a later
+ * operation on that mount: those fail in the same way until it has returned.
  */
 export interface RenderFiles {
   /**

@@ -12,7 +12,6 @@ import {
   readdirSync,
   readFileSync,
   renameSync,
-  rmSync,
   type Stats,
   statSync,
   unlinkSync,
@@ -33,7 +32,7 @@ import {
   renameFile,
   withEntry,
 } from '../../../lib/node/index.js';
-import { planCopy } from './check-copy.js';
+import { planCopy, removeTemporary } from './check-copy.js';
 import { allowReading, copyAttributes } from './extended-attributes.js';
 import { type Attributes, type CheckCopy, type FileNow, MAX_FILE_BYTES, type RenderFiles } from './files.js';
 
@@ -45,8 +44,8 @@ export const MAX_OPEN_FILES = 64;
 /**
  * Accesses the real file system from a thread that may block: everything is synchronous except syncs of several files,
  * of large ones, or on a slow disk. A swap makes about twenty calls of a few microseconds each; through libuv's thread
- * pool, each would take a tenth of a millisecond. Besides, the pool's threads are shared with the member's log, which
- * must not queue behind a network file system that hangs.
+ * pool, each would take a tenth of a millisecond. For a mount that may hang, `isolated-files.ts` runs this class in another
+ * process.
  *
  * Every path is resolved by `safe-path.ts`, in the same call that uses it.
  */
@@ -104,7 +103,7 @@ export class NodeRenderFiles implements RenderFiles {
     const { temporary, mode, uids, gids } = plan;
     const path = temporary === undefined ? staged : join(temporary, basename(staged));
     const remove = async (): Promise<void> =>
-      temporary === undefined ? this.remove(path) : rmSync(temporary, { recursive: true, force: true });
+      temporary === undefined ? this.remove(path) : removeTemporary(path);
     try {
       await this.#limit(() =>
         this.#create(path, { mode, uid: undefined, gid: attributes.gid }, like, async (file) => {

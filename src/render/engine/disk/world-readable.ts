@@ -1,6 +1,7 @@
 import { lstatSync, readlinkSync, realpathSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { isWithin, systemCode } from '../../../lib/index.js';
+import { isolate, type PathOperation } from '../../../lib/node/index.js';
 
 /** Permission bits of accounts that are neither the owner nor in the group. */
 export const OTHERS_READ = 0o004;
@@ -8,11 +9,21 @@ const OTHERS_ENTER = 0o001;
 /** As many as Linux follows. */
 const MAX_LINKS = 40;
 
+export const WORLD_READABLE: PathOperation<[string, string], boolean> = {
+  name: 'isWorldReadable',
+  paths: (dest, workspace) => [dest, workspace],
+  run: async (dest, workspace) => isOpenToAll(dest, workspace),
+};
+
 /**
  * Whether every account may read the file at `dest`, or could if it were created with mode 0644. False if that can't be
  * found out. The directory `workspace` and those above it count as open to all.
  */
-export function isWorldReadable(dest: string, workspace: string): boolean {
+export function isWorldReadable(dest: string, workspace: string): Promise<boolean> {
+  return isolate(WORLD_READABLE)(dest, workspace).catch(() => false);
+}
+
+function isOpenToAll(dest: string, workspace: string): boolean {
   try {
     const path = nearestExisting(dest);
     const stats = statSync(path);

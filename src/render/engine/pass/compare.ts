@@ -44,7 +44,8 @@ export async function fileNow({ resource }: Target, { deps }: PassContext): Prom
  * Adds the position in conf.d to a file system error of a destination, such as a loop of links or a missing
  * permission.
  */
-function placed({ dest, position }: Pick<Resource, 'dest' | 'position'>, error: unknown): ConfetdError {
+function placed({ dest, position }: Pick<Resource, 'dest' | 'position'>, error: unknown): unknown {
+  if (systemCode(error) === 'ETIMEDOUT') return error;
   const message = `${position.file}:${position.line}: dest ${dest}: ${messageOf(error)}`;
   return new ConfetdError('config', message, { cause: error });
 }

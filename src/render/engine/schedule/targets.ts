@@ -1,4 +1,5 @@
 import { ConfetdError } from '../../../lib/index.js';
+import { withTimeout } from '../../../lib/io/index.js';
 import { filesNamed, truncatedList } from '../../../lib/text/index.js';
 import type { Resource, Wait } from '../../confdir/index.js';
 import { KeyIndex } from '../core/key-index.js';
@@ -214,6 +215,8 @@ function list(targets: readonly Target[]): string {
 
 /** Number of files to check in one turn of the event loop. A check takes a few microseconds. */
 const AT_ONCE = 500;
+/** A mount that hangs must not delay the status. A later check finds its files unreachable at once. */
+const MAX_CHECK_MS = 1_000;
 
 /** Returns the targets whose files have changed since their last pass, which left them in sync or reported an edit. */
 export async function editedTargets(
@@ -222,15 +225,18 @@ export async function editedTargets(
 ): Promise<readonly Target[]> {
   const settled = [...targets].filter(isSettled);
   const edited: Target[] = [];
+  const check = async (target: Target): Promise<void> => {
+    const version = await files.version(target.resource.dest).catch(() => 'unreachable');
+    // A pass may have begun or ended meanwhile.
+    if (isSettled(target) && version !== target.fileVersion) edited.push(target);
+  };
+  const checks: Promise<unknown>[] = [];
   for (let at = 0; at < settled.length; at += AT_ONCE) {
     if (at > 0) await clock.yield();
-    for (const target of settled.slice(at, at + AT_ONCE)) {
-      const version = await files.version(target.resource.dest);
-      // A pass may have begun or ended meanwhile.
-      if (isSettled(target) && version !== target.fileVersion) edited.push(target);
-    }
+    checks.push(...settled.slice(at, at + AT_ONCE).map(check));
   }
-  return edited;
+  await withTimeout(clock, MAX_CHECK_MS, Promise.all(checks));
+  return [...edited];
 }
 
 function isSettled({ phase, unsettledFrom, fileVersion }: Target): boolean {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { isWorldReadable } from '../../../../../src/render/engine/disk/world-readable.js';
 import { scratch, writeFiles } from '../../../../support/daemon.js';
 
-test('every directory on the real path counts, except the workspace and those above it', () => {
+test('every directory on the real path counts, except the workspace and those above it', async () => {
   const top = scratch();
   writeFiles(top, { 'templates/a': '', 'open/file': '', 'open/secret': '', 'closed/below/file': '' });
   const modes = {
@@ -27,6 +27,7 @@ test('every directory on the real path counts, except the workspace and those ab
     'closed/below/file',
     'closed/new/below',
   ];
-  expect([...readable, ...others].filter(isReadable)).toEqual(readable);
-  expect(isWorldReadable(`${top}/open/file`, scratch())).toBe(false);
+  for (const name of readable) expect(await isReadable(name), name).toBe(true);
+  for (const name of others) expect(await isReadable(name), name).toBe(false);
+  expect(await isWorldReadable(`${top}/open/file`, scratch())).toBe(false);
 });
