@@ -28,7 +28,7 @@ export {
 export type { ReservedDirectory } from './ownership.js';
 export type { FilledRecipe } from './recipes/fill.js';
 export { Recipes, readCustomRecipes } from './recipes/recipes.js';
-export { readService } from './recipes/service.js';
+export { fillService, readService } from './recipes/service.js';
 export type { Recipe, RecipeOrError } from './recipes/types.js';
 export { defaultWait } from './reloading.js';
 export { resolveGeneration } from './resolve.js';

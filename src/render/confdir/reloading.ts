@@ -1,14 +1,14 @@
 import { hasPlaceholder } from '../../lib/subprocess/index.js';
 import { MIN_RELOAD_INTERVAL_MS } from '../service/index.js';
-import type { FilledRecipe } from './recipes/fill.js';
 import { readService, type ServiceContext } from './recipes/service.js';
+import type { ServiceDeclaration } from './recipes/types.js';
 import type { Fields } from './toml/fields.js';
-import type { ReloadSettings, Resource, ResourceDefaults, Rollout, Wait } from './types.js';
+import type { ReloadSettings, ResourceDefaults, Rollout, Wait } from './types.js';
 
 /** Settings for what happens after one destination file, or all files of a group, have been swapped into place. */
-export interface ReloadConfig extends ReloadSettings {
-  /** How to check and reload the service; undefined if there is no `service`. */
-  readonly recipe: FilledRecipe | undefined;
+export interface ReloadConfig extends Omit<ReloadSettings, 'service'> {
+  /** Undefined if there is no `service`. */
+  readonly declaration: ServiceDeclaration | undefined;
 }
 
 /** The defaults that apply if no flag sets others. */
@@ -31,7 +31,7 @@ export interface ReloadContext extends ServiceContext {
 export function readReloadConfig(fields: Fields, context: ReloadContext): ReloadConfig {
   const { defaults } = context;
   const reloadCmd = fields.command('reload_cmd', 'unset');
-  const recipe = readService(fields, context);
+  const declaration = readService(fields, context);
   const reloadTimeoutMs = fields.duration('reload_cmd_timeout') ?? defaults.reloadTimeoutMs;
   const rollback = fields.boolean('rollback_on_reload_failure') ?? false;
   const reloads = reloadCmd !== undefined || fields.has('service');
@@ -42,7 +42,7 @@ export function readReloadConfig(fields: Fields, context: ReloadContext): Reload
     );
   } else if (rollback && !reloads)
     fields.error('rollback_on_reload_failure', 'rollback_on_reload_failure requires a reload_cmd');
-  if (recipe !== undefined && reloadCmd !== undefined && hasPlaceholder(reloadCmd)) {
+  if (declaration !== undefined && reloadCmd !== undefined && hasPlaceholder(reloadCmd)) {
     fields.error(
       'reload_cmd',
       'reload_cmd applies to the whole service, not to one file: write the path itself',
@@ -63,40 +63,14 @@ export function readReloadConfig(fields: Fields, context: ReloadContext): Reload
     verifyCmd: fields.command('verify_cmd', 'unset'),
     verifyTimeoutMs: fields.duration('verify_cmd_timeout') ?? defaults.checkTimeoutMs,
     reloadCmd,
-    service: recipe && {
-      ...recipe.spec,
-      reload: reloadCmd === undefined ? recipe.spec.reload : { command: reloadCmd },
-      reloadTimeoutMs,
-    },
     reloadTimeoutMs,
     minReloadIntervalMs,
     wait: readWait(fields, defaults.wait),
     rollbackOnReloadFailure: rollback,
     reloadSplayMs: fields.duration('reload_splay', 'zero') ?? 0,
-    rollout: readRollout(fields, recipe?.spec.name),
+    rollout: readRollout(fields, declaration?.recipe.name),
     groupName: undefined,
-    recipe,
-  };
-}
-
-/**
- * Chooses the commands that check one file of a service. The main file is checked before the swap. Any other file is
- * only a part of the configuration, which is verified as a whole after the swap. `overrides` are the resource's own
- * commands.
- */
-export function checkCommands(
-  recipe: FilledRecipe,
-  dest: string | undefined,
-  overrides: Pick<Resource, 'checkCmd' | 'verifyCmd'>,
-): Pick<Resource, 'checkCmd' | 'verifyCmd' | 'jointVerifyCmd' | 'mainFileHint'> {
-  // Some services, such as dnsmasq with its hosts, read files that need no main file to be checked.
-  const isSelfContained = recipe.config === undefined || dest === recipe.config;
-  const isCheckedBeforeSwap = isSelfContained && recipe.checkCmd !== undefined;
-  return {
-    checkCmd: overrides.checkCmd ?? (isCheckedBeforeSwap ? recipe.checkCmd : undefined),
-    verifyCmd: overrides.verifyCmd ?? (isCheckedBeforeSwap ? undefined : recipe.verifyCmd),
-    jointVerifyCmd: isCheckedBeforeSwap && overrides.checkCmd === undefined ? recipe.verifyCmd : undefined,
-    mainFileHint: recipe.mainFileHint,
+    declaration,
   };
 }
 

@@ -1,4 +1,5 @@
 import { dirname } from 'node:path';
+import { findSettingConflicts, mergeInstances } from './instances.js';
 import { Claims, type ReservedDirectory } from './ownership.js';
 import { isRecipe } from './recipes/recipes.js';
 import type { ConfdFile, ConfdFiles, Generation, Problem, Register, Resource } from './types.js';
@@ -13,8 +14,9 @@ export interface ResolveOptions {
 
 /**
  * Decides which version of each file of conf.d is in effect. A file is valid if it has no error, its templates can be
- * rendered and it owns its destinations. If a file is invalid, its previous version stays in effect as a whole; without
- * a previous version, its resources that have no error are used. A removed file is no longer in effect.
+ * rendered, it owns its destinations and it agrees with the other files on the settings of its services. If a file is
+ * invalid, its previous version stays in effect as a whole; without a previous version, its resources that have no
+ * error are used. A removed file is no longer in effect.
  */
 export async function resolveGeneration(
   { files, problems: readProblems, missing }: ConfdFiles,
@@ -43,9 +45,16 @@ export async function resolveGeneration(
 
   const newest = new Set(files);
   const rejected = new Set<Resource>();
-  // Each iteration restores at least one previous version, which may take a destination back from another file.
+  const resourcesInEffect = (): readonly Resource[] =>
+    [...inEffect.values()]
+      .flatMap(({ resources }) => resources)
+      .filter((resource) => !rejected.has(resource));
+  const previousResources = [...previousVersions.values()].flatMap(({ resources }) => resources);
+  // Each iteration restores at least one previous version, which may take a destination back from another file, or
+  // contradict its settings.
   for (let unchecked: readonly ConfdFile[] = files; unchecked.length > 0; ) {
     const restored = new Set<ConfdFile>();
+    const settingConflicts = findSettingConflicts(resourcesInEffect(), previousResources);
     for (const version of unchecked) {
       const before = previousVersions.get(version.file);
       for (const resource of version.resources) {
@@ -53,6 +62,7 @@ export async function resolveGeneration(
         const templateError = before === undefined ? undefined : templateErrors?.get(resource.srcPath);
         const message =
           claims.conflict(resource, version) ??
+          settingConflicts.get(resource) ??
           (templateError === undefined
             ? undefined
             : `src = ${JSON.stringify(resource.src)}: ${templateError}`);
@@ -67,6 +77,7 @@ export async function resolveGeneration(
       claims.add(version);
     }
     const competitors = new Set([...restored].flatMap((version) => claims.competingVersions(version)));
+    if (restored.size > 0) for (const version of files.filter(hasServices)) competitors.add(version);
     unchecked = [...competitors].filter(
       (version) => newest.has(version) && inEffect.get(version.file) === version,
     );
@@ -77,7 +88,7 @@ export async function resolveGeneration(
   const isValid = (resource: Resource): boolean =>
     !rejected.has(resource) && templateErrors?.has(resource.srcPath) !== true;
   return {
-    resources: versions.flatMap(({ resources }) => resources).filter((resource) => !rejected.has(resource)),
+    resources: mergeInstances(resourcesInEffect()),
     hooks: versions.flatMap(({ hooks }) => hooks),
     registers: withoutDuplicateKeys(
       versions.flatMap(({ registers }) => registers),
@@ -96,6 +107,10 @@ export async function resolveGeneration(
         : []),
     ],
   };
+}
+
+function hasServices({ resources }: ConfdFile): boolean {
+  return resources.some(({ service }) => service !== undefined);
 }
 
 /** Keeps the first registration of each key, and reports the others. */

@@ -2,8 +2,9 @@ import { isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { hasPlaceholder, unsupportedAction } from '../../lib/subprocess/index.js';
 import { type Environment, expandVariables } from './environment.js';
 import { readForEach, watchedSubtrees } from './for-each.js';
+import { withService } from './instances.js';
 import { type KeysContext, readSubtrees } from './keys.js';
-import { checkCommands, type ReloadConfig, type ReloadContext, readReloadConfig } from './reloading.js';
+import { type ReloadConfig, type ReloadContext, readReloadConfig } from './reloading.js';
 import { Fields } from './toml/fields.js';
 import { OUTPUT_FORMATS, type Resource } from './types.js';
 
@@ -38,6 +39,7 @@ const MAX_ID = 0xffff_fffe;
 interface GroupSettings {
   readonly reloading: ReloadConfig;
   readonly destination: Destination;
+  readonly hasOtherFiles: boolean;
 }
 
 /**
@@ -60,7 +62,7 @@ export function readResource(
   const stageDir = expandVariables(fields, 'stage_dir', fields.nonEmptyString('stage_dir'), env);
   // `yml` is the name for yaml in the maintained fork of confd.
   const outputFormat = fields.choice('output_format', [...OUTPUT_FORMATS, 'yml']);
-  const { recipe, ...reloading } =
+  const { declaration, ...reloading } =
     group?.reloading ??
     readReloadConfig(fields, { ...context, dests: destPath === undefined ? [] : [destPath] });
   const checkCmd = fields.command('check_cmd', 'unset');
@@ -86,7 +88,7 @@ export function readResource(
     checkTimeoutMs: fields.duration('check_cmd_timeout') ?? context.defaults.checkTimeoutMs,
     ...reloading,
     checkCmd,
-    ...(recipe && checkCommands(recipe, destPath, { checkCmd, verifyCmd: reloading.verifyCmd })),
+    service: undefined,
     // With `prune`, an empty store would remove the files of all items, so that requires an explicit `min_entries = 0`.
     minEntries:
       fields.integer('min_entries', 0, Number.MAX_SAFE_INTEGER) ?? (forEach?.prune === true ? 1 : 0),
@@ -110,7 +112,11 @@ export function readResource(
   );
   if (src === undefined || srcPath === undefined || destPath === undefined) return undefined;
   const missingKey = resource.missingKey === 'error' ? 'error' : 'zero';
-  return { ...resource, missingKey, src, srcPath, dest: destPath };
+  const plain: Resource = { ...resource, missingKey, src, srcPath, dest: destPath };
+  if (declaration === undefined) return plain;
+  const { verifyCmd } = reloading;
+  const serviceUse = { declaration, checkCmd, verifyCmd, hasOtherFiles: group?.hasOtherFiles === true };
+  return { ...withService(plain, serviceUse), serviceUse };
 }
 
 /** Reads `sensitive`, which templates and hooks have in common. */
@@ -179,14 +185,7 @@ export function readGroup(
     destination: readDestination(table, context),
   }));
   const dests = templates.flatMap(({ destination }) => destination.destPath ?? []);
-  const { recipe, ...reloading } = readReloadConfig(fields, { ...context, dests });
-  // The new main file may need the other new files, so they can only be checked together.
-  const canCheckAlone = templates.length < 2 || recipe?.verifyCmd === undefined;
-  const settings = {
-    ...reloading,
-    groupName,
-    recipe: recipe && { ...recipe, checkCmd: canCheckAlone ? recipe.checkCmd : undefined },
-  };
+  const settings = { ...readReloadConfig(fields, { ...context, dests }), groupName };
   for (const key of ['verify_cmd', 'reload_cmd'] as const) {
     const command = key === 'verify_cmd' ? settings.verifyCmd : settings.reloadCmd;
     if (command !== undefined && hasPlaceholder(command))
@@ -201,6 +200,10 @@ export function readGroup(
     key === 'src' || key === 'dest' ? 'it belongs under a line [[group.template]]' : undefined,
   );
   return templates.map(({ table, destination }, index) =>
-    readResource(table, context, `${groupName}#${index + 1}`, { reloading: settings, destination }),
+    readResource(table, context, `${groupName}#${index + 1}`, {
+      reloading: settings,
+      destination,
+      hasOtherFiles: templates.length > 1,
+    }),
   );
 }

@@ -1,5 +1,6 @@
 import type { CommandSpec } from '../../lib/subprocess/index.js';
 import type { Probe, ServiceSpec } from '../service/index.js';
+import type { ServiceDeclaration } from './recipes/types.js';
 
 /**
  * A position in a file. Line and column start at 1; 0 means unknown. In a resource, hook or registration they are
@@ -78,6 +79,8 @@ export interface Resource extends ReloadSettings {
    * change together, this command is run after the swap instead.
    */
   readonly jointVerifyCmd?: CommandSpec | undefined;
+  /** Only in a {@link ConfdFile}, whose resources don't have the settings of other files for their service yet. */
+  readonly serviceUse?: ServiceUse;
   readonly checkTimeoutMs: number;
   /**
    * If its subtrees have fewer pairs than this, the destination isn't changed; 0 disables the check. With `forEach`
@@ -138,6 +141,16 @@ export interface ReloadSettings {
   readonly rollout: Rollout | undefined;
   /** Name of the `[[group]]`, whose files are swapped all together or not at all. */
   readonly groupName: string | undefined;
+}
+
+/** What a resource's service and its check commands are derived from. */
+export interface ServiceUse {
+  readonly declaration: ServiceDeclaration;
+  /** The resource's own commands, which override those of the recipe. */
+  readonly checkCmd: CommandSpec | undefined;
+  readonly verifyCmd: CommandSpec | undefined;
+  /** Whether it is in a `[[group]]` with other files. */
+  readonly hasOtherFiles: boolean;
 }
 
 /** How a change reaches the hosts that run the same service. */

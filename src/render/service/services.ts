@@ -191,8 +191,8 @@ class ManagedService implements Service {
 }
 
 /**
- * One mutex for each service. It isn't keyed by the ID: resources with different settings for one service, such as a
- * log_file, have different IDs, but the same PID file or unit.
+ * One mutex for each running program. It isn't keyed by the ID, because two recipes can share a program, as `dnsmasq`
+ * and `dnsmasq-hosts` do.
  */
 class ServiceLocks {
   readonly #mutexes = new Map<string, Mutex>();

@@ -7,8 +7,13 @@ import type { CommandSpec } from '../../lib/subprocess/index.js';
 export interface ServiceSpec {
   /** Name of the recipe, such as `nginx`. */
   readonly name: string;
-  /** The same for all files of one service instance, and different for two instances of one recipe. */
+  /**
+   * Identifies an instance by its recipe and its main file, else its PID file, else its unit. For the recipe's default
+   * instance, it is the name.
+   */
   readonly id: string;
+  /** Whether a setting differs from the recipe's default. */
+  readonly isCustomized?: boolean;
   /** The main configuration file. A process whose command line names a different one belongs to another instance. */
   readonly config?: string | undefined;
   /**

@@ -6,6 +6,7 @@ import { commandTitle, describeExit } from '../../../lib/subprocess/index.js';
 import { oneLine } from '../../../lib/text/index.js';
 import {
   type FilledRecipe,
+  fillService,
   openDocument,
   type Problem,
   type Recipes,
@@ -79,10 +80,10 @@ function serviceLine(name: string, set: readonly string[]): string {
 function parseServiceLine(line: string, recipes: Recipes, env: CliDeps['env']): FilledRecipe {
   const problems: Problem[] = [];
   const root = openDocument(Buffer.from(line), '', problems)?.root;
-  const recipe = root && readService(root, { recipes, cwd: resolve('.'), env });
-  if (recipe === undefined || problems.length > 0)
+  const declaration = root && readService(root, { recipes, cwd: resolve('.'), env });
+  if (declaration === undefined || problems.length > 0)
     throw badArguments(problems.map(({ message }) => message).join('; '));
-  return recipe;
+  return fillService(declaration);
 }
 
 interface Finding {

@@ -18,7 +18,7 @@ export interface FilledRecipe {
 export function fillRecipe(recipe: Recipe, values: SettingValues): FilledRecipe {
   const command = (spec: CommandSpec | undefined) => spec && fillCommand(spec, values);
   const setting = (name: string) => values.get(name) || undefined;
-  const changed = [...recipe.settings].filter(
+  const isCustomized = [...recipe.settings].some(
     ([name, { fallback }]) => values.get(name) !== fillText(fallback ?? '', values),
   );
   const { reload } = recipe;
@@ -33,9 +33,8 @@ export function fillRecipe(recipe: Recipe, values: SettingValues): FilledRecipe 
       (checkCmd && config && substitute(checkCmd, { src: config, dest: config })),
     spec: {
       name: recipe.name,
-      // Two running services with the same recipe differ in at least one setting. With all defaults, the ID is the
-      // name.
-      id: [recipe.name, ...changed.map(([name]) => `${name}=${values.get(name)}`)].join(' '),
+      id: instanceId(recipe, values),
+      isCustomized,
       config,
       programs: recipe.programs.map((program) => fillText(program, values)),
       pidFile: setting('pid_file'),
@@ -54,6 +53,16 @@ export function fillRecipe(recipe: Recipe, values: SettingValues): FilledRecipe 
       healthyForMs: recipe.healthyForMs,
     },
   };
+}
+
+/** See ServiceSpec.id. */
+export function instanceId(recipe: Recipe, values: SettingValues): string {
+  const setting = ['config', 'pid_file', 'unit'].find((name) => values.get(name));
+  if (setting === undefined) return recipe.name;
+  const defaults = new Map<string, string>();
+  for (const [name, { fallback = '' }] of recipe.settings) defaults.set(name, fillText(fallback, defaults));
+  const value = values.get(setting);
+  return value === defaults.get(setting) ? recipe.name : `${recipe.name} ${setting}=${value}`;
 }
 
 function fillProof(proof: Proof, values: SettingValues): Proof {

@@ -3,11 +3,11 @@ import { isWithin } from '../../../lib/index.js';
 import { commandText } from '../../../lib/subprocess/index.js';
 import { type Environment, expandVariables } from '../environment.js';
 import type { Fields } from '../toml/fields.js';
-import { type FilledRecipe, fillRecipe } from './fill.js';
+import { type FilledRecipe, fillRecipe, instanceId } from './fill.js';
 import { fillCommand, fillText, type SettingValues } from './placeholders.js';
 import { environmentReader, readProbe } from './probe.js';
 import type { Recipes } from './recipes.js';
-import type { Recipe } from './types.js';
+import type { Recipe, ServiceDeclaration } from './types.js';
 
 export interface ServiceContext {
   readonly recipes: Recipes;
@@ -19,11 +19,8 @@ export interface ServiceContext {
   readonly dests?: readonly string[];
 }
 
-/**
- * Reads `service` and `probe`, and returns the service's recipe (how to check and reload it) with its settings filled
- * in.
- */
-export function readService(fields: Fields, context: ServiceContext): FilledRecipe | undefined {
+/** Reads `service` and `probe`. */
+export function readService(fields: Fields, context: ServiceContext): ServiceDeclaration | undefined {
   const { cwd, env } = context;
   const probe = readProbe(fields, environmentReader(env));
   if (!fields.has('service')) {
@@ -41,7 +38,7 @@ export function readService(fields: Fields, context: ServiceContext): FilledReci
   const given = new Map<string, string>();
   for (const [setting, { fallback }] of recipe.settings) {
     const value = table && expandVariables(table, setting, table.string(setting), env);
-    if (value !== undefined) given.set(setting, value);
+    if (value !== undefined) given.set(setting, resolvePath(setting, value, cwd));
     else if (fallback === undefined && table?.has(setting) !== true)
       nameTable.error(
         key,
@@ -49,30 +46,60 @@ export function readService(fields: Fields, context: ServiceContext): FilledReci
       );
   }
   table?.rejectUnknown();
-  const defaults = resolveSettings(recipe, given, cwd);
-  const defaultConfig = defaults.get('config') ?? '';
-  const main = given.has('config') ? undefined : findSeparateMainFile(defaultConfig, context.dests ?? []);
-  const values =
-    main === undefined
-      ? defaults
-      : resolveSettings(recipe, separateInstanceSettings(main, recipe, defaults, given), cwd);
-  const { spec, ...commands } = fillRecipe(recipe, values);
+  const defaultConfig = findDefaultConfig(recipe, given, cwd);
+  const assumedMainFile = given.has('config')
+    ? undefined
+    : findSeparateMainFile(defaultConfig, context.dests ?? []);
+  if (assumedMainFile !== undefined) given.set('config', assumedMainFile);
+  const id = instanceId(recipe, resolveSettings(recipe, given, cwd));
+  return { recipe, id, settings: given, assumedMainFile, probe, cwd };
+}
+
+/**
+ * Returns the service's recipe (how to check and reload it) with its settings filled in. `given` are the settings of all
+ * resources of the instance.
+ */
+export function fillService(declaration: ServiceDeclaration, given = declaration.settings): FilledRecipe {
+  const { recipe, id, assumedMainFile: main, probe, cwd } = declaration;
+  const defaultConfig = findDefaultConfig(recipe, given, cwd);
+  const config = given.get('config') ?? '';
+  const values = resolveSettings(recipe, given, cwd);
+  const isSeparate = config !== '' && defaultConfig !== '' && !isWithin(dirname(defaultConfig), config);
+  const { spec, ...commands } = fillRecipe(
+    recipe,
+    isSeparate
+      ? resolveSettings(recipe, separateInstanceSettings(config, recipe, values, given), cwd)
+      : values,
+  );
   return {
     ...commands,
-    spec: { ...spec, probe: probe ?? spec.probe, isUnitAssumed: given.has('pid_file') && !given.has('unit') },
+    spec: {
+      ...spec,
+      id,
+      probe: probe ?? spec.probe,
+      isUnitAssumed: given.has('pid_file') && !given.has('unit'),
+    },
     mainFileHint:
       main &&
-      `${main} is assumed to be the main file of ${name}. If ${defaultConfig} includes it, write service = { name = "${name}", config = "${defaultConfig}" }`,
+      `${main} is assumed to be the main file of ${recipe.name}. If ${defaultConfig} includes it, write service = { name = "${recipe.name}", config = "${defaultConfig}" }`,
   };
+}
+
+/** The main file that the recipe would use with the other given settings, such as a version; '' if it has none. */
+function findDefaultConfig(recipe: Recipe, given: SettingValues, cwd: string): string {
+  const others = new Map([...given].filter(([setting]) => setting !== 'config'));
+  return resolveSettings(recipe, others, cwd).get('config') ?? '';
 }
 
 function resolveSettings({ settings }: Recipe, given: SettingValues, cwd: string): SettingValues {
   const values = new Map<string, string>();
-  for (const [setting, { fallback = '' }] of settings) {
-    const value = given.get(setting) ?? fillText(fallback, values);
-    values.set(setting, value !== '' && isPath(setting) ? resolve(cwd, value) : value);
-  }
+  for (const [setting, { fallback = '' }] of settings)
+    values.set(setting, resolvePath(setting, given.get(setting) ?? fillText(fallback, values), cwd));
   return values;
+}
+
+function resolvePath(setting: string, value: string, cwd: string): string {
+  return value !== '' && isPath(setting) ? resolve(cwd, value) : value;
 }
 
 /**
@@ -111,7 +138,7 @@ function separateInstanceSettings(
       ? []
       : [[setting, commandText(fillCommand(elsewhere, new Map([['directory', prefix]])))] as const],
   );
-  return new Map([['config', main], ['unit', ''], ...siblingFiles, ...relocated, ...given]);
+  return new Map([['unit', ''], ...siblingFiles, ...relocated, ...given]);
 }
 
 /** Settings with these names are paths. In a resource they may be relative, like dest. */

@@ -1,5 +1,6 @@
 import type { CommandSpec } from '../../../lib/subprocess/index.js';
-import type { ServiceSpec } from '../../service/index.js';
+import type { Probe, ServiceSpec } from '../../service/index.js';
+import type { SettingValues } from './placeholders.js';
 
 /**
  * A recipe defines one kind of service, such as nginx: how to check its files, how to reload it, and how to verify that
@@ -9,7 +10,7 @@ import type { ServiceSpec } from '../../service/index.js';
 export interface Recipe
   extends Omit<
     ServiceSpec,
-    'id' | 'config' | 'pidFile' | 'unit' | 'isUnitAssumed' | 'logFile' | 'reloadTimeoutMs'
+    'id' | 'isCustomized' | 'config' | 'pidFile' | 'unit' | 'isUnitAssumed' | 'logFile' | 'reloadTimeoutMs'
   > {
   /** The files that define the recipe: the one that it extends, if any, and then its own. */
   readonly files: readonly string[];
@@ -41,4 +42,18 @@ export interface Setting {
   readonly elsewhere?: string | undefined;
   /** Explains the setting; '' for the settings that all recipes have in common. */
   readonly help: string;
+}
+
+/** What one resource or group says about its service. */
+export interface ServiceDeclaration {
+  readonly recipe: Recipe;
+  /** Identifies the instance: see ServiceSpec.id. */
+  readonly id: string;
+  /** The settings that it gives, with absolute paths. */
+  readonly settings: SettingValues;
+  /** The destination that is taken for the main file because of its name. */
+  readonly assumedMainFile: string | undefined;
+  readonly probe: Probe | undefined;
+  /** Base directory for relative paths in the recipe's defaults. */
+  readonly cwd: string;
 }

@@ -47,9 +47,10 @@ export async function findMainProcess(
 
   const { certain, possible } = await searchByProgram(spec, host, lastMain);
   // Uncertain candidates belong to other instances if the PID file shows that the service has crashed, or if the
-  // service has custom settings, which change its ID. A restart must never guess, because it would terminate another
+  // service has custom settings. A restart must never guess, because it would terminate another
   // instance, such as libvirt's dnsmasq.
-  const mayGuess = !file.stale && spec.id === spec.name && spec.reload !== 'restart';
+  const isDefaultInstance = spec.id === spec.name && spec.isCustomized !== true;
+  const mayGuess = !file.stale && isDefaultInstance && spec.reload !== 'restart';
   const trusted = await withoutUntrusted(certain, unit, host);
   const candidates = trusted.length > 0 || !mayGuess ? trusted : await withoutUntrusted(possible, unit, host);
   const [main, ...others] = candidates;

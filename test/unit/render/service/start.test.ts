@@ -211,9 +211,9 @@ test('a service that was restarted for a change is restarted for the rollback', 
   expect(restored.steps.map(({ type }) => type)).toEqual(['reload', 'start', 'proof', 'probe']);
 });
 
-test('a crashed service is started once, even if its resources have different settings for it', async () => {
+test('a crashed service is started once, even if two recipes describe it', async () => {
   web.crash();
-  const other = { ...webSpec, id: 'web log_file=/var/log/other.log', logFile: '/var/log/other.log' };
+  const other = { ...webSpec, name: 'web-hosts', id: 'web-hosts' };
   const change = { files: filesWith('first'), purpose: 'change', checkMs: 0 } as const;
   const { signal } = new AbortController();
   const calls = [webSpec, other].map((instance) => services(instance).apply(change, signal));

@@ -78,7 +78,8 @@ describe('service try', () => {
   it('finds a service that confetd can handle, and changes nothing', async () => {
     const main = host.start('web');
     host.start('web', { parent: main.pid, title: 'web: worker' });
-    host.texts.set('/run/web.pid', `${main.pid}\n`);
+    // An instance with its main file in another directory has its PID file there too.
+    host.texts.set('/srv/web.pid', `${main.pid}\n`);
     host.pages.set('http://127.0.0.1:81/', () => ({ status: 200 }));
     const { exitCode, stdout } = await service('try', 'web', '--set', 'port=81', '--set=config=/srv/w.conf');
     expect(stdout).toBe(

@@ -53,7 +53,7 @@ describe('service', () => {
       mainFileHint:
         '/srv/x/nginx.conf is assumed to be the main file of nginx. If /etc/nginx/nginx.conf includes it, write service = { name = "nginx", config = "/etc/nginx/nginx.conf" }',
       service: {
-        id: 'nginx config=/srv/x/nginx.conf pid_file=/srv/x/nginx.pid log_file=/srv/x/error.log unit= options=-p /srv/x',
+        id: 'nginx config=/srv/x/nginx.conf',
         pidFile: '/srv/x/nginx.pid',
         logFile: '/srv/x/error.log',
         unit: undefined,
@@ -90,7 +90,7 @@ describe('service', () => {
     );
     expect(found.checkCmd).toBe('nginx -q -t -c {{src|quoted}}');
     expect(found.service).toMatchObject({
-      id: 'nginx config=/srv/out/nginx.conf pid_file=/srv/81.pid log_file= options=-q',
+      id: 'nginx config=/srv/out/nginx.conf',
       pidFile: '/srv/81.pid',
       logFile: undefined,
       startCmd: 'nginx -q -c /srv/out/nginx.conf',
@@ -112,7 +112,7 @@ describe('service', () => {
   it('has settings whose defaults contain others', async () => {
     const found = await resource(...MAIN, 'service = { name = "php-fpm", version = "8.4" }');
     expect(found.service).toMatchObject({
-      id: 'php-fpm version=8.4',
+      id: 'php-fpm config=/etc/php/8.4/fpm/php-fpm.conf',
       programs: ['php-fpm8.4'],
       pidFile: '/run/php/php8.4-fpm.pid',
     });

@@ -1,0 +1,89 @@
+// An instance of a service, such as one of several nginx on a host, is described by all resources that write its files.
+import type { SettingValues } from './recipes/placeholders.js';
+import { fillService } from './recipes/service.js';
+import type { Resource, ServiceUse } from './types.js';
+
+/**
+ * Gives a resource its service and the commands that check its file. The main file is checked before the swap. Any
+ * other file is only a part of the configuration, which is verified as a whole after the swap.
+ */
+export function withService(resource: Resource, use: ServiceUse, settings?: SettingValues): Resource {
+  const { dest, reloadCmd, reloadTimeoutMs } = resource;
+  const { spec, config, checkCmd, verifyCmd, mainFileHint } = fillService(use.declaration, settings);
+  // Some services, such as dnsmasq with its hosts, read files that need no main file to be checked.
+  const isSelfContained = config === undefined || dest === config;
+  // The new main file of a group may need the other new files, so they can only be checked together.
+  const canCheckAlone = !use.hasOtherFiles || verifyCmd === undefined;
+  const isCheckedBeforeSwap = isSelfContained && canCheckAlone && checkCmd !== undefined;
+  return {
+    ...resource,
+    service: {
+      ...spec,
+      reload: reloadCmd === undefined ? spec.reload : { command: reloadCmd },
+      reloadTimeoutMs,
+    },
+    checkCmd: use.checkCmd ?? (isCheckedBeforeSwap ? checkCmd : undefined),
+    verifyCmd: use.verifyCmd ?? (isCheckedBeforeSwap ? undefined : verifyCmd),
+    jointVerifyCmd: isCheckedBeforeSwap && use.checkCmd === undefined ? verifyCmd : undefined,
+    mainFileHint,
+  };
+}
+
+/** Gives each resource the settings that any resource has for the same instance. */
+export function mergeInstances(resources: readonly Resource[]): readonly Resource[] {
+  const instances = new Map<string, Map<string, string>>();
+  for (const { id, setting, value } of resources.flatMap(assignmentsOf))
+    instances.set(id, (instances.get(id) ?? new Map<string, string>()).set(setting, value));
+  return resources.map(({ serviceUse, ...resource }) =>
+    serviceUse === undefined
+      ? resource
+      : withService(resource, serviceUse, instances.get(serviceUse.declaration.id)),
+  );
+}
+
+/**
+ * Returns an error message for each resource that contradicts another one in a setting of their instance. A value that
+ * is among those of the `previous` resources stays valid, so that a new one can't take a running service's files out of
+ * effect.
+ */
+export function findSettingConflicts(
+  resources: readonly Resource[],
+  previous: readonly Resource[],
+): ReadonlyMap<Resource, string> {
+  const assignments = resources.flatMap(assignmentsOf);
+  // For each setting of each instance, the first resource with each value.
+  const values = new Map<string, Map<string, Resource>>();
+  for (const { key, value, resource } of assignments) {
+    const known = values.get(key) ?? new Map<string, Resource>();
+    if (!known.has(value)) values.set(key, known.set(value, resource));
+  }
+  const established = new Map(previous.flatMap(assignmentsOf).map(({ key, value }) => [key, value]));
+  const conflicts = new Map<Resource, string>();
+  for (const { key, setting, value, resource } of assignments) {
+    const [, other] = [...(values.get(key) ?? [])].find(([otherValue]) => otherValue !== value) ?? [];
+    if (other === undefined || established.get(key) === value) continue;
+    // The values aren't quoted, because they may contain secrets from the environment.
+    conflicts.set(
+      resource,
+      `the service's ${setting} differs from that in ${other.position.file}:${other.position.line}, which describes the same instance of ${other.service?.name}: set it in only one place`,
+    );
+  }
+  return conflicts;
+}
+
+/** A value that a resource gives to a setting of its service. */
+interface Assignment {
+  readonly resource: Resource;
+  /** The ID of the instance. */
+  readonly id: string;
+  readonly setting: string;
+  /** Identifies the instance and the setting. */
+  readonly key: string;
+  readonly value: string;
+}
+
+function assignmentsOf(resource: Resource): readonly Assignment[] {
+  if (resource.serviceUse === undefined) return [];
+  const { id, settings } = resource.serviceUse.declaration;
+  return [...settings].map(([setting, value]) => ({ resource, id, setting, key: `${setting} ${id}`, value }));
+}

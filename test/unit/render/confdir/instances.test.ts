@@ -1,0 +1,99 @@
+import { expect, test } from 'vitest';
+import { load, readFiles } from '../../../../src/render/confdir/load.js';
+import { resolveGeneration } from '../../../../src/render/confdir/resolve.js';
+import type { Generation } from '../../../../src/render/confdir/types.js';
+import { root, useDirectory, write } from './temporary-confdir.js';
+
+useDirectory();
+
+const MAIN = '/srv/web/nginx.conf';
+
+const declare = (name: string, dest: string, service: string, more = '') =>
+  write(`${name}.toml`, `[template]\nsrc = "a"\ndest = "${dest}"\nservice = ${service}\n${more}`);
+const declareCertificate = (settings = '') =>
+  declare('certificate', '/srv/web/a.pem', `{ name = "nginx", config = "${MAIN}"${settings} }`);
+const declareMain = (settings = '', more = '') =>
+  declare('main', MAIN, `{ name = "nginx"${settings} }`, more);
+
+const reload = async ({ files: previous = [] }: Generation) =>
+  resolveGeneration(await readFiles(root, {}, previous), { reserved: [], previous });
+const pidFiles = ({ resources }: Generation) => resources.map(({ service }) => service?.pidFile);
+
+test('config alone identifies an instance', async () => {
+  await declareCertificate();
+  const [alone] = (await load(root)).resources;
+  await declareMain();
+  const [certificate, main] = (await load(root)).resources;
+  expect(main?.service).toMatchObject({
+    pidFile: '/srv/web/nginx.pid',
+    logFile: '/srv/web/error.log',
+    unit: undefined,
+  });
+  expect([alone?.service, certificate?.service]).toEqual([main?.service, main?.service]);
+  expect(certificate?.verifyCmd).toBe(`nginx -p /srv/web -t -c ${MAIN}`);
+});
+
+test('the settings of an instance are merged across files, and its commands follow', async () => {
+  await declareCertificate(', options = "-q"');
+  await declareMain(', pid_file = "/run/web.pid"', 'probe = { tcp = "127.0.0.1:80" }');
+  await declare('system', '/etc/nginx/a.conf', '"nginx"');
+  const { resources, problems } = await load(root);
+  const [certificate, main, system] = resources;
+  expect(problems).toEqual([]);
+  expect(main).toMatchObject({
+    checkCmd: 'nginx -q -t -c {{src|quoted}}',
+    jointVerifyCmd: `nginx -q -t -c ${MAIN}`,
+    service: { pidFile: '/run/web.pid', startCmd: `nginx -q -c ${MAIN}`, probe: { tcp: '127.0.0.1:80' } },
+  });
+  expect(certificate?.service).toEqual({ ...main?.service, probe: undefined });
+  expect(system?.service).toMatchObject({ id: 'nginx', pidFile: '/run/nginx.pid' });
+});
+
+test('an instance without a main file is identified by its unit', async () => {
+  await declare('a', '/a', '{ name = "app.service", action = "restart" }');
+  await declare('b', '/b', '"app.service"');
+  await declare('c', '/c', '"other.service"');
+  expect((await load(root)).resources.map(({ service }) => service?.reload)).toEqual(
+    ['restart app.service', 'restart app.service', 'reload other.service'].map((words) => ({
+      command: `systemctl ${words}`,
+    })),
+  );
+});
+
+test('two values for a setting are an error that names both places', async () => {
+  const certificate = await declareCertificate(', pid_file = "/run/a.pid"');
+  const main = await declareMain(', pid_file = "/run/b.pid"');
+  const { resources, problems } = await load(root);
+  const message = (other: string) =>
+    `the service's pid_file differs from that in ${other}:1, which describes the same instance of nginx: set it in only one place`;
+  expect(resources).toEqual([]);
+  expect(problems).toMatchObject([
+    { severity: 'error', file: certificate, line: 1, message: message(main) },
+    { severity: 'error', file: main, line: 1, message: message(certificate) },
+  ]);
+});
+
+test('a setting keeps its value until all files agree on another one', async () => {
+  const certificate = await declareCertificate(', pid_file = "/run/a.pid"');
+  await declareMain(', pid_file = "/run/a.pid"');
+  const first = await load(root);
+  await declareCertificate(', pid_file = "/run/b.pid"');
+  const second = await reload(first);
+  expect(second.problems).toMatchObject([{ file: certificate }]);
+  expect(pidFiles(second)).toEqual(['/run/a.pid', '/run/a.pid']);
+  await declareMain(', pid_file = "/run/b.pid"');
+  const third = await reload(second);
+  expect([third.problems, pidFiles(third)]).toEqual([[], ['/run/b.pid', '/run/b.pid']]);
+});
+
+test('a new value is rejected if a file that reverts to its previous version contradicts it', async () => {
+  await declareCertificate(', pid_file = "/run/a.pid", options = "-q"');
+  await declareMain(', pid_file = "/run/a.pid"');
+  await declare('site', '/srv/web/site.conf', `{ name = "nginx", config = "${MAIN}", options = "-q" }`);
+  const first = await load(root);
+  await declareCertificate(', pid_file = "/run/b.pid", options = "-v"');
+  await declareMain(', pid_file = "/run/b.pid"');
+  const second = await reload(first);
+  expect(second.problems).toHaveLength(2);
+  expect(pidFiles(second)).toEqual(['/run/a.pid', '/run/a.pid', '/run/a.pid']);
+});
