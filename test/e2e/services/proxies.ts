@@ -12,7 +12,7 @@ export interface ProxyKind {
   /** A site that responds with `text` over TLS. Its key is in `${certificate}.key`, where HAProxy looks for it. */
   tlsSite(port: number | string, certificate: string, text?: string): string;
   /** The complete value of `service`. */
-  service(directory: string): string;
+  readonly service: (directory: string) => string;
   /** Starts the master process in the foreground. */
   start(directory: string): Child;
 }
