@@ -9,6 +9,15 @@ Restart=on-failure
 WantedBy=multi-user.target
 `;
 
+/** Exits two seconds after it has started with a bad file, and thus during any reload. */
+const SLOW_UNIT = `[Unit]
+StartLimitIntervalSec=0
+[Service]
+ExecStart=/bin/sh -c 'if grep -q bad /etc/slow.conf; then sleep 2; exit 1; fi; exec sleep infinity'
+ExecReload=/bin/sh -c 'sleep 2; kill -0 $MAINPID'
+Restart=on-failure
+`;
+
 const OWN_UNIT = `[Service]
 ExecStart=/usr/sbin/nginx -p /srv/own -c /srv/own/nginx.conf -g "daemon off;"
 `;
@@ -83,6 +92,19 @@ describe.skipIf(!canBootHosts())('services under systemd', () => {
     expect(await host.sh('cat /proc/$(cat /srv/own/nginx.pid)/cgroup')).toContain('/own.service');
   });
 
+  it('the correction of a crash loop isn’t rolled back', async () => {
+    await host.write('/etc/systemd/system/slow.service', SLOW_UNIT);
+    await host.sh('touch /etc/slow.conf; systemctl start slow; confetctl put /slow first');
+    await declare('slow', '/etc/slow.conf', '"slow.service"', '');
+    await host.sh('systemctl restart confetd; confetctl render wait');
+    await put('/slow', 'bad');
+    const isLooping = 'systemctl -q is-active slow && [ $(systemctl show -P NRestarts slow) != 0 ]';
+    await host.sh(`systemctl restart slow; until ${isLooping}; do sleep 0.05; done`);
+    await put('/slow', 'good');
+    expect(await host.sh('tail -1 /etc/slow.conf; systemctl show -P NRestarts slow')).toBe('# good\n0\n');
+    expect(await host.sh('ps -o args= $(systemctl show -P MainPID slow)')).toBe('sleep infinity\n');
+  });
+
   it('a rollback doesn’t hit systemd’s start limit', async () => {
     for (let round = 0; round < 4; round++) {
       expect((await host.run(`confetctl put --wait /app bad-${round}`)).code).toBe(1);
@@ -93,5 +115,34 @@ describe.skipIf(!canBootHosts())('services under systemd', () => {
   it('more restarts than systemd allows in ten seconds don’t hit the limit either', async () => {
     await host.sh('for round in $(seq 7); do confetctl put --wait /app good-$round; done');
     expect(await host.sh('systemctl is-active app; tail -1 /etc/app.conf')).toBe('active\n# good-7\n');
+  });
+
+  it('without root, a reload of HAProxy is verified, and a file that it refuses is rolled back', async () => {
+    const config = '/srv/lb/haproxy.cfg';
+    const defaults =
+      'defaults\n timeout client 1s\n timeout server 1s\n timeout connect 1s\nlisten web\n bind';
+    await host.write(config, `${defaults} 127.0.0.1:8100\n`);
+    await host.write('/srv/lb/templates/lb.tmpl', `${defaults} {{getv "/bind"}}\n`);
+    await host.write(
+      '/srv/lb/conf.d/lb.toml',
+      `[template]\nsrc = "lb.tmpl"\ndest = "${config}"\nkeys = ["/bind"]\nservice = { name = "haproxy", pid_file = "/srv/haproxy.pid" }\nreload_cmd = "/srv/as-root --reuid 0 systemctl reload lb"\n`,
+    );
+    await host.write(
+      '/etc/systemd/system/lb.service',
+      `[Service]\nType=notify\nExecStart=/usr/sbin/haproxy -Ws -f ${config} -p /srv/haproxy.pid -S /run/lb.sock\nExecReload=/bin/kill -USR2 $MAINPID\n`,
+    );
+    // The copy of setpriv stands in for sudo.
+    await host.sh(
+      'useradd ops; chown -R ops /srv/lb; install -m 4755 /usr/bin/setpriv /srv/as-root; systemctl start lb',
+    );
+    const render = (bind: string) =>
+      host.run(
+        `cd /srv/lb; BIND=${bind} runuser -u ops -- confetd --onetime --backend env --confdir . --data-dir data 2>&1`,
+      );
+    const good = await render('127.0.0.1:8101');
+    expect(good).toMatchObject({ code: 0, stdout: expect.not.stringMatching(/warn|permission/i) });
+    const bad = await render('192.0.2.1:8102');
+    expect(bad).toMatchObject({ code: 1, stdout: expect.stringContaining('no new worker process') });
+    expect(await host.sh(`systemctl stop lb; tail -1 ${config}`)).toBe(' bind 127.0.0.1:8101\n');
   });
 });
