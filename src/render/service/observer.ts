@@ -83,7 +83,8 @@ export class ServiceObserver {
     const startedAtMs = host.clock.monotonicMs() - (await host.processes.ageMs(main));
     // A concurrent call may have recorded this process, or a newer one, in the meantime.
     if (this.#crashes.current !== previous || signal.aborted) return;
-    const restarts = unit?.state === 'inactive' ? undefined : unit?.restarts;
+    // While the unit is down, the process runs outside of it.
+    const restarts = unit?.state === 'inactive' || unit?.state === 'failed' ? undefined : unit?.restarts;
     this.#crashes.record({ process: main, startedAtMs, restarts }, isHandover);
   }
 

@@ -3,6 +3,7 @@ import type { CommandSpec } from '../../lib/subprocess/index.js';
 import { commandTitle, describeExit, substitute } from '../../lib/subprocess/index.js';
 import type { Host, ProcessInfo } from './host.js';
 import { pollUntil } from './poll.js';
+import { findMainProcess } from './process/find.js';
 import { findUnit } from './process/systemd.js';
 import { terminateProcesses } from './process/terminate.js';
 import { findMatches } from './regex-search.js';
@@ -29,7 +30,7 @@ export function needsRestart({ restartFor }: ServiceSpec, files: readonly FileCh
   });
 }
 
-/** Whether something would start the service again after it is stopped. */
+/** Whether `main` may be stopped: it is certain to be the service, and something would start it again. */
 export async function canRestart(
   spec: ServiceSpec,
   host: Host,
@@ -38,7 +39,9 @@ export async function canRestart(
 ): Promise<boolean> {
   const unit = await findUnit(spec, host, signal);
   if (unit !== undefined) return unit.disabledAs !== 'masked';
-  return spec.startCmd !== undefined || hasSupervisor(main, host);
+  // The search for a service that is restarted doesn't guess.
+  const lookup = await findMainProcess({ ...spec, reload: 'restart' }, host, undefined, signal);
+  return lookup.state === 'running' && (spec.startCmd !== undefined || hasSupervisor(main, host));
 }
 
 /**

@@ -76,6 +76,12 @@ describe('without systemd', () => {
     }
   });
 
+  test('a process that is only guessed to be the service isn’t terminated for a crash loop', async () => {
+    setSpec({ ...webSpec, pidFile: undefined, logFile: undefined });
+    expect((await replaceRepeatedly(3, 2_000)).at(-1)).toBe('crashed');
+    expect(steps(await apply('second'))[0]).toContain('SIGHUP');
+  });
+
   test('a change during a crash loop restarts the service', async () => {
     await replaceRepeatedly(3, 2_000);
     const doomed = web.main?.pid ?? 0;
@@ -139,6 +145,11 @@ describe('with systemd', () => {
     web.crash();
     Object.assign(unit, properties);
     expect(await status()).toBe(expected);
+  });
+
+  test('the restarts of a failed unit don’t count for a process that was started by hand', async () => {
+    Object.assign(unit, { ActiveState: 'failed', NRestarts: 5 });
+    expect(await status()).toBe('running');
   });
 
   test('systemd is asked once for each main process', async () => {
