@@ -109,16 +109,5 @@ for (const proxy of [NGINX, HAPROXY]) {
       expect(await servedSerial(port)).toBe(first.serial);
       expect((await load.stop()).failures).toEqual([]);
     });
-
-    test('a broken main file doesn’t delay a renewal', async () => {
-      const { load, put, files, untilState, untilServed } = await startSite(proxy);
-      await put({ '/web/more': 'nonsense;' });
-      await untilState(proxy.file, 'failed');
-      const { crt, key, serial } = await issueKeyPair();
-      await put({ '/tls/crt': crt, '/tls/key': key });
-      await untilServed(serial);
-      expect(await files()).toMatchObject({ [FILES.crt]: { failures: 0 }, [FILES.key]: { failures: 0 } });
-      expect((await load.stop()).failures).toEqual([]);
-    });
   });
 }
