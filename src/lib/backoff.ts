@@ -12,7 +12,11 @@ export interface Backoff {
  * each retry, up to `maxMs`. With `jitter`, it is a random time between half and all of that, so that hosts that failed
  * together don't retry together.
  */
-export function backoffMs(retries: number, { initialMs, maxMs }: Backoff, jitter?: Random): number {
+export function backoffMs(
+  retries: number,
+  { initialMs, maxMs }: Backoff,
+  jitter?: Pick<Random, 'float'>,
+): number {
   const full = Math.min(maxMs, initialMs * 2 ** Math.min(retries, 30));
   return jitter === undefined ? full : full / 2 + (jitter.float() * full) / 2;
 }

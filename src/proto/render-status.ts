@@ -44,6 +44,6 @@ export function reasonNames(): readonly ReasonName[] {
 
 /** Describes the event that made the renderer render a file, such as `keys changed`. */
 export function describeTrigger(trigger: RenderPass_Trigger): string {
-  const texts: Readonly<Record<string, string>> = { ...TRIGGER_TEXT, resync: TRIGGER_TEXT.reconcile };
+  const texts: Readonly<Record<string, string>> = TRIGGER_TEXT;
   return texts[RenderPass_Trigger[trigger]?.toLowerCase() ?? ''] ?? 'unknown cause';
 }

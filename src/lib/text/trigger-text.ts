@@ -5,7 +5,7 @@ export const TRIGGER_TEXT = {
   keys: 'the keys were reloaded',
   configuration: 'the resource or its template changed',
   retry: 'tried again',
-  reconcile: 'reconciled',
+  resync: 'reconciled',
   pause: 'paused',
   resume: 'resumed',
   accept: 'the source was accepted',

@@ -5,9 +5,9 @@ import type { Source } from '../../render/backends/index.js';
 import { combinedSubtrees } from '../../render/backends/index.js';
 import type { Generation, Resource } from '../../render/confdir/index.js';
 import { load, logProblems } from '../../render/confdir/index.js';
-import type { OnceFile, OnceOptions, OnceResult } from '../../render/index.js';
+import type { OnceFile, OnceResult, OnceSettings } from '../../render/index.js';
 import { usesColor } from '../../render/index.js';
-import { type Config, confdirOptions, passOptions } from '../flags/config.js';
+import { type Config, confdirOptions, renderOptions } from '../flags/config.js';
 import { logSource, onetimeSourceSpec } from '../flags/source-spec.js';
 import { withSrvNodes } from '../flags/srv.js';
 import { commandLog } from './log.js';
@@ -41,10 +41,10 @@ export async function onetime(config: Config): Promise<number> {
     const prefetched = prefetch(source, generation, abort.signal, () => timeout.cancel());
     const { renderOnce, renderDeps, terminal } = await import('./onetime-renderer.js');
     const deps = renderDeps(clock, log);
-    const options: OnceOptions = {
+    const settings: OnceSettings = {
       templates: resolve(flags.confdir, 'templates'),
       stateDirectory: flags['state-dir'] === '' ? undefined : resolve(flags['state-dir']),
-      pass: { ...passOptions(flags), diffs: isTerminal, diffContext: flags['diff-context'] },
+      options: { ...renderOptions(flags), diffs: isTerminal, diffContext: flags['diff-context'] },
       onEvent: terminal({ write: progress.write, color, cwd: process.cwd() }),
       onActivity: progress.onActivity,
       signal: abort.signal,
@@ -52,9 +52,9 @@ export async function onetime(config: Config): Promise<number> {
     const result =
       flags['failure-mode'] === 'fail-fast'
         ? await renderUntilFailure(generation.resources, (resource) =>
-            renderOnce([resource], prefetched, deps, { ...options, declared: generation.resources }),
+            renderOnce([resource], prefetched, deps, { ...settings, declared: generation.resources }),
           )
-        : await renderOnce(generation.resources, prefetched, deps, options);
+        : await renderOnce(generation.resources, prefetched, deps, settings);
     progress.done();
     return result.ok && !isConfdirBroken ? 0 : 1;
   } finally {

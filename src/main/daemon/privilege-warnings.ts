@@ -24,7 +24,7 @@ export function localAccessWarningListener(
   const isOpen = flags['admin-group'] === '' && !flags['listen-client-urls'].every(needsCertificate);
   let shouldWarn = uid === 0 && acceptsWrites && isOpen;
   return ({ type }) => {
-    if (!shouldWarn || (type !== 'written' && type !== 'in sync') || isAuthEnabled()) return;
+    if (!shouldWarn || (type !== 'written' && type !== 'unchanged') || isAuthEnabled()) return;
     shouldWarn = false;
     log.warn(
       {},

@@ -170,7 +170,7 @@ export function confdirOptions(flags: DaemonFlags): LoadOptions {
 }
 
 /** The flags that affect each pass of the renderer, in which it renders, checks and replaces files. */
-export function passOptions(flags: DaemonFlags) {
+export function renderOptions(flags: DaemonFlags) {
   return {
     skipsUnavailable: flags.demo,
     strict: flags.strict,

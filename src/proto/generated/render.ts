@@ -116,6 +116,7 @@ export enum Reason_Code {
   SERVICE_FAILED = 61,
   GROUP_ROLLED_BACK = 62,
   HOOK_FAILED = 63,
+  SERVICE_CRASHED = 64,
   /** UNVERIFIED - Warnings. RELOAD_LOOP is also one. */
   UNVERIFIED = 100,
   NOT_RUNNING = 101,

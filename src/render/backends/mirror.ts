@@ -24,7 +24,7 @@ export class Mirror {
    * For each name that an unclean key such as `/a//b` or `/a/` maps to, the pairs of all keys with that name. The lists
    * never change, because clones share them.
    */
-  #aliases = new Map<string, readonly Pair[]>();
+  #aliases = bulkLoad<string, readonly Pair[]>([], [], NODE_SIZE, compare);
   #origin = '';
   #revision = 0;
   /** The revision of the last snapshot: which keys were deleted before isn't known. */
@@ -151,7 +151,7 @@ export class Mirror {
   clone(): Mirror {
     const copy = new Mirror();
     copy.#pairs = this.#pairs.clone();
-    copy.#aliases = new Map(this.#aliases);
+    copy.#aliases = this.#aliases.clone();
     copy.#origin = this.#origin;
     copy.#revision = this.#revision;
     copy.#since = this.#since;
@@ -183,7 +183,7 @@ export class Mirror {
       clean.push(pair);
     }
     this.#pairs = sorted ? bulkLoad(names, clean, NODE_SIZE, compare) : buildTree(clean);
-    this.#aliases = new Map();
+    this.#aliases = bulkLoad<string, readonly Pair[]>([], [], NODE_SIZE, compare);
     for (const pair of unclean) this.#set(pair.key, pair);
   }
 

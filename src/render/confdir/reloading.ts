@@ -1,5 +1,4 @@
 import { hasPlaceholder } from '../../lib/subprocess/index.js';
-import { MIN_RELOAD_INTERVAL_MS } from '../service/index.js';
 import { readService, type ServiceContext } from './recipes/service.js';
 import type { ServiceDeclaration } from './recipes/types.js';
 import type { Fields } from './toml/fields.js';
@@ -48,17 +47,9 @@ export function readReloadConfig(fields: Fields, context: ReloadContext): Reload
       'reload_cmd applies to the whole service, not to one file: write the path itself',
     );
   }
-  const configuredIntervalMs = fields.duration('min_reload_interval', 'zero');
-  const minReloadIntervalMs = configuredIntervalMs ?? (rollback ? 0 : MIN_RELOAD_INTERVAL_MS);
-  if (configuredIntervalMs !== undefined && configuredIntervalMs > 0 && !reloads)
+  const minReloadIntervalMs = fields.duration('min_reload_interval', 'zero');
+  if (minReloadIntervalMs !== undefined && minReloadIntervalMs > 0 && !reloads)
     fields.error('min_reload_interval', 'min_reload_interval requires a reload_cmd or a service');
-  // A rollback restores the file from before the last swap, but a delayed reload may cover several swaps.
-  if (minReloadIntervalMs > 0 && rollback) {
-    fields.error(
-      'min_reload_interval',
-      'min_reload_interval delays reloads, but rollback_on_reload_failure needs them immediately: keep one of the two',
-    );
-  }
   return {
     verifyCmd: fields.command('verify_cmd', 'unset'),
     verifyTimeoutMs: fields.duration('verify_cmd_timeout') ?? defaults.checkTimeoutMs,

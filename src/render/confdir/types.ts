@@ -128,10 +128,10 @@ export interface ReloadSettings {
   readonly service: ServiceSpec | undefined;
   readonly reloadTimeoutMs: number;
   /**
-   * Minimum time between the starts of two reloads of the same service or `reloadCmd`; an earlier one is delayed. 0
-   * means no limit.
+   * Minimum time between two reloads of the same service or `reloadCmd`; an earlier change waits. 0 means no limit. If
+   * undefined, the engine chooses the interval.
    */
-  readonly minReloadIntervalMs: number;
+  readonly minReloadIntervalMs: number | undefined;
   readonly wait: Wait | undefined;
   /** Whether a failed reload command restores the previous file and reloads again. */
   readonly rollbackOnReloadFailure: boolean;

@@ -1,17 +1,20 @@
 /**
  * The reconciler for files. When a key, a template or conf.d changes, it renders the files that depend on it, and takes
- * each one that differs through the same steps: stage, check, swap, verify, reload.
+ * those that differ through the same steps: stage, check, swap, verify, reload.
  *
  * A file whose check fails is never swapped in. One that fails verification, or that its service rejects, is rolled
- * back. Each swap is recorded in the state directory first, so a crash can cause one reload too many, but never one too
- * few. Guards keep the old file when its keys seem to have been lost.
+ * back. A journal precedes each swap, so a crash can cause one reload too many, but never one too few. Guards keep the
+ * old file when its keys seem to have been lost.
  *
- * Start with `renderer.ts` (the daemon) or `onetime.ts` (a single run), then read `pass/pipeline.ts`, which lists the
- * steps. `schedule/` decides when they run, `target/` holds each file's state, and `deps/` declares what the engine
- * needs from the outside.
+ * - `core/` makes the decisions, without I/O. Start with `step.ts`, the state machine of a reload group.
+ * - `controller/` runs one such machine for each group, and executes its effects.
+ * - `config/` and `keys/` follow conf.d and the source. `file/` has the state of one file, and `desired/` renders it.
+ * - `disk/` replaces files and keeps the state directory, and `commands/` checks, verifies and reloads.
+ * - `status/` reports what has happened, and `sensitive/` keeps secrets out of that.
+ *
+ * There are three entry points: `renderer.ts` for a daemon, `onetime.ts` for a single run, `dry-run.ts` for a preview.
  */
-
-export { type Expanded, Expansion } from './config/expansion.js';
+export type { Expanded } from './config/expansion.js';
 export { Templates } from './config/templates.js';
 export type { RolloutSlots, SlotDecision, SlotRequest } from './controller/rollout-slots.js';
 export { type Reason, type RolloutStop, reasonOf, type Warning } from './core/reasons.js';
@@ -21,23 +24,17 @@ export { hostAccounts } from './disk/accounts.js';
 export type { RenderFiles } from './disk/files.js';
 export { fileOperations, isolatedFiles } from './disk/isolated-files.js';
 export { NodeRenderFiles } from './disk/node-files.js';
+export { type Observed, octal } from './disk/observe.js';
 export { StateDirectory } from './disk/state-directory.js';
 export { isWorldReadable, WORLD_READABLE } from './disk/world-readable.js';
-export { type OnceFile, type OnceOptions, type OnceResult, renderOnce } from './onetime.js';
-export { check } from './pass/check.js';
-export { type Look, octal, reasonToKeep } from './pass/compare.js';
-export { createContext, type PassContext, type PassOptions } from './pass/context.js';
-export { examine } from './pass/examine.js';
-export type { Activity } from './pass/facts.js';
+export { DryRun, type PreviewFile } from './dry-run.js';
+export { type OnceFile, type OnceResult, type OnceSettings, renderOnce } from './onetime.js';
+export type { RenderOptions } from './options.js';
 export { Renderer } from './renderer.js';
-export { Reporter } from './report/reporter.js';
 export { type DiffOptions, redactedDiff, unifiedDiff, WHOLE } from './status/diff.js';
 export { COLOR_CHOICES, colored, usesColor } from './status/diff-colors.js';
 export { encodeExit, encodeReason, encodeStatus } from './status/encode.js';
-export type { RenderEvent } from './status/events.js';
+export type { Activity, RenderEvent } from './status/events.js';
 export { hookEvent, withHookOutcomes, withHooks } from './status/hooks.js';
 export { describeReason } from './status/messages.js';
 export { terminal } from './status/terminal.js';
-export { newState } from './target/record.js';
-export { Target } from './target/target.js';
-export { createTarget } from './target-setup.js';

@@ -1,31 +1,22 @@
 import { dirname } from 'node:path';
-import type { Source } from '../backends/index.js';
-import { combinedSubtrees, Mirror } from '../backends/index.js';
-import type { Resource } from '../confdir/index.js';
-import { reservedDirectories } from '../confdir/index.js';
-import { Expansion } from './config/expansion.js';
+import { combinedSubtrees, Mirror, type Source } from '../backends/index.js';
+import { type Resource, reservedDirectories } from '../confdir/index.js';
+import { assemble } from './assembly.js';
 import { Templates } from './config/templates.js';
+import { Controller } from './controller/controller.js';
+import { type State, stateOf } from './core/status.js';
 import type { RenderDeps } from './deps.js';
-import { createContext, type PassOptions } from './pass/context.js';
-import type { Activity } from './pass/facts.js';
-import { runPass } from './pass/pipeline.js';
-import { settle } from './pass/settle.js';
-import { Reporter } from './report/reporter.js';
-import { Agenda } from './schedule/agenda.js';
-import type { ReloadGroup } from './schedule/reload-group.js';
-import { Targets } from './schedule/targets.js';
-import type { RenderEvent } from './status/events.js';
-import { reloadEvent } from './status/events.js';
+import type { ManagedFile } from './file/managed-file.js';
+import type { RenderOptions } from './options.js';
+import type { Activity, RenderEvent } from './status/events.js';
 import { describeReason } from './status/messages.js';
-import type { PassOutcome } from './target/history.js';
-import { TargetSetup } from './target-setup.js';
 
-export interface OnceOptions {
+export interface OnceSettings {
   /** CONFDIR/templates. */
   readonly templates: string;
   /** Undefined if nothing is remembered across runs. */
   readonly stateDirectory: string | undefined;
-  readonly pass?: Partial<PassOptions>;
+  readonly options?: Partial<RenderOptions>;
   /** All of conf.d, if the run renders only a part of it: its commands may quote the other files. */
   readonly declared?: readonly Resource[];
   readonly onEvent?: (event: RenderEvent) => void;
@@ -38,97 +29,86 @@ export interface OnceOptions {
 export interface OnceFile {
   readonly resource: string;
   readonly dest: string;
-  readonly status: PassOutcome;
+  /** `Pending` if the run was ended early. */
+  readonly state: State;
+  readonly written: boolean;
   /** '' on success. */
   readonly error: string;
 }
 
 export interface OnceResult {
-  /** False if anything failed, is held or was cut off. */
+  /** Whether all files are up to date. */
   readonly ok: boolean;
   readonly revision: number;
   readonly files: readonly OnceFile[];
 }
 
 /**
- * Runs one pass over all resources, and continues after errors. Fails with a `source` error if the keys can't be
- * loaded; the destinations are unchanged then.
+ * Reconciles all resources once, and continues after errors. Fails with a `source` error if the keys can't be loaded;
+ * the destinations are unchanged then.
  */
 export async function renderOnce(
   resources: readonly Resource[],
   source: Pick<Source, 'load' | 'history'>,
   deps: RenderDeps,
-  options: OnceOptions,
+  settings: OnceSettings,
 ): Promise<OnceResult> {
-  const { pass = {}, stateDirectory, signal } = options;
-  const reporter = new Reporter(options);
+  const { options, stateDirectory, signal, onEvent, onActivity } = settings;
   const mirror = new Mirror();
-  const { report } = reporter;
-  const { history } = source;
-  const context = createContext(deps, { pass, stateDirectory, mirror, history, stopping: signal, report });
-  for (const resource of options.declared ?? []) await context.sensitivity.assess(resource);
-  const files: OnceFile[] = [];
-  // Nothing is retried after a one-shot run.
-  const agenda = new Agenda(deps.clock, deps.random, () => {});
-  agenda.close();
-  const run = async (group: ReloadGroup): Promise<void> => {
-    if (signal.aborted) return;
-    for (const target of group.members) group.add(target);
-    const work = group.take(false);
-    const settled = settle(group, work, await runPass(work, context), agenda, context);
-    const { reloaded } = settled;
-    if (reloaded !== undefined) {
-      const { command, dests, failure, outcome } = reloaded;
-      reporter.emit(reloadEvent(reloaded, undefined));
-      if (failure !== undefined)
-        deps.log.error({ command, dests, outcome }, describeReason(failure, dests[0] ?? ''));
-    }
-    for (const { result } of settled.files) {
-      const { status, reason } = result;
-      const { name, dest } = result.target.resource;
-      // A failed reload counts as a failure of its files: they are in place, but not in use.
-      const failure = reason ?? (reloaded?.dests.includes(dest) === true ? reloaded.failure : undefined);
-      const error = failure === undefined ? '' : describeReason(failure, dest);
-      if (reason !== undefined) deps.log.error({ dest, resource: name }, error);
-      files.push({
-        resource: name,
-        dest,
-        status: status !== 'held' && error !== '' ? 'failed' : status,
-        error,
-      });
-    }
-  };
-  const templates = new Templates(options.templates, deps);
-  const targets = new Targets();
-  const setup = new TargetSetup(context, targets, templates);
-  await context.pauses.load();
+  const parts = assemble(deps, {
+    ...{ mode: 'once', options, stateDirectory, mirror, onEvent, onActivity },
+    templates: new Templates(settings.templates, deps),
+    reserved: reservedDirectories(dirname(settings.templates), {}),
+    history: source.history,
+    stopping: signal,
+  });
+  const { directory, journals, pauses, sensitivity, definitions, expansion, reporter, log } = parts;
+
   const [snapshot] = await Promise.all([
     source.load(combinedSubtrees(resources), signal),
-    context.states.open(),
+    directory.open().then(() => Promise.all([journals.load(), pauses.load()])),
     // Templates are compiled while the keys are being loaded.
-    setup.apply(resources.filter(({ forEach }) => forEach === undefined)),
+    ...resources.map(({ srcPath }) => definitions.template(srcPath)),
+    ...(settings.declared ?? []).map((resource) => sensitivity.assess(resource)),
   ]);
   mirror.load(snapshot);
   mirror.newest = snapshot.revision;
-  const expansion = new Expansion(context, reservedDirectories(dirname(options.templates), {}));
   expansion.declare(resources);
   const expanded = await expansion.expand(() => true);
-  for (const { message } of expanded.errors) deps.log.error({}, message);
-  for (const { resource, message } of expanded.warnings) deps.log.warn({ resource }, message);
-  if (expansion.isNeeded) await setup.apply(expanded.resources);
-  report({ type: 'files', count: expanded.resources.length });
-  await Promise.all(targets.groups.map(run));
-  for (const target of [...targets]) if (target.isRemoved) await setup.drop(target);
-  const order = new Map(expanded.resources.map(({ dest }, at) => [dest, at]));
-  files.sort((a, b) => (order.get(a.dest) ?? 0) - (order.get(b.dest) ?? 0));
-  const complete = files.length === order.size;
+  for (const { message } of expanded.errors) log.error({}, message);
+  for (const { resource, message } of expanded.warnings) log.warn({ resource }, message);
+  reporter.activity({ type: 'files', count: expanded.resources.length });
+
+  const keys = { keys: mirror, outages: [] };
+  const controller = new Controller({
+    ...parts,
+    snapshot: () => keys,
+    covers: () => true,
+    onReconciled: () => {},
+  });
+  controller.update(await definitions.replace(expanded.resources), undefined);
+  await controller.idle();
+  const managed = [...controller.files];
+  for (const file of managed) if (file.isPruned) await definitions.prune(file.dest);
+
+  const files = managed.map(summarize);
+  const hasProblems = expanded.errors.length > 0 || (parts.options.strict && expanded.warnings.length > 0);
   return {
-    ok:
-      complete &&
-      expanded.errors.length === 0 &&
-      (expanded.warnings.length === 0 || !context.pass.strict) &&
-      files.every(({ error, status }) => error === '' && status !== 'stopped'),
+    ok: !hasProblems && files.every(({ state }) => state === 'UpToDate'),
     revision: snapshot.revision,
     files,
+  };
+}
+
+function summarize({ resource: { name, dest }, reason: own, reloadFailure, history }: ManagedFile): OnceFile {
+  // A file whose reload has failed is in place, but not in use.
+  const reason = own ?? reloadFailure;
+  const error = reason === undefined ? '' : describeReason(reason, dest);
+  return {
+    resource: name,
+    dest,
+    state: stateOf(reason),
+    written: history.entries[0]?.written === true,
+    error,
   };
 }

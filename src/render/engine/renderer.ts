@@ -1,365 +1,238 @@
-import { ConfetdError, mapConcurrently, messageOf } from '../../lib/index.js';
+import { ConfetdError, mapConcurrently } from '../../lib/index.js';
+import { withTimeout } from '../../lib/io/index.js';
 import type {
   RenderStatusResponse,
   RenderWaitResponse,
   RenderWhyResponse,
 } from '../../proto/generated/render.js';
-import type { Source } from '../backends/index.js';
-import { Mirror } from '../backends/index.js';
-import type { ReservedDirectory } from '../confdir/index.js';
-import { type Generation, NO_DEFINITIONS, QUIET_PERIOD_MS } from '../confdir/index.js';
-import { Adoption } from './adoption.js';
+import { Mirror, type Source } from '../backends/index.js';
+import {
+  type Generation,
+  NO_DEFINITIONS,
+  QUIET_PERIOD_MS,
+  type ReservedDirectory,
+} from '../confdir/index.js';
+import { type Assembly, assemble } from './assembly.js';
+import { Loader } from './config/loader.js';
 import { type ConfdCopy, SavedConfiguration } from './config/saved-configuration.js';
 import { Templates } from './config/templates.js';
+import { Controller } from './controller/controller.js';
+import { findEdited } from './controller/drift-scan.js';
+import { TimerQueue } from './controller/timer-queue.js';
+import { stateOf } from './core/status.js';
 import type { RenderDeps } from './deps.js';
-import type { KeysChanged } from './keys/changes.js';
+import type { KeySnapshot } from './desired/snapshot.js';
+import { DUE } from './disk/record.js';
+import type { Trigger } from './file/dirty.js';
+import type { ManagedFile } from './file/managed-file.js';
+import type { Range } from './keys/changes.js';
 import { type KeyEvent, KeyFeed } from './keys/feed.js';
 import { KeyRetention } from './keys/retention.js';
-import { createContext, type PassContext, type PassOptions } from './pass/context.js';
-import { runPass } from './pass/pipeline.js';
-import { settle } from './pass/settle.js';
-import { Report } from './report/report.js';
-import { Reporter } from './report/reporter.js';
-import { Agenda } from './schedule/agenda.js';
-import type { ReloadGroup } from './schedule/reload-group.js';
-import { editedTargets, Targets } from './schedule/targets.js';
+import type { RenderOptions } from './options.js';
 import { Redactions } from './sensitive/redactions.js';
 import type { RenderEvent } from './status/events.js';
-import type { Trigger } from './target/due.js';
-import type { Target } from './target/target.js';
+import { Progress } from './status/progress.js';
+import type { FileOutcome } from './status/reports.js';
+import { why } from './status/why.js';
 
-export interface RendererOptions {
+export interface RendererSettings {
   /** CONFDIR/templates. */
   readonly templates: string;
-  /** Directory for the states of destinations; undefined if nothing outlives the process. */
+  /** Undefined if nothing outlives the process. */
   readonly stateDirectory: string | undefined;
   /** Directories where no file may be whose name comes from a key. */
   readonly reserved?: readonly ReservedDirectory[];
-  /** Milliseconds between two reconciles; 0 disables them. */
+  /** Milliseconds between two resyncs; 0 disables them. */
   readonly intervalMs: number;
   /** If false, a changed template is loaded only with the next generation, not before it is rendered. */
   readonly watchFiles?: boolean;
-  readonly pass?: Partial<PassOptions>;
+  readonly options?: Partial<RenderOptions>;
   /** Called for each event. Must not throw. */
   readonly onEvent?: (event: RenderEvent) => void;
 }
 
-/** How often to look whether somebody has edited a file that confetd then leaves as it is, but reports. */
-const EDITS_MS = 5_000;
-/** Number of templates compiled, and of states written, at the same time. */
-const AT_ONCE = 16;
+/** How often services are asked whether they run, and files with `on_drift = "report"` whether they were edited. */
+const POLL_INTERVAL_MS = 5_000;
+/** A service that doesn't answer must not delay the status. Its answer counts once it arrives. */
+const HEALTH_TIMEOUT_MS = 1_000;
+/** Maximum random deviation from the interval of resyncs, so that hosts that started together don't resync together. */
+const JITTER = 0.1;
+/** Number of templates compiled, and of records written, at the same time. */
+const CONCURRENCY = 16;
+/** The keys of the renderer's own timers. */
+const TIMERS = { resync: {}, poll: {}, templates: {}, pauses: {} };
 
 /**
- * Keeps the files of a generation of resources up to date with the keys of a source. A target is worked on until every
- * revision that changed one of its keys is applied, or has failed and is scheduled for a retry. Only targets that read
- * a changed key are rendered again.
- *
- * Every trigger ends in `#enqueue`: changed keys, the agenda's timer, conf.d and the operator. Each reload group then
- * runs one pass after another.
+ * The renderer of a daemon. It connects the sources of change to the controller: the keys, conf.d, timers and the
+ * operator. Each only marks files dirty, and the controller does the rest.
  */
 export class Renderer {
-  readonly #context: PassContext;
-  readonly #intervalMs: number;
-  readonly #watchFiles: boolean;
+  readonly #deps: RenderDeps;
+  readonly #settings: RendererSettings;
   readonly #stopping = new AbortController();
-  readonly #ended = new AbortController();
-  readonly #keys: KeyFeed;
-  readonly #retention: KeyRetention;
-  readonly #targets = new Targets();
-  readonly #agenda: Agenda;
-  readonly #adoption: Adoption;
-  readonly #report: Report;
-  readonly #templates: Templates;
-  readonly #saved: SavedConfiguration;
+  readonly #stopped = new AbortController();
+  readonly #mirror = new Mirror();
   readonly #redactions: Redactions;
-  #generation: Generation | undefined;
-  /** Resolves when all requested adoptions have ended. They run one after another. */
-  #adopting: Promise<void> = Promise.resolve();
+  readonly #templates: Templates;
+  readonly #parts: Assembly;
+  readonly #retention: KeyRetention;
+  readonly #feed: KeyFeed;
+  readonly #saved: SavedConfiguration;
+  readonly #loader: Loader;
+  readonly #controller: Controller;
+  readonly #progress: Progress;
+  readonly #timers: TimerQueue<() => void>;
+  #snapshot: KeySnapshot | undefined;
+  /** The generation whose keys the feed follows. */
+  #followed: Generation | undefined;
+  #healthCheck: Promise<unknown> | undefined;
 
-  constructor(source: Source, deps: RenderDeps, options: RendererOptions) {
+  constructor(source: Source, deps: RenderDeps, settings: RendererSettings) {
     const { clock, random, log } = deps;
-    const { stateDirectory, pass, reserved = [] } = options;
-    const mirror = new Mirror();
-    const reporter = new Reporter(options);
-    this.#intervalMs = options.intervalMs;
-    this.#watchFiles = options.watchFiles ?? true;
+    const { stateDirectory, options, reserved = [], onEvent } = settings;
+    const mirror = this.#mirror;
+    const stopping = this.#stopping.signal;
+    const covers = (subtrees: readonly string[]): boolean => this.#feed.covers(subtrees);
+    this.#deps = deps;
+    this.#settings = settings;
+    this.#timers = new TimerQueue(clock, (tasks) => {
+      for (const task of tasks) task();
+    });
     this.#redactions = new Redactions(random);
+    this.#templates = new Templates(settings.templates, deps);
+    this.#parts = assemble(deps, {
+      ...{ mode: 'daemon', options, stateDirectory, reserved, mirror, onEvent, stopping },
+      templates: this.#templates,
+      history: source.history,
+      registeredKeys: () => new Set(this.#loader.generation?.registers.map(({ key }) => key)),
+      redactions: this.#redactions,
+      stopped: this.#stopped.signal,
+    });
+    const { directory, reporter } = this.#parts;
     this.#retention = new KeyRetention({
       clock,
       log,
       readers: (dests) =>
-        (dests === undefined ? [...this.#targets] : this.#targetsAt(dests)).flatMap(
-          ({ resource: { dest, prefix }, dependencies }) =>
+        (dests === undefined ? [...this.#controller.files] : this.#filesAt(dests)).flatMap(
+          ({ resource: { dest, prefix }, renderer: { dependencies } }) =>
             dependencies === undefined ? [] : { dest, prefix, dependencies },
         ),
-      onChange: (dests) => this.#enqueue(this.#targetsAt(dests), 'keys'),
+      onChange: (dests) => this.#controller.markDirty(this.#filesAt(dests), { trigger: 'keys' }),
     });
-    this.#context = createContext(deps, {
-      pass: { postponesReloads: true, holdsWithoutKeys: true, logsDifferences: false, ...pass },
-      stateDirectory,
-      redactions: this.#redactions,
+    this.#feed = new KeyFeed(source, mirror, this.#retention, clock, (event) => this.#onKeyEvent(event));
+    this.#controller = new Controller({
+      ...this.#parts,
+      covers,
+      snapshot: () => this.#currentKeys(),
+      beforeReconcile: (files) => this.#refreshDefinitions(files),
+      onReconciled: (outcomes) => this.#onReconciled(outcomes),
+    });
+    this.#saved = new SavedConfiguration(directory, settings.templates, log);
+    this.#loader = new Loader({
+      ...this.#parts,
+      ...{ mirror, covers, templates: this.#templates },
+      saved: stateDirectory === undefined ? undefined : this.#saved,
+      emit: (event) => reporter.emit(event),
+      onUpdate: (update, range) => this.#controller.update(update, range),
+      onLoaded: () => this.#onLoaded(),
+    });
+    this.#progress = new Progress({
+      ...this.#parts,
       mirror,
-      history: source.history,
-      retention: this.#retention,
-      stopping: this.#stopping.signal,
-      ended: this.#ended.signal,
-      report: reporter.report,
+      feed: this.#feed,
+      loader: this.#loader,
+      controller: this.#controller,
     });
-    this.#templates = new Templates(options.templates, deps);
-    this.#saved = new SavedConfiguration(this.#context.states, options.templates, log);
-    this.#keys = new KeyFeed(source, mirror, this.#retention, clock, (event) => this.#onKeyEvent(event));
-    this.#agenda = new Agenda(clock, random, () => this.#wake());
-    deps.slots?.onAvailable((rollout) => this.#enqueue(this.#targets.waitingFor(rollout), 'retry'));
-    const parts = { context: this.#context, targets: this.#targets, keys: this.#keys };
-    this.#adoption = new Adoption({ ...parts, reserved, templates: this.#templates, saved: this.#saved });
-    this.#report = new Report({ ...parts, reporter, agenda: this.#agenda, adoption: this.#adoption });
+    deps.slots?.onAvailable((rollout) => this.#onSlotAvailable(rollout));
   }
 
   /**
-   * Prepares the state directory and schedules reconciles. Rendering begins once there is a generation and a
-   * snapshot. Resolves with the files of conf.d that were in use before the restart.
+   * Loads the state directory and schedules resyncs. Rendering begins once there is a generation and a snapshot.
+   * Resolves with the files of conf.d that were in use before the restart.
    */
   async start(): Promise<readonly ConfdCopy[]> {
-    await this.#context.states.open();
-    await this.#context.pauses.load();
-    await this.#retention.open(this.#context.states);
-    this.#awaitEndOfPause();
+    const { directory, journals, pauses } = this.#parts;
+    await directory.open();
+    await journals.load();
+    await pauses.load();
+    await this.#retention.open(directory);
+    this.#scheduleEndOfPause();
     const { files, templates } = await this.#saved.load();
     this.#templates.restore(templates);
-    this.#awaitReconcile();
+    this.#scheduleResync();
     return files;
   }
 
   /** Returns the templates in `paths` that can't be rendered in any version, with the reason. */
-  async templateFaults(paths: Iterable<string>): Promise<ReadonlyMap<string, string>> {
-    const faults = new Map<string, string>();
-    await mapConcurrently([...new Set(paths)], AT_ONCE, async (path) => {
+  async templateErrors(paths: Iterable<string>): Promise<ReadonlyMap<string, string>> {
+    const errors = new Map<string, string>();
+    await mapConcurrently([...new Set(paths)], CONCURRENCY, async (path) => {
       const { template, error } = await this.#templates.usable(path);
-      if (template === undefined && error !== undefined) faults.set(path, error);
+      if (template === undefined && error !== undefined) errors.set(path, error);
     });
-    return faults;
+    return errors;
   }
 
   /**
-   * Applies a generation, and reports its errors. If a template has an error, its last valid version stays in use
-   * (for files of conf.d, see `settle` in confdir/). The file of a removed resource stays; a renamed resource keeps
-   * its state. Resolves once all targets are updated; their passes may still be running.
+   * Applies a generation, and reports its errors. If a template has an error, its last valid version stays in use (for
+   * files of conf.d, see `resolveGeneration` in confdir/). The file of a removed resource stays; a renamed resource
+   * keeps its record. A group that is busy gets its new definitions afterwards, which this doesn't wait for.
    */
   setGeneration(generation: Generation): Promise<void> {
-    return this.#adopt(() => this.#load(generation));
+    return this.#loader.load(generation);
   }
 
-  async #load(generation: Generation): Promise<void> {
-    if (this.#stopping.signal.aborted) return;
-    this.#generation = generation;
-    this.#enqueue(await this.#adoption.adopt(generation), 'configuration');
-    // A service may run with files that it has never taken, because confetd was killed. Proving that needs no keys.
-    for (const group of this.#targets.groups) if (group.isUnproven) this.#reload(group);
-    this.#keys.follow(generation.resources.flatMap(({ subtrees }) => subtrees));
-    this.#report.progress();
-    await this.#adoption.save(generation);
-  }
-
-  #adopt(task: () => Promise<void>): Promise<void> {
-    const next = this.#adopting.then(task).then(() => {
-      this.#awaitEdits();
-      this.#retention.accept(this.#adoption.undeclared(this.#retention.dests));
-    });
-    this.#adopting = next.catch(() => undefined);
-    return next;
-  }
-
-  /** Updates the targets after the items of a `for_each` have changed. Fails only on temporary errors. */
-  #adoptKeys(task: () => Promise<readonly Target[]>): void {
-    this.#adopt(async () => {
-      this.#enqueue(await task(), 'configuration');
-      this.#report.progress();
-    }).catch((error: unknown) => {
-      const { log } = this.#context.deps;
-      log.error({ error: messageOf(error) }, 'the items of a for_each could not be applied');
-    });
-  }
-
-  #onKeyEvent(event: KeyEvent): void {
-    if (event.type === 'keys') this.#keysChanged(event);
-    else if (event.type === 'newest')
-      this.#enqueue(
-        [...this.#targets].filter(({ heldByKeys }) => heldByKeys === 'behind'),
-        'keys',
-      );
-    else this.#report.source(event);
-  }
-
-  /** From a change to its render: no timer and nothing asynchronous, unless `wait` is set. */
-  #keysChanged(keys: KeysChanged): void {
-    this.#report.committed(keys);
-    if (this.#adoption.take(keys)) this.#adoptKeys(() => this.#adoption.expand());
-    const { now, later } = this.#targets.touch(keys);
-    for (const { key, wait, targets } of later)
-      this.#agenda.afterQuiet(key, wait, { type: 'render', targets, trigger: 'change' });
-    this.#enqueue(now, keys.names === undefined ? 'keys' : 'change');
-    this.#report.progress();
-  }
-
-  /** Handles everything that is due. */
-  #wake(): void {
-    for (const due of this.#agenda.take()) {
-      if (due.type === 'render') this.#enqueue(due.targets, due.trigger);
-      else if (due.type === 'reload') this.#reload(due.group);
-      else if (due.type === 'templates') void this.#loadChangedTemplates();
-      else if (due.type === 'reconcile') {
-        this.#awaitReconcile();
-        this.#enqueue(this.#targets, 'reconcile');
-      } else if (due.type === 'edits') {
-        void this.lookForEdits(due.targets).then(() => this.#awaitEdits());
-      } else {
-        if (this.#context.pauses.expire()) this.#resumed();
-        this.#awaitEndOfPause();
-      }
-    }
-  }
-
-  /** Makes targets due, and runs their reload groups. */
-  #enqueue(targets: Iterable<Target>, trigger: Trigger): void {
-    const hasKeys = ({ resource }: Target): boolean => this.#keys.covers(resource.subtrees);
-    const complete = new Map<ReloadGroup, boolean>();
-    for (const target of targets) {
-      // It was removed while it waited.
-      if (!this.#targets.has(target)) continue;
-      const group = this.#targets.groupOf(target);
-      target.because(trigger);
-      if (group.atomic && !complete.has(group)) complete.set(group, group.involved.every(hasKeys));
-      // Otherwise its keys, or those of its group, arrive with the next snapshot.
-      if (!hasKeys(target) || complete.get(group) === false) continue;
-      group.add(target);
-      group.running ??= this.#run(group);
-    }
-  }
-
-  #reload(group: ReloadGroup): void {
-    group.reloadAgain();
-    group.running ??= this.#run(group);
-  }
-
-  /** Runs one pass after another until nothing is due. What becomes due during a pass is left to the next one. */
-  async #run(group: ReloadGroup): Promise<void> {
-    const { signal } = this.#stopping;
-    // Everything that becomes due in the same turn joins the pass.
-    await Promise.resolve();
-    while (group.hasWork(signal.aborted)) {
-      await this.#updateInputs(group);
-      // A file may change groups until they are locked, so what is due is taken afterwards.
-      await group.withLock(() => this.#runPass(group));
-    }
-    // In the same turn as the last check for work, so nothing can become due in between.
-    group.running = undefined;
-  }
-
-  async #runPass(group: ReloadGroup): Promise<void> {
-    const work = this.#targets.beginPass(group, this.#stopping.signal.aborted);
-    for (const target of work.due) this.#agenda.forget(target);
-    const pass = await runPass(work, this.#context);
-    const settled = settle(group, work, pass, this.#agenda, this.#context);
-    this.#targets.endPass(group, work, this.#context.deps.clock.wallMs());
-    this.#report.passed(group, settled);
-    this.#reviewRetention(work.due);
-    for (const target of work.members)
-      if (target.isRemoved) this.#adoptKeys(() => this.#adoption.drop(target));
-    this.#report.progress();
-  }
-
-  /** Files that lose their expired keys after a render need another pass, which callers wait for as well. */
-  #reviewRetention(rendered: readonly Target[]): void {
-    const { revision } = this.#context.mirror;
-    const changed = this.#retention.review(rendered.map(({ resource }) => resource.dest));
-    for (const target of this.#targetsAt(changed))
-      this.#targets.settle(target, { from: revision, to: revision });
-  }
-
-  /**
-   * Brings the templates and items of a group's due files up to date, so that no file is rendered from an old template,
-   * or for an item that is gone. Must be called without the group's lock, which both updates need.
-   */
-  async #updateInputs(group: ReloadGroup): Promise<void> {
-    const { mirror } = this.#context;
-    // File system events miss some changes, such as a link on the way to a template that is switched.
-    const paths = new Set(group.due.map(({ resource }) => resource.srcPath));
-    if (this.#watchFiles && (await this.#templates.changedFiles(paths)).size > 0)
-      await this.#loadChangedTemplates();
-    const hasLostItem = ({ resource: { absent, prefix, item } }: Target): boolean =>
-      !absent && item !== undefined && !mirror.hasSubtree(prefix + item.key);
-    while (this.#adoption.unsettledFrom !== undefined && group.due.some(hasLostItem)) await this.#adopting;
-  }
-
-  /** Like the watcher, loads all changed templates together, and only after a quiet period. Never rejects. */
-  #loadChangedTemplates(): Promise<void> {
-    const { clock, log } = this.#context.deps;
-    return this.#adopt(async () => {
-      const files = await this.#templates.changedFiles();
-      // The watcher or another group may have noticed the same change.
-      if (files.size === 0 || this.#generation === undefined) return;
-      if (await this.#templates.areBeingWritten(files, clock))
-        this.#agenda.after(this.#templates, QUIET_PERIOD_MS, { type: 'templates' });
-      else await this.#load(this.#generation);
-    }).catch((error: unknown) => {
-      log.error({ error: messageOf(error) }, 'a changed template could not be loaded');
-    });
-  }
-
-  #awaitReconcile(): void {
-    if (this.#intervalMs > 0) this.#agenda.afterInterval(this, this.#intervalMs, { type: 'reconcile' });
-  }
-
-  #awaitEdits(): void {
-    const targets = this.#targets.reportingDrift;
-    if (targets.size > 0) this.#agenda.after(this.#targets, EDITS_MS, { type: 'edits', targets });
-  }
-
-  #awaitEndOfPause(): void {
-    const { pauses } = this.#context;
-    if (pauses.nextLookMs === undefined) this.#agenda.cancel(pauses);
-    else this.#agenda.after(pauses, pauses.nextLookMs, { type: 'end of pause' });
-  }
-
-  /** Checks every destination now. Resolves once all passes have ended. */
-  async reconcileNow(): Promise<void> {
-    this.#enqueue(this.#targets, 'reconcile');
+  /** Compares every destination now. Resolves once that has ended. */
+  async resync(): Promise<void> {
+    this.#controller.markDirty([...this.#controller.files], { trigger: 'resync' });
     await this.idle();
   }
 
-  /** Resolves once no pass is running. */
+  /** Resolves once nothing is being loaded or reconciled. */
   async idle(): Promise<void> {
-    for (let last: Promise<void> | undefined; last !== this.#adopting; ) {
-      last = this.#adopting;
-      await last;
-      await Promise.all(this.#targets.groups.flatMap(({ running }) => running ?? []));
-    }
+    while (!this.#loader.isIdle || !this.#controller.isIdle)
+      await Promise.all([this.#loader.idle(), this.#controller.idle()]);
   }
 
-  /**
-   * Starts passes for files that were edited or removed since they were last in sync, so that later responses take
-   * them into account. Otherwise the next reconcile finds them.
-   */
-  async lookForEdits(targets: Iterable<Target> = this.#targets): Promise<void> {
-    const edited = await editedTargets(targets, this.#context.deps);
-    const { revision } = this.#context.mirror;
-    for (const target of edited) this.#targets.settle(target, { from: revision, to: revision });
-    this.#enqueue(edited, 'reconcile');
+  /** Marks the files dirty that were edited or removed by others, so that later responses take them into account. */
+  async checkDrift(files: Iterable<ManagedFile> = this.#controller.files): Promise<void> {
+    const edited = await findEdited(files, this.#deps);
+    this.#controller.markDirty(edited, { trigger: 'resync', range: this.#now() });
+  }
+
+  /** Asks all services whether they run, so that later responses are true now. Concurrent callers share one check. */
+  async checkHealth(): Promise<void> {
+    const { reporter, options } = this.#parts;
+    // The services of the samples aren't expected to be running.
+    if (options.syncOnly || options.skipsUnavailable) return;
+    this.#healthCheck ??= Promise.all(
+      [...this.#controller.serviceGroups].map(async (group) => {
+        if (await group.checkHealth()) reporter.onHealthChanged(group);
+      }),
+    ).finally(() => {
+      this.#healthCheck = undefined;
+    });
+    await withTimeout(this.#deps.clock, HEALTH_TIMEOUT_MS, this.#healthCheck);
   }
 
   status(): RenderStatusResponse {
-    return {
-      ...this.#report.status(),
-      sensitiveSubtrees: this.#context.sensitivity.subtrees(this.#generation ?? NO_DEFINITIONS),
-    };
+    const sensitiveSubtrees = this.#parts.sensitivity.subtrees(this.#loader.generation ?? NO_DEFINITIONS);
+    return { ...this.#progress.status(), sensitiveSubtrees };
   }
 
   /**
    * Explains what a destination, or the only file of a resource, is made from; with `reveal`, including all that is
-   * sensitive. Fails like {@link Targets.find}.
+   * sensitive. Fails like `FileSet.find`.
    */
   async why(dest: string, resource: string, limit: number, reveal = false): Promise<RenderWhyResponse> {
-    const explained = await this.#report.why(dest, resource, limit, reveal);
+    const file = this.#controller.files.find(dest, resource);
+    const explained = await why(
+      file,
+      this.#progress.statusOf(file),
+      { limit, reveal },
+      this.#currentKeys().keys,
+      this.#deps,
+    );
     return reveal ? this.#redactions.reveal(explained) : explained;
   }
 
@@ -370,8 +243,8 @@ export class Renderer {
    */
   async wait(revision: number, timeoutMs: number, key = '', reveal = false): Promise<RenderWaitResponse> {
     const done = new AbortController();
-    void this.#keys.catchUp(revision, done.signal);
-    const waited = await this.#report.wait(revision, timeoutMs, key).finally(() => done.abort());
+    void this.#feed.catchUp(revision, done.signal);
+    const waited = await this.#progress.wait(revision, timeoutMs, key).finally(() => done.abort());
     return reveal ? { ...waited, problems: this.#redactions.reveal(waited.problems) } : waited;
   }
 
@@ -380,110 +253,232 @@ export class Renderer {
    * restarts. Fails with `not_found`.
    */
   async pause(dest: string, forMs: number): Promise<void> {
-    const targets = this.#named(dest);
-    await this.#context.pauses.pause(dest, forMs);
-    this.#awaitEndOfPause();
-    this.#enqueue(targets, 'pause');
+    const files = this.#named(dest);
+    await this.#parts.pauses.pause(dest, forMs).finally(() => {
+      // The pause applies to this process even if it couldn't be saved.
+      this.#scheduleEndOfPause();
+      this.#controller.markDirty(files, { trigger: 'pause' });
+    });
   }
 
   /** Resumes a destination, or all if `dest` is '', and catches up. Fails with `not_found` if it isn't paused. */
   async resume(dest: string): Promise<void> {
     this.#named(dest);
-    if (!(await this.#context.pauses.resume(dest))) {
-      const what = dest === '' ? 'nothing is' : `${dest} is not`;
-      throw new ConfetdError('not_found', `${what} paused`);
-    }
-    this.#awaitEndOfPause();
-    this.#resumed();
-  }
-
-  #resumed(): void {
-    // A service may have refused files because of a paused one.
-    for (const target of this.#targets) if (target.triesRefused === 'no') target.triesRefused = 'after rest';
-    this.#enqueue(this.#targets, 'resume');
+    const { pauses } = this.#parts;
+    if (!pauses.has(dest))
+      throw new ConfetdError('not_found', `${dest === '' ? 'nothing is' : `${dest} is not`} paused`);
+    await pauses.resume(dest).finally(() => this.#onResumed());
   }
 
   /**
    * Accepts the source for a destination, or for all if `dest` is '', even if it is behind the revision that the file
-   * was made from, has none of its keys, or has lost all of its leased ones. Returns the destinations that a guard had
-   * protected from that. Fails with `not_found`.
+   * was made from, has none of its keys, or has lost all of its leased ones. For one destination, it also gives up a
+   * rollback that can't be written. Returns the destinations that a guard had protected. Fails with `not_found`.
    */
   async accept(dest: string): Promise<readonly string[]> {
     const retaining = this.#retention.dests;
-    const isHeld = ({ heldByKeys, resource }: Target): boolean =>
-      heldByKeys === 'behind' || heldByKeys === 'none' || retaining.has(resource.dest);
-    const targets = this.#named(dest).filter((target) => dest !== '' || isHeld(target));
-    const held = targets.filter(isHeld).map(({ resource }) => resource.dest);
-    await mapConcurrently(targets, AT_ONCE, (target) => this.#acceptSource(target));
-    this.#retention.accept(dest === '' ? retaining : new Set(held));
-    this.#tryAgain(targets, 'accept');
-    await this.#retention.idle();
-    return held;
-  }
-
-  /** Until their next pass has ended, the files are pending, also for callers that wait for renders. */
-  #tryAgain(targets: readonly Target[], trigger: Trigger): void {
-    const { revision } = this.#context.mirror;
-    for (const target of targets) {
-      target.reason = undefined;
-      target.waitsFor = { code: 'Applying' };
-      this.#targets.settle(target, { from: revision, to: revision });
-    }
-    this.#enqueue(targets, trigger);
-  }
-
-  async #acceptSource(target: Target): Promise<void> {
-    // Saving would overwrite the state recorded by a newer version of confetd.
-    if (target.stateError !== undefined) throw new ConfetdError('failed_precondition', target.stateError);
-    const release = await target.acquire();
-    try {
-      target.acceptSource();
-      await this.#context.states.save(target.state);
-    } finally {
-      release();
-    }
+    const isGuarded = (file: ManagedFile): boolean =>
+      file.awaitsRevision || file.reason?.code === 'KeysMissing' || retaining.has(file.dest);
+    const files = this.#named(dest).filter((file) => dest !== '' || isGuarded(file));
+    const guarded = files.filter(isGuarded).map((file) => file.dest);
+    await mapConcurrently(files, CONCURRENCY, async (file) => {
+      const group = this.#controller.groupOf(file);
+      await group?.exclusively(async () => {
+        await file.record.load();
+        file.guard.accept();
+        file.renderer.clearStamp();
+        if (dest !== '') group.wake(true);
+      });
+    });
+    this.#retention.accept(dest === '' ? retaining : new Set(guarded));
+    this.#tryAgain(files, 'accept');
+    await Promise.all([
+      this.#retention.idle(),
+      mapConcurrently(files, CONCURRENCY, ({ record }) => record.save()),
+    ]);
+    return guarded;
   }
 
   /**
-   * Tries a destination again now, or all that have failed if `dest` is '', with contents that a service has refused as
-   * well. Returns the destinations that are tried. Fails with `not_found`.
+   * Tries a destination again now, or all that have failed if `dest` is '', even if the service has rejected the same
+   * contents. A service that has crashed is started. Returns the destinations that are tried. Fails with `not_found`.
    */
   retry(dest: string): readonly string[] {
-    const targets = this.#named(dest).filter(
-      ({ phase, state }) => dest !== '' || phase === 'Failed' || state.reload === 'pending',
+    const hasCrashed = (file: ManagedFile): boolean =>
+      this.#controller.groupOf(file)?.health?.status === 'crashed';
+    const files = this.#named(dest).filter(
+      (file) =>
+        dest !== '' ||
+        stateOf(file.reason) === 'Failed' ||
+        file.record.value.dueReload !== undefined ||
+        hasCrashed(file),
     );
-    for (const target of targets) {
-      target.triesRefused = 'now';
-      this.#targets.groupOf(target).pacing.endRest();
+    for (const file of files) {
+      if (hasCrashed(file)) file.record.update({ dueReload: file.record.value.dueReload ?? DUE });
+      file.resetReload();
     }
-    this.#tryAgain(targets, 'retry');
-    return targets.map(({ resource }) => resource.dest);
-  }
-
-  #targetsAt(dests: Iterable<string>): readonly Target[] {
-    return [...dests].flatMap((dest) => this.#targets.at(dest) ?? []);
-  }
-
-  /** '' stands for all destinations. Fails with `not_found`. */
-  #named(dest: string): readonly Target[] {
-    return dest === '' ? [...this.#targets] : [this.#targets.find(dest)];
+    this.#tryAgain(files, 'retry');
+    return files.map((file) => file.dest);
   }
 
   /**
-   * Starts no more renders, completes swaps that have begun, and ends checks. Reloads that are running, due after a
-   * swap or postponed for a moment get `reloadTimeoutMs` to end. Those that are cut off stay pending for the next
-   * start.
+   * Starts no more reconciles, drops changes that haven't been swapped, and ends checks. Reloads that are running or
+   * due after a swap get `reloadTimeoutMs` to end. Those that are interrupted stay due for the next start.
    */
   async shutdown(reloadTimeoutMs = 10_000): Promise<void> {
     this.#stopping.abort();
-    for (const group of this.#targets.groups)
-      if (group.failures === 0 && this.#agenda.inMs(group) !== undefined) this.#reload(group);
-    this.#agenda.close();
-    const timer = this.#context.deps.clock.schedule(reloadTimeoutMs, () => this.#ended.abort());
-    await this.#keys.close();
+    this.#controller.close();
+    this.#timers.close();
+    const timer = this.#deps.clock.schedule(reloadTimeoutMs, () => this.#stopped.abort());
+    await this.#feed.close();
     await this.idle();
     await this.#retention.idle();
     timer.cancel();
-    this.#report.close();
+    this.#progress.close();
+  }
+
+  #onKeyEvent(event: KeyEvent): void {
+    const { reporter, log } = this.#parts;
+    const { source } = this.#feed.state.fields;
+    if (event.type === 'lost') {
+      const { reason } = event;
+      // confd's log format omits the fields, so the message includes the reason.
+      log.warn({ source, reason }, `the source is lost, files stay as they are: ${reason}`);
+      reporter.emit({ type: 'source lost', source, reason });
+    } else if (event.type === 'back') {
+      const { revision } = this.#mirror;
+      log.info({ source, where: event.where, revision }, 'the source is back');
+      reporter.emit({ type: 'source back', source, revision });
+    } else if (event.type === 'newest') {
+      this.#snapshot = undefined;
+      this.#controller.markDirty(
+        [...this.#controller.files].filter(({ awaitsRevision }) => awaitsRevision),
+        { trigger: 'keys' },
+      );
+    } else {
+      this.#snapshot = undefined;
+      this.#progress.onCommitted(event);
+      this.#loader.onKeysChanged(event);
+      this.#controller.onKeysChanged(event);
+      this.#progress.update();
+    }
+  }
+
+  #currentKeys(): KeySnapshot {
+    const { outages } = this.#retention;
+    if (this.#snapshot?.outages !== outages) this.#snapshot = { keys: this.#mirror.clone(), outages };
+    return this.#snapshot;
+  }
+
+  #onLoaded(): void {
+    const { generation } = this.#loader;
+    if (generation !== this.#followed && generation !== undefined) {
+      this.#followed = generation;
+      this.#feed.follow(generation.resources.flatMap(({ subtrees }) => subtrees));
+    }
+    this.#retention.accept(this.#loader.undeclared(this.#retention.dests));
+    this.#schedulePoll();
+    this.#progress.update();
+  }
+
+  /** No file is rendered from an old template, or for an item that is gone. */
+  async #refreshDefinitions(candidates: () => readonly ManagedFile[]): Promise<void> {
+    // File system events miss some changes, such as a link on the way to a template that is switched.
+    const paths = new Set(candidates().map(({ resource }) => resource.srcPath));
+    const changed =
+      this.#settings.watchFiles === false
+        ? undefined
+        : await this.#templates.changedFiles(paths).catch(() => undefined);
+    if (changed !== undefined && changed.size > 0) await this.#loadChangedTemplates();
+    const hasLostItem = ({ resource: { absent, prefix, item } }: ManagedFile): boolean =>
+      !absent && item !== undefined && !this.#mirror.hasSubtree(prefix + item.key);
+    while (this.#loader.pendingRevision !== undefined && candidates().some(hasLostItem))
+      await this.#loader.idle();
+  }
+
+  async #loadChangedTemplates(): Promise<void> {
+    if (!(await this.#loader.loadChangedTemplates()))
+      this.#after('templates', QUIET_PERIOD_MS, () => void this.#loadChangedTemplates());
+  }
+
+  #onReconciled(outcomes: readonly FileOutcome[]): void {
+    this.#progress.onReconciled(outcomes);
+    // Files that lose their expired keys after a render need another one, which callers wait for as well.
+    const changed = this.#retention.review(outcomes.map(({ file }) => file.dest));
+    this.#controller.markDirty(this.#filesAt(changed), { range: this.#now() });
+    for (const { file } of outcomes) if (file.isPruned) this.#loader.prune(file.dest, () => file.isPruned);
+    this.#schedulePoll();
+    this.#progress.update();
+  }
+
+  #onSlotAvailable(rollout: string): void {
+    const waiting = [...this.#controller.serviceGroups]
+      .filter(({ members }) => members.resources.some((resource) => resource.rollout?.name === rollout))
+      .flatMap(({ members }) =>
+        [...members].filter(({ reason }) => reason !== undefined && stateOf(reason) !== 'Failed'),
+      );
+    this.#controller.markDirty(waiting, { trigger: 'retry' });
+  }
+
+  #onResumed(): void {
+    this.#scheduleEndOfPause();
+    // A service may have rejected files because of a paused one.
+    this.#controller.markDirty([...this.#controller.files], { trigger: 'resume', request: 'resume' });
+  }
+
+  /** Until their next reconcile has ended, the files are pending, also for callers that wait. */
+  #tryAgain(files: readonly ManagedFile[], trigger: Trigger): void {
+    for (const file of files) file.setPending();
+    this.#controller.markDirty(files, { trigger, request: 'retry', range: this.#now() });
+  }
+
+  #scheduleResync(): void {
+    const { intervalMs } = this.#settings;
+    if (intervalMs === 0) return;
+    this.#after('resync', intervalMs * (1 + (this.#deps.random.float() * 2 - 1) * JITTER), () => {
+      this.#scheduleResync();
+      void this.resync();
+    });
+  }
+
+  #schedulePoll(): void {
+    const { files, serviceGroups } = this.#controller;
+    if (
+      this.#timers.dueAtMs(TIMERS.poll) !== undefined ||
+      files.reportingDrift.size + serviceGroups.size === 0
+    )
+      return;
+    this.#after('poll', POLL_INTERVAL_MS, () => {
+      this.#schedulePoll();
+      void Promise.all([this.checkDrift(files.reportingDrift), this.checkHealth()]);
+    });
+  }
+
+  #scheduleEndOfPause(): void {
+    const { pauses } = this.#parts;
+    const delayMs = pauses.nextExpiryMs;
+    if (delayMs === undefined) this.#timers.cancel(TIMERS.pauses);
+    else
+      this.#after('pauses', delayMs, () =>
+        pauses.expire() ? this.#onResumed() : this.#scheduleEndOfPause(),
+      );
+  }
+
+  #after(timer: keyof typeof TIMERS, delayMs: number, task: () => void): void {
+    this.#timers.set(TIMERS[timer], this.#deps.clock.monotonicMs() + delayMs, task);
+  }
+
+  /** The newest revision, as a range. */
+  #now(): Range {
+    return { from: this.#mirror.revision, to: this.#mirror.revision };
+  }
+
+  #filesAt(dests: Iterable<string>): readonly ManagedFile[] {
+    return [...dests].flatMap((dest) => this.#controller.files.get(dest) ?? []);
+  }
+
+  /** '' stands for all destinations. Fails with `not_found`. */
+  #named(dest: string): readonly ManagedFile[] {
+    return dest === '' ? [...this.#controller.files] : [this.#controller.files.find(dest)];
   }
 }

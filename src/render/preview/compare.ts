@@ -2,7 +2,7 @@ import { cleanKey } from '../backends/index.js';
 import {
   type DiffOptions,
   describeReason,
-  type Look,
+  type Observed,
   octal,
   type Reason,
   redactedDiff,
@@ -48,9 +48,9 @@ export function compareWithDisk(file: PreviewFile, options: Context): Difference
   const unchanged = { ...common, attributes: [], diff: '' };
   if (failure !== undefined) return { ...unchanged, status: 'failed', problem: { reason: failure } };
   if (blocked !== undefined) return { ...unchanged, status: 'blocked', problem: { reason: blocked } };
-  if (observed === undefined || (content === undefined && observed.now === undefined))
+  if (observed === undefined || (content === undefined && observed.file === undefined))
     return { ...unchanged, status: 'up to date' };
-  const before = observed.now?.content;
+  const before = observed.file?.content;
   const diff = contentDiff(file, before, content, options);
   const attributes =
     content === undefined ? ['is removed with its item'] : describeAttributeChanges(observed);
@@ -119,7 +119,7 @@ function contentDiff(
   return isSensitive ? redactedDiff(dest) : unifiedDiff(dest, before, after, { ...WHOLE, context });
 }
 
-function describeAttributeChanges({ now, wanted }: Look): readonly string[] {
+function describeAttributeChanges({ file: now, wanted }: Observed): readonly string[] {
   if (now === undefined) return [`is new, mode ${octal(wanted.mode)}`];
   const changes: string[] = [];
   if (wanted.mode !== now.mode) changes.push(`mode ${octal(now.mode)} becomes ${octal(wanted.mode)}`);

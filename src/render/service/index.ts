@@ -13,6 +13,7 @@
  * runs the child process of `[exec]`.
  */
 
+export { type CommandSubject, commandService, runForFiles } from './command.js';
 export type { Host, ProcessInfo } from './host.js';
 export { linuxHost } from './linux/host.js';
 export { linuxProcesses } from './linux/processes.js';
@@ -24,18 +25,17 @@ export { createServices } from './services.js';
 export { type ChildExit, childStarter, type StartChild, shellExitCode } from './supervisor/child.js';
 export { EXEC_DEFAULTS, type ExecSettings } from './supervisor/settings.js';
 export { FORWARDED_SIGNALS, Supervisor } from './supervisor/supervisor.js';
-export {
-  type FileChange,
-  type Health,
-  MIN_RELOAD_INTERVAL_MS,
-  type Preparation,
-  type Probe,
-  type Proof,
-  type ProofQuery,
-  type Service,
-  type ServiceChange,
-  type ServiceResult,
-  type ServiceSpec,
-  type ServiceStep,
-  type Services,
+export type {
+  FileChange,
+  Health,
+  Preparation,
+  Probe,
+  Proof,
+  ProofQuery,
+  Service,
+  ServiceChange,
+  ServiceResult,
+  ServiceSpec,
+  ServiceStep,
+  Services,
 } from './types.js';

@@ -1,4 +1,4 @@
-import type { CommandSpec } from '../../lib/subprocess/index.js';
+import type { CommandSpec, Exit } from '../../lib/subprocess/index.js';
 
 /**
  * One running service: its recipe (the definition in services/NAME.toml) with all settings filled in. Commands contain
@@ -135,6 +135,8 @@ export interface ServiceChange {
   readonly isResumed?: boolean;
   /** How long the service must stay healthy after it has loaded the files. By default, its health is checked once. */
   readonly healthyForMs?: number;
+  /** The revision of the keys that the newest file was made from, for `CONFETD_REVISION`. */
+  readonly revision?: number;
   /** How long the check of the files took. Larger configurations need more time for the reload as well. */
   readonly checkMs: number;
   /**
@@ -167,6 +169,8 @@ export interface ServiceResult {
   readonly notified: boolean;
   /** What was done, in order. */
   readonly steps: readonly ServiceStep[];
+  /** Set if the exit of a `reload_cmd` is all that is known. A failure then needn't be the fault of the files. */
+  readonly exit?: Exit;
 }
 
 export interface ServiceStep {
@@ -217,9 +221,3 @@ export interface Service {
 
 /** Returns the service for a spec: always the same object for the same `id`. */
 export type Services = (spec: ServiceSpec) => Service;
-
-/**
- * The default of min_reload_interval. It keeps a burst of changes from causing a burst of reloads, after each of which
- * a proxy keeps its old workers until their connections close.
- */
-export const MIN_RELOAD_INTERVAL_MS = 1_000;

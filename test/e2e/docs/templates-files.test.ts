@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { BUILT_IN_DEFAULTS } from '../../../src/render/confdir/reloading.js';
-import { DEFAULT_PASS } from '../../../src/render/engine/pass/context.js';
+import { LOOKUP_TIMEOUT_MS } from '../../../src/render/engine/desired/file-renderer.js';
 import { peer } from '../../support/peers.js';
 import type { Language } from './template-page.js';
 import { files, keys, markdown, page, render, renderSetup } from './template-page-render.js';
@@ -19,9 +19,7 @@ function limit(what: string): string {
 test('the documented render limits match the code', () => {
   expect(limit('Output of one template')).toBe(`${BUILT_IN_DEFAULTS.maxOutputBytes / (1024 * 1024)} MiB`);
   expect(limit('Time for one render')).toBe(`${BUILT_IN_DEFAULTS.renderTimeoutMs / 1000} s`);
-  expect(limit('Time for one lookup of a host name or a file')).toBe(
-    `${DEFAULT_PASS.lookupTimeoutMs / 1000} s`,
-  );
+  expect(limit('Time for one lookup of a host name or a file')).toBe(`${LOOKUP_TIMEOUT_MS / 1000} s`);
 });
 
 describe('a template at a documented limit renders, and one just above it is rejected', () => {

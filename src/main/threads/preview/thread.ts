@@ -37,9 +37,9 @@ async function preview(keys: readonly ProposedKey[], revision: number): Promise<
   const source = await sourcePromise;
   // Never aborted: on a timeout, the main thread terminates this thread.
   const { signal } = new AbortController();
-  const { confdir, pass } = settings;
+  const { confdir, options } = settings;
   const { resources } = await load(confdir, { ...settings, env });
-  const previewer = new Previewer({ deps, confdir, strict: pass.strict === true, signal });
+  const previewer = new Previewer({ deps, confdir, strict: options.strict === true, signal });
   const loadKeys = (subtrees: readonly Subtree[], atRevision: number) => {
     if (atRevision === 0) return source.load(subtrees, signal);
     if (settings.source.type === 'embedded') return embedded.load(subtrees, signal, atRevision);

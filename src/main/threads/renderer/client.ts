@@ -13,7 +13,7 @@ import type {
 import { formatProblem } from '../../../render/confdir/index.js';
 import { CurrentTemplate } from '../../../render/template/index.js';
 import type { RenderControl } from '../../../server/index.js';
-import { confdirOptions, passOptions } from '../../flags/config.js';
+import { confdirOptions, renderOptions } from '../../flags/config.js';
 import type { DaemonFlags } from '../../flags/flags.js';
 import { sourceSpec } from '../../flags/source-spec.js';
 import { renderThreadOptions } from '../limits.js';
@@ -198,7 +198,7 @@ export class RendererClient implements RenderControl {
       stateDirectory: flags['state-dir'] === '' ? defaultStateDirectory : resolve(flags['state-dir']),
       intervalMs: flags.interval,
       watchFiles: flags['watch-files'],
-      pass: { ...passOptions(flags), diffs },
+      options: { ...renderOptions(flags), diffs },
       logLevel,
       source: sourceSpec(flags),
     };

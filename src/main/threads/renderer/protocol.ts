@@ -2,7 +2,7 @@ import type { Log, LogLevel } from '../../../lib/io/index.js';
 import type { FeedMessage, FeedRequest, SourceSpec } from '../../../render/backends/index.js';
 import type { LoadOptions, Problem, RegistrationSpec } from '../../../render/confdir/index.js';
 import type { HookCoordinator } from '../../../render/hooks/index.js';
-import type { PassOptions, RenderEvent, RolloutSlots } from '../../../render/index.js';
+import type { RenderEvent, RenderOptions, RolloutSlots } from '../../../render/index.js';
 import type { QuarantineData } from '../../../render/template/index.js';
 import type { RenderControl } from '../../../server/index.js';
 
@@ -14,8 +14,7 @@ export interface RendererSettings extends Omit<LoadOptions, 'env'> {
   readonly intervalMs: number;
   /** If false, conf.d and templates are read again only on `reload`. */
   readonly watchFiles: boolean;
-  /** The options for each pass, in which the renderer renders, checks and replaces files. */
-  readonly pass: Partial<PassOptions>;
+  readonly options: Partial<RenderOptions>;
   /** The lowest level that is logged. The thread filters its own entries, because each one costs a message. */
   readonly logLevel: LogLevel;
   readonly source: SourceSpec;

@@ -45,18 +45,18 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
       return (await started).problems;
     },
     status: async () => {
-      const { renderer, hooks } = await sessionAfterEdits();
+      const { renderer, hooks } = await refreshedSession();
       return withHooks(renderer.status(), hooks.reports());
     },
     wait: async (revision, timeoutMs, key, reveal) => {
-      const { renderer, hooks } = await sessionAfterEdits();
+      const { renderer, hooks } = await refreshedSession();
       const results = await Promise.all([
         renderer.wait(revision, timeoutMs, key, reveal),
         withDeadline(deps.clock, timeoutMs, undefined, (signal) => hooks.wait(revision, key, signal)),
       ]);
       return withHookOutcomes(...results);
     },
-    why: async (...args) => (await session()).renderer.why(...args),
+    why: async (...args) => (await refreshedSession()).renderer.why(...args),
     accept: async (dest) => {
       const { renderer, hooks } = await session();
       if (!hooks.has(dest)) return await renderer.accept(dest);
@@ -67,7 +67,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
       );
     },
     retry: async (dest) => {
-      const { renderer, hooks } = await session();
+      const { renderer, hooks } = await refreshedSession();
       if (hooks.has(dest)) return hooks.retry(dest);
       quarantine?.releaseAll();
       return [...renderer.retry(dest), ...hooks.retry(dest)];
@@ -83,10 +83,10 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     return started ?? Promise.reject(new ConfetdError('failed_precondition', 'the renderer was not started'));
   }
 
-  /** Files that were edited by hand must be detected first, so that the response reflects them. */
-  async function sessionAfterEdits(): Promise<RendererSession> {
+  /** Edits by hand and crashes of services must be detected first, so that the response reflects them. */
+  async function refreshedSession(): Promise<RendererSession> {
     const current = await session();
-    await current.renderer.lookForEdits();
+    await Promise.all([current.renderer.checkDrift(), current.renderer.checkHealth()]);
     return current;
   }
 
@@ -146,13 +146,13 @@ class RendererSession {
       stateDirectory: settings.stateDirectory,
       intervalMs: settings.intervalMs,
       watchFiles: settings.watchFiles,
-      pass: settings.pass,
+      options: settings.options,
       onEvent: (event) => main.notify('event', event),
     });
     this.hooks = new HookSet({
       ...deps,
       source,
-      notes: new StateDirectory(deps.files, settings.stateDirectory, deps.log, deps.clock),
+      notes: new StateDirectory(deps.files, settings.stateDirectory, deps.log),
       coordinator: {
         position: (id) => main.call('hookPosition', id),
         advance: (id, position) => main.call('advanceHook', id, position),
@@ -215,12 +215,12 @@ class RendererSession {
     this.#generation = await resolveGeneration(found, {
       reserved: reservedDirectories(confdir, options),
       previous: this.#generation.files ?? [],
-      templateErrors: await this.renderer.templateFaults(sources),
+      templateErrors: await this.renderer.templateErrors(sources),
     });
     const isFirstLoad = !this.#hasLoaded;
     this.#hasLoaded = true;
     // With --strict, the daemon is about to exit because of these problems, so nothing may be rendered or run.
-    if (isFirstLoad && this.#settings.pass.strict === true && this.#generation.problems.length > 0) return;
+    if (isFirstLoad && this.#settings.options.strict === true && this.#generation.problems.length > 0) return;
     this.hooks
       .setHooks(this.#generation.hooks)
       .catch((error) => this.#deps.log.error({}, `hooks: ${messageOf(error)}`));

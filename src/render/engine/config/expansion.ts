@@ -4,7 +4,6 @@ import type { Mirror, Subtree } from '../../backends/index.js';
 import type { Item, ReservedDirectory, Resource } from '../../confdir/index.js';
 import { instantiate } from '../../confdir/index.js';
 import type { RenderFiles } from '../disk/files.js';
-import type { StateDirectory } from '../disk/state-directory.js';
 import { Claims } from './claims.js';
 import type { ConfigError } from './config-errors.js';
 import { ItemSet, type SkipWarning } from './items.js';
@@ -14,11 +13,18 @@ export const MAX_ITEMS = 10_000;
 /** Up to this many items over the limit are an error only for callers that wait for their keys. */
 const MAX_BLAMED = 100;
 
-/** The parts of a pass context that determine the items. */
-export interface ExpansionContext {
-  readonly deps: { readonly files: RenderFiles };
-  readonly states: StateDirectory;
+export interface ExpansionDeps {
+  readonly files: Pick<RenderFiles, 'resolve'>;
   readonly mirror: Mirror;
+  /** The files that earlier processes have made for items. */
+  readonly knownItems: () => Promise<readonly KnownItem[]>;
+}
+
+export interface KnownItem {
+  readonly dest: string;
+  readonly item: Item;
+  /** Its swap or its reload was interrupted. Finishing that must not wait for the keys. */
+  readonly isUnfinished: boolean;
 }
 
 export interface Expanded {
@@ -50,7 +56,7 @@ interface Parent {
  * `update` must not overlap.
  */
 export class Expansion {
-  readonly #context: ExpansionContext;
+  readonly #deps: ExpansionDeps;
   readonly #reserved: readonly ReservedDirectory[];
   #declared: readonly Resource[] = [];
   /** Whether the result of the last `expand` can be updated. */
@@ -67,8 +73,8 @@ export class Expansion {
   #recalled = false;
 
   /** `reserved`: directories where no item may have a file, since its name comes from a key. */
-  constructor(context: ExpansionContext, reserved: readonly ReservedDirectory[]) {
-    this.#context = context;
+  constructor(deps: ExpansionDeps, reserved: readonly ReservedDirectory[]) {
+    this.#deps = deps;
     this.#reserved = reserved;
   }
 
@@ -133,7 +139,7 @@ export class Expansion {
     for (const { dest } of single) this.#made.delete(dest);
     const items = this.parents.flatMap((resource) => {
       const isCovered = covers([resource.forEach?.root ?? '']);
-      const matches = isCovered ? new ItemSet(resource, this.#context.mirror) : undefined;
+      const matches = isCovered ? new ItemSet(resource, this.#deps.mirror) : undefined;
       const parent: Parent = { resource, matches, overLimit: new Set(), orphans: new Map() };
       this.#parents.set(resource.name, parent);
       if (matches?.error !== undefined) return [];
@@ -179,8 +185,12 @@ export class Expansion {
   async #recall(): Promise<void> {
     if (this.#recalled) return;
     this.#recalled = true;
-    for (const { dest, item } of await this.#context.states.ofItems())
-      if (item !== undefined && !this.#made.has(dest)) this.#made.set(dest, item);
+    const unfinished = new Map<string, Set<string>>();
+    for (const { dest, item, isUnfinished } of await this.#deps.knownItems()) {
+      if (!this.#made.has(dest)) this.#made.set(dest, item);
+      if (isUnfinished) unfinished.set(item.of, (unfinished.get(item.of) ?? new Set<string>()).add(item.key));
+    }
+    for (const [name, keys] of unfinished) this.#lastItems.set(name, keys);
   }
 
   /** Returns the resources of those items that may have a file. Over the limit, these are the ones that have it. */
@@ -259,7 +269,7 @@ export class Expansion {
       return undefined;
     // A key that is skipped keeps the file that it may have got under other settings.
     const item = instantiate(resource, key);
-    // Whether a file is removed depends on the other items: see guardKeys.
+    // Whether a file is removed depends on the other items: see KeyGuard.
     return item && { ...item, dest, subtrees: [resource.forEach.root], absent: true };
   }
 
@@ -274,7 +284,7 @@ export class Expansion {
   async #real(dest: string): Promise<string> {
     for (let at = dest, rest = ''; ; rest = join(at.slice(dirname(at).length), rest), at = dirname(at)) {
       try {
-        return join(await this.#context.deps.files.resolve(at), rest);
+        return join(await this.#deps.files.resolve(at), rest);
       } catch (error) {
         if (dirname(at) === at) throw new Error(`can't resolve ${dest}: ${messageOf(error)}`);
       }

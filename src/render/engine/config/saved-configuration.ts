@@ -37,15 +37,15 @@ type Document = v.InferOutput<typeof DocumentSchema>;
  * in them. Like all state, it is readable only by its owner, and replaced as a whole.
  */
 export class SavedConfiguration {
-  readonly #states: StateDirectory;
+  readonly #state: StateDirectory;
   readonly #directory: string;
   readonly #log: Log;
   /** Hash of the last saved version. */
   #saved = '';
 
   /** `directory`: the template directory. */
-  constructor(states: StateDirectory, directory: string, log: Log) {
-    this.#states = states;
+  constructor(state: StateDirectory, directory: string, log: Log) {
+    this.#state = state;
     this.#directory = directory;
     this.#log = log;
   }
@@ -53,7 +53,7 @@ export class SavedConfiguration {
   /** Returns an empty configuration if none was saved or it is damaged. */
   async load(): Promise<Configuration> {
     try {
-      const text = await this.#states.note(NOTE);
+      const text = await this.#state.note(NOTE);
       if (text !== undefined) return this.#parse(text);
     } catch (error) {
       this.#log.warn(
@@ -93,7 +93,7 @@ export class SavedConfiguration {
       const content = `${JSON.stringify(document)}\n`;
       const digest = hash('sha256', content);
       if (digest === this.#saved) return;
-      await this.#states.saveNote(NOTE, content);
+      await this.#state.saveNote(NOTE, content);
       this.#saved = digest;
     } catch (error) {
       this.#log.warn(

@@ -40,7 +40,7 @@ export class Templates {
   readonly #attempted = new Map<string, ReadonlyMap<string, string>>();
   readonly #copies = new Map<string, Copy>();
   /** Templates that were changed while confetd was stopped. */
-  readonly #renewed = new Set<string>();
+  readonly #editedOffline = new Set<string>();
 
   constructor(directory: string, deps: TemplateDeps) {
     this.#directory = directory;
@@ -73,7 +73,7 @@ export class Templates {
           `${path}: the template has become empty, perhaps because the disk was full when it was saved: restore it, or write a comment into it to render an empty file`,
         );
       }
-      if (kept === undefined && (await this.#differsFromCopy(path))) this.#renewed.add(path);
+      if (kept === undefined && (await this.#differsFromCopy(path))) this.#editedOffline.add(path);
       const versions = template.files.map((file) => before.get(file));
       const now = await this.#versions(template.files);
       const known = versions.map((version, at) => version ?? now[at] ?? '');
@@ -118,8 +118,8 @@ export class Templates {
   }
 
   /** Whether the template was changed while confetd was stopped. */
-  isRenewed(path: string): boolean {
-    return this.#renewed.has(path);
+  isEditedOffline(path: string): boolean {
+    return this.#editedOffline.has(path);
   }
 
   /** Sets the copies saved before a restart, for templates that have an error now. */

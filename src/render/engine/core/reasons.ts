@@ -143,7 +143,9 @@ export type FailureReason =
       readonly cause?: ServiceFailure<'ServiceFailed'> | undefined;
     })
   /** The service doesn't load the files that are in place, and there are no others to roll back to. */
-  | ServiceFailure<'ServiceFailed'>;
+  | ServiceFailure<'ServiceFailed'>
+  /** The service has exited, or keeps exiting, since it loaded the files. */
+  | { readonly code: 'ServiceCrashed'; readonly service: string; readonly detail: string };
 
 interface CommandFailure<Code> {
   readonly code: Code;

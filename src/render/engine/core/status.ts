@@ -47,6 +47,7 @@ const STATES: Readonly<Record<Reason['code'], Exclude<State, 'UpToDate'>>> = {
   ServiceUnreachable: 'Failed',
   ServiceRejected: 'Failed',
   ServiceFailed: 'Failed',
+  ServiceCrashed: 'Failed',
   GroupRolledBack: 'Failed',
   HookFailed: 'Failed',
 };

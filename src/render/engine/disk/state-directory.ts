@@ -1,144 +1,54 @@
 import { hash } from 'node:crypto';
 import { join } from 'node:path';
-import * as v from 'valibot';
 import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
-import type { Clock, Log } from '../../../lib/io/index.js';
-import { isRecord, parseJson } from '../../../lib/text/index.js';
-import { text } from '../target/json.js';
-import { type DestinationState, fromJson, newState } from '../target/record.js';
+import type { Log } from '../../../lib/io/index.js';
 import type { FileNow, RenderFiles } from './files.js';
 
-/** Stores the state of each destination in a JSON file. Without a directory, no state outlives the process. */
+/** The files that outlive the process: records, journals and notes. Each is replaced atomically and durably. */
 export class StateDirectory {
+  /** Undefined if no state outlives the process. Nothing is written or found then. */
+  readonly path: string | undefined;
   readonly #files: RenderFiles;
-  /** Undefined if no state outlives the process. */
-  readonly directory: string | undefined;
   readonly #log: Log;
-  readonly #clock: Clock;
-  /** Names of the previous files left behind by earlier processes. */
-  readonly #left = new Set<string>();
   /** Shared by all writes that found the directory missing. */
-  #restoring: Promise<void> | undefined;
+  #recreating: Promise<void> | undefined;
 
-  constructor(files: RenderFiles, directory: string | undefined, log: Log, clock: Clock) {
+  constructor(files: RenderFiles, path: string | undefined, log: Log) {
     this.#files = files;
-    this.directory = directory;
+    this.path = path;
     this.#log = log;
-    this.#clock = clock;
   }
 
-  /** Creates the directory, and removes incomplete files left by a crash. */
+  /** Creates the directory, and removes incomplete files left by a crash. Fails with `data_dir`. */
   async open(): Promise<void> {
-    const { directory } = this;
-    if (directory === undefined) return;
+    const { path } = this;
+    if (path === undefined) return;
     try {
-      await this.#files.makeDirectory(directory, 0o700);
+      await this.#files.makeDirectory(path, 0o700);
     } catch (error) {
       throw new ConfetdError(
         'data_dir',
-        `the state directory ${directory} can't be used: ${messageOf(error)}: check its owner, mode and free space`,
+        `the state directory ${path} can't be used: ${messageOf(error)}: check its owner, mode and free space`,
         { cause: error },
       );
     }
-    for (const name of await this.#files.list(directory)) {
-      if (name.endsWith('.tmp')) await this.#remove(name);
-      else if (name.endsWith('.former')) this.#left.add(name);
-    }
+    for (const name of await this.list('.tmp')) await this.remove(name);
   }
 
-  /**
-   * Returns the state of a destination, or a new one. If the saved state is damaged, a reload counts as pending; if
-   * it was written by a newer version, this fails with a `data_dir` error. Removes the previous file if it is no
-   * longer needed.
-   */
-  async load(dest: string): Promise<DestinationState> {
-    const state = await this.#load(dest);
-    const former = nameOf(dest, 'former');
-    if (this.#left.delete(former) && typeof state.swap?.former !== 'object') await this.#remove(former);
-    return state;
+  pathOf(name: string): string {
+    return join(this.path ?? '', name);
   }
 
-  async #load(dest: string): Promise<DestinationState> {
-    if (this.directory === undefined) return newState(dest);
-    const path = join(this.directory, nameOf(dest, 'json'));
-    const file = await this.#read(nameOf(dest, 'json'));
-    if (file === undefined) return newState(dest);
-    let parsed: unknown;
-    try {
-      parsed = JSON.parse(file.content.toString('utf8'));
-    } catch (error) {
-      this.#log.warn({ path, dest, error: messageOf(error) }, 'render state is damaged: reloading once more');
-    }
-    if (!isRecord(parsed)) return { ...newState(dest), reload: 'pending' };
-    if (parsed.version !== 1) {
-      throw new ConfetdError(
-        'data_dir',
-        `${path} has version ${String(parsed.version)}, but this confetd supports version 1: run a newer confetd, or remove the file`,
-      );
-    }
-    return fromJson(dest, parsed);
+  async list(extension: string): Promise<readonly string[]> {
+    return this.path === undefined
+      ? []
+      : (await this.#files.list(this.path)).filter((name) => name.endsWith(extension));
   }
 
-  /** Whether a copy of the state was put back that had been saved before the last change of the destination. */
-  async isOldCopy({ dest, savedAtMs }: DestinationState, { changedAtMs }: FileNow): Promise<boolean> {
-    const file = await this.#read(nameOf(dest, 'json'));
-    return file !== undefined && savedAtMs < changedAtMs && changedAtMs < file.changedAtMs;
-  }
-
-  /** Replaces the state durably. Must not be called concurrently for the same destination. */
-  async save(state: DestinationState): Promise<void> {
-    if (this.directory === undefined) return;
-    state.savedAtMs = this.#clock.wallMs();
-    await this.#replace(nameOf(state.dest, 'json'), Buffer.from(`${JSON.stringify(state)}\n`));
-  }
-
-  /** Saves the previous file next to the state, in case a verify command fails after a restart. */
-  async savePrevious(dest: string, content: Buffer): Promise<void> {
-    await this.#replace(nameOf(dest, 'former'), content);
-  }
-
-  /** The states of all files that were made for items, in no particular order. Unreadable ones are omitted. */
-  async ofItems(): Promise<readonly DestinationState[]> {
-    const { directory } = this;
-    if (directory === undefined) return [];
-    const found: DestinationState[] = [];
-    for (const name of await this.#files.list(directory)) {
-      if (!name.endsWith('.json')) continue;
-      const parsed = parseJson((await this.note(name).catch(() => undefined)) ?? '');
-      // Otherwise it may be damaged, which `load` reports. No file is removed on the basis of a damaged state.
-      if (isRecord(parsed) && parsed.version === 1 && isRecord(parsed.item))
-        found.push(fromJson(v.parse(text, parsed.dest), parsed));
-    }
-    return found;
-  }
-
-  /** Deletes the state of a destination. */
-  async forget(dest: string): Promise<void> {
-    await this.dropPrevious(dest);
-    await this.#remove(nameOf(dest, 'json'));
-  }
-
-  /** Reads data that isn't specific to one destination; undefined if there is none. */
-  async note(name: string): Promise<string | undefined> {
-    return (await this.#read(name))?.content.toString('utf8');
-  }
-
-  saveNote(name: string, content: string): Promise<void> {
-    return this.#replace(name, Buffer.from(content));
-  }
-
-  previous(dest: string): Promise<FileNow | undefined> {
-    return this.#read(nameOf(dest, 'former'));
-  }
-
-  dropPrevious(dest: string): Promise<void> {
-    return this.#remove(nameOf(dest, 'former'));
-  }
-
-  /** The state names files to remove and commands to run, so root takes it from no other account. */
-  async #read(name: string): Promise<FileNow | undefined> {
-    if (this.directory === undefined) return undefined;
-    const path = join(this.directory, name);
+  /** The state names files to replace and commands to run, so root takes it from no other account. */
+  async read(name: string): Promise<FileNow | undefined> {
+    if (this.path === undefined) return undefined;
+    const path = this.pathOf(name);
     const file = await this.#files.read(path);
     if (file === undefined || !this.#files.isRoot || file.uid === 0) return file;
     this.#log.warn(
@@ -148,40 +58,59 @@ export class StateDirectory {
     return undefined;
   }
 
-  async #remove(name: string): Promise<void> {
-    if (this.directory !== undefined) await this.#files.remove(join(this.directory, name));
+  /** Reads a text; undefined if there is none. */
+  async note(name: string): Promise<string | undefined> {
+    return (await this.read(name))?.content.toString('utf8');
   }
 
-  async #replace(name: string, content: Buffer): Promise<void> {
-    const { directory } = this;
+  saveNote(name: string, text: string): Promise<void> {
+    return this.replace(name, Buffer.from(text));
+  }
+
+  /** Must not be called concurrently for the same name. */
+  async replace(name: string, content: Buffer): Promise<void> {
+    const { path: directory } = this;
     if (directory === undefined) return;
-    const path = join(directory, name);
-    const stage = `${path}.tmp`;
+    const path = this.pathOf(name);
+    const temporary = `${path}.tmp`;
     const attributes = { mode: 0o600, uid: undefined, gid: undefined };
     try {
-      await this.#files.create(stage, attributes, content);
+      await this.#files.create(temporary, attributes, content);
     } catch (error) {
       const code = systemCode(error);
       if (code === 'ENOENT') {
-        this.#restoring ??= this.#restore(directory).finally(() => {
-          this.#restoring = undefined;
+        this.#recreating ??= this.#recreate(directory).finally(() => {
+          this.#recreating = undefined;
         });
-        await this.#restoring;
+        await this.#recreating;
       }
       // A failed write may have left it behind.
-      else if (code === 'EEXIST') await this.#files.remove(stage);
+      else if (code === 'EEXIST') await this.#files.remove(temporary);
       else throw error;
-      await this.#files.create(stage, attributes, content);
+      await this.#files.create(temporary, attributes, content);
     }
-    await this.#files.rename(stage, path);
-    await this.#files.syncDirectory(directory);
+    await this.#files.rename(temporary, path);
+    await this.sync();
+  }
+
+  /** The removal is durable after the next {@link sync}. */
+  async remove(name: string): Promise<void> {
+    if (this.path !== undefined) await this.#files.remove(this.pathOf(name));
+  }
+
+  async sync(): Promise<void> {
+    if (this.path === undefined) return;
+    await this.#files.syncDirectory(this.path).catch((error: unknown) => {
+      // The next write creates it again.
+      if (systemCode(error) !== 'ENOENT') throw error;
+    });
   }
 
   /**
    * The directory was removed while confetd ran. Fails if its parent is missing too, since then more than this
    * directory is lost.
    */
-  async #restore(directory: string): Promise<void> {
+  async #recreate(directory: string): Promise<void> {
     await this.#files.resolve(directory);
     await this.#files.makeDirectory(directory, 0o700);
     this.#log.warn(
@@ -191,6 +120,7 @@ export class StateDirectory {
   }
 }
 
-function nameOf(dest: string, extension: 'json' | 'former'): string {
-  return `${hash('sha256', dest).slice(0, 32)}.${extension}`;
+/** A file name for an identifier of any length and with any characters. */
+export function nameOf(id: string, extension: string): string {
+  return `${hash('sha256', id).slice(0, 32)}${extension}`;
 }

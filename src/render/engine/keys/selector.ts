@@ -1,7 +1,7 @@
 import { compileGlob } from '../../../lib/index.js';
 import { type Subtree, textPrefix } from '../../backends/index.js';
 import type { Dependencies } from '../../template/index.js';
-import type { Selector } from '../core/key-index.js';
+import type { Selector } from './key-index.js';
 import type { Visible } from './view.js';
 
 /** A render with more lookups is indexed by its subtrees. Indexing each lookup would cost more than it saves. */

@@ -1,5 +1,19 @@
-import type { Reloaded } from '../pass/activate/reload.js';
-import type { Notice, ReloadOutcome, Taken } from '../pass/facts.js';
+import type { Health, ServiceResult } from '../../service/index.js';
+import type { CommandKind } from '../file/history.js';
+
+/** What is being done at the moment, to show progress. */
+export type Activity =
+  | { readonly type: 'files'; readonly count: number }
+  | { readonly type: 'rendering'; readonly dest: string; readonly revision: number }
+  | { readonly type: 'command'; readonly kind: CommandKind; readonly dests: readonly string[] };
+
+/** What a service has done with its files, such as `active` in `nginx`. */
+export interface ServiceSummary {
+  readonly name: string;
+  readonly status: ServiceResult['status'];
+  readonly reason: string;
+  readonly durationMs: number;
+}
 
 /** An event about one file at one revision of the keys. */
 interface FileEvent<Type> {
@@ -20,7 +34,34 @@ interface HookRunEvent {
 
 /** Events of a renderer, for live output. Log messages are separate, see Log. */
 export type RenderEvent =
-  | Notice
+  /** Something isn't as the resource requests, but the file is rendered. Reported once. */
+  | { readonly type: 'warning'; readonly resource: string; readonly dest: string; readonly message: string }
+  /** The previous files were restored, because a verify command failed, or a reload with rollback_on_reload_failure. */
+  | {
+      readonly type: 'restored';
+      readonly dests: readonly string[];
+      readonly command: string;
+      readonly outcome: string;
+    }
+  /** An existing file is about to be replaced for the first time, and was copied to `path`. */
+  | { readonly type: 'original kept'; readonly dest: string; readonly path: string }
+  /** A command was skipped, see `RenderOptions.skipsUnavailable`. */
+  | {
+      readonly type: 'skipped';
+      readonly dests: readonly string[];
+      readonly kind: 'check' | 'reload';
+      readonly reason: string;
+    }
+  /** A resource is no longer declared; its file stays. */
+  | { readonly type: 'removed'; readonly resource: string; readonly dest: string }
+  | { readonly type: 'configuration'; readonly resources: number; readonly problems: readonly string[] }
+  /** The health of a service has changed by itself. */
+  | {
+      readonly type: 'service';
+      readonly service: string;
+      readonly status: Health['status'];
+      readonly message: string;
+    }
   | (FileEvent<'written'> & {
       /** Time from the commit of the newest change to the swap; undefined if no change caused it. */
       readonly latencyMs: number | undefined;
@@ -31,22 +72,33 @@ export type RenderEvent =
       readonly drift: boolean;
       /** Number of lines of a new file; undefined if it replaced another one. */
       readonly createdLines: number | undefined;
-      /** How its service took it; undefined if it has none. */
-      readonly service?: Taken | undefined;
+      /** What its service did with it; undefined if it has none. */
+      readonly service?: ServiceSummary | undefined;
       /** A unified diff of limited size; undefined if diffs are off, or if the file is new, sensitive or too large. */
       readonly diff: string | undefined;
     })
-  | FileEvent<'in sync'>
+  | FileEvent<'unchanged'>
   | (FileEvent<'failed'> & { readonly error: string; readonly retryInMs: number | undefined })
   /** The file is deliberately left as it is: the source is behind, a guard applies, or it was edited by hand. */
   | {
-      readonly type: 'held';
+      readonly type: 'blocked' | 'paused';
       readonly resource: string;
       readonly dest: string;
-      readonly state: 'blocked' | 'paused';
       readonly reason: string;
     }
-  | (ReloadOutcome & { readonly type: 'reload'; readonly retryInMs: number | undefined })
+  | {
+      readonly type: 'reload';
+      readonly dests: readonly string[];
+      readonly command: string;
+      readonly ok: boolean;
+      readonly outcome: string;
+      /** The last lines of its output. */
+      readonly output: string;
+      readonly durationMs: number;
+      readonly retryInMs: number | undefined;
+      /** Undefined for a `reload_cmd`. */
+      readonly service?: ServiceSummary | undefined;
+    }
   /** The item that a file was made for is gone, so the file was removed. */
   | FileEvent<'pruned'>
   /** The status of a hook has changed. `run` is set if that is because a run has ended. */
@@ -71,8 +123,3 @@ export type RenderEvent =
       readonly blocked: number;
       readonly paused: number;
     };
-
-export function reloadEvent(reloaded: Reloaded, retryInMs: number | undefined): RenderEvent {
-  const { command, dests, ok, outcome, output, durationMs, service } = reloaded;
-  return { type: 'reload', command, dests, ok, outcome, output, durationMs, retryInMs, service };
-}

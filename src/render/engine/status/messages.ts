@@ -88,6 +88,8 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
     case 'ServiceFailed':
       return `${reason.service} refused its files: ${serviceText(reason)}`;
 
+    case 'ServiceCrashed':
+      return `${reason.service} has crashed: ${reason.detail}. If the last change caused that, correct or undo it; confetctl render retry ${dest} starts it with the files as they are`;
     case 'Unverified':
       return `unverified: ${reason.service}: ${reason.detail}`;
     case 'NotRunning':

@@ -1,9 +1,8 @@
 import { relative } from 'node:path';
 import pc from 'picocolors';
 import { printableData, truncatedList } from '../../../lib/text/index.js';
-import type { Taken } from '../pass/facts.js';
 import { colored } from './diff-colors.js';
-import type { RenderEvent } from './events.js';
+import type { RenderEvent, ServiceSummary } from './events.js';
 
 export interface TerminalOptions {
   readonly write: (text: string) => void;
@@ -32,7 +31,11 @@ export function terminal({ write, color, cwd }: TerminalOptions): (event: Render
         if (event.createdLines !== undefined) {
           const { createdLines: count } = event;
           const word = event.drift ? c.yellow('repaired') : c.green('created');
-          line(short(event.dest), word, `${count} ${count === 1 ? 'line' : 'lines'}${taken(event.service)}`);
+          line(
+            short(event.dest),
+            word,
+            `${count} ${count === 1 ? 'line' : 'lines'}${describeService(event.service)}`,
+          );
           return;
         }
         const isTimed = event.service === undefined && event.latencyMs !== undefined;
@@ -41,7 +44,7 @@ export function terminal({ write, color, cwd }: TerminalOptions): (event: Render
         line(
           short(event.dest),
           word,
-          `rev ${event.revision}${taken(event.service)}`,
+          `rev ${event.revision}${describeService(event.service)}`,
           took === '' ? '' : c.dim(took),
         );
         if (event.diff === undefined || event.diff === '') return;
@@ -50,7 +53,7 @@ export function terminal({ write, color, cwd }: TerminalOptions): (event: Render
         write(indented(colored(withoutHeader(event.diff), c)));
         return;
       }
-      case 'in sync':
+      case 'unchanged':
       case 'applied':
       case 'unsettled':
       case 'settled':
@@ -64,8 +67,12 @@ export function terminal({ write, color, cwd }: TerminalOptions): (event: Render
       case 'warning':
         line(short(event.dest), c.yellow('warning'), event.message);
         return;
-      case 'held':
-        line(short(event.dest), c.yellow(event.state), event.reason);
+      case 'service':
+        line(event.status === 'crashed' ? c.red('failed') : '', event.message);
+        return;
+      case 'blocked':
+      case 'paused':
+        line(short(event.dest), c.yellow(event.type), event.reason);
         return;
       case 'restored':
         line(shorts(event.dests), c.red('failed, rolled back'), `${event.command}: ${event.outcome}`);
@@ -132,7 +139,7 @@ function withoutHeader(diff: string): string {
 }
 
 /** Such as ` · nginx took it after 200 ms`. */
-function taken(service: Taken | undefined): string {
+function describeService(service: ServiceSummary | undefined): string {
   if (service === undefined) return '';
   const { name, status, reason, durationMs } = service;
   if (status === 'active') return ` · ${name} took it after ${duration(durationMs)}`;

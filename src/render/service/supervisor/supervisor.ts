@@ -1,5 +1,4 @@
 import type { Clock, Log, Random, Timer } from '../../../lib/io/index.js';
-import { MIN_RELOAD_INTERVAL_MS } from '../types.js';
 import type { ChildExit, ExecChild, StartChild } from './child.js';
 import type { ExecSettings } from './settings.js';
 
@@ -18,6 +17,8 @@ export const FORWARDED_SIGNALS = ['SIGUSR1', 'SIGUSR2', 'SIGQUIT', 'SIGWINCH', '
 
 /** Grace period for processes that the child has left running after it exited. */
 const ORPHAN_GRACE_MS = 1_000;
+/** Keeps a burst of changes from causing a burst of reloads or restarts. */
+const MIN_RELOAD_INTERVAL_MS = 1_000;
 
 /**
  * Supervises one child process that uses the rendered files: starts it once all have been written, signals or restarts

@@ -58,10 +58,6 @@ describe('a problem', () => {
       '5:12 error debounce and wait both set the debounce window: keep one (debounce = "1s" is wait = { min = "1s" })',
     ],
     ['min_reload_interval = "1m"', '4:23 error min_reload_interval requires a reload_cmd'],
-    [
-      'reload_cmd = "r"\nmin_reload_interval = "1m"\nrollback_on_reload_failure = true',
-      /^5:23 error min_reload_interval delays reloads, but rollback_on_reload_failure needs them immediately/,
-    ],
     ['wait = { min = "5s", mix = "1s" }', '4:22 error unknown key mix: did you mean min?'],
     ['[hook]\ncommand = "x"', '4:1 error hook must be a list of tables: write [[hook]]'],
     ['[[hook]]\ntimeout = "1s"', '4:1 error command is missing: write command = "…" under [[hook]]'],

@@ -60,7 +60,7 @@ describe('a resource', () => {
       checkTimeoutMs: 90_000,
       verifyTimeoutMs: 5_000,
       reloadTimeoutMs: 1_500,
-      minReloadIntervalMs: 0,
+      minReloadIntervalMs: undefined,
       wait: { minMs: 500, maxMs: 4_000 },
       minEntries: 2,
       createDestDirs: true,
@@ -115,11 +115,10 @@ describe('a resource', () => {
   );
 
   it.each([
-    [[], 1_000],
+    [[], undefined],
     [['min_reload_interval = "0s"'], 0],
-    // A rollback restores the file from before one swap, so its reload can't be delayed.
-    [['rollback_on_reload_failure = true'], 0],
-  ])('with %j has a minimum reload interval of %i ms', async (lines, expected) => {
+    [['rollback_on_reload_failure = true', 'min_reload_interval = "1m"'], 60_000],
+  ])('with %j has a minimum reload interval of %s ms', async (lines, expected) => {
     expect((await loadResource(template('reload_cmd = "r"', ...lines)))?.minReloadIntervalMs).toBe(expected);
   });
 

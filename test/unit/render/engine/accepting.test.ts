@@ -58,7 +58,7 @@ describe('accepting the source', () => {
   });
 
   it('from the start on releases all, and what becomes of the source later is held again', async () => {
-    const rig = await held({ pass: { acceptSource: true } });
+    const rig = await held({ options: { acceptSource: true } });
     expect([rig.out('x'), rig.out('y')]).toEqual(['servers: ', '']);
     await rig.put({ '/y': '3' });
     rig.source.origin = 'c3';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { renderOnce } from '../../../../src/render/engine/onetime.js';
-import type { Activity } from '../../../../src/render/engine/pass/facts.js';
+import type { Activity } from '../../../../src/render/engine/status/events.js';
 import { Rig, resource, sourceOf } from './rig.js';
 
 test('a one-shot tells how many files there are, which it renders, and which commands it runs', async () => {

@@ -118,7 +118,7 @@ describe('answers', () => {
   });
 
   it('names the keys that caused a file, and shows the difference to who asks for it', async () => {
-    const rig = new Rig({ source: sourceOf({ '/a': '1' }), pass: { diffs: true } }).template('x', 'a $/a');
+    const rig = new Rig({ source: sourceOf({ '/a': '1' }), options: { diffs: true } }).template('x', 'a $/a');
     await rig.start(resource('x'));
     await rig.put({ '/a': '2' });
     while (rig.events.filter(({ type }) => type === 'written').length < 2) await rig.clock.yield();

@@ -134,8 +134,8 @@ describe('a partial or include that was edited while confetd was stopped', () =>
     put(`t.${extension}`, text);
     put(`part.${extension}`, 'old');
     const first = await start();
-    expect((await start(first)).isRenewed(path)).toBe(false);
+    expect((await start(first)).isEditedOffline(path)).toBe(false);
     put(`part.${extension}`, 'edited');
-    expect((await start(first)).isRenewed(path)).toBe(true);
+    expect((await start(first)).isEditedOffline(path)).toBe(true);
   });
 });

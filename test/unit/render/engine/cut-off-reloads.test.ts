@@ -27,16 +27,17 @@ async function live(
 
 describe('a reload that the end of confetd cuts off', () => {
   it.each([
-    ['', false],
-    [', also where a failure would put the previous file back', true],
+    ['', false, [1, 1, 0, 0, 0]],
+    // The reload of the previous version gets two attempts of its own.
+    [', after a rollback if the resource asks for that', true, [1, 1, 1, 1, 0]],
   ])(
     'is repeated once at the next start; cut off again, it waits for a change and says why%s',
-    async (_, rollbackOnReloadFailure) => {
+    async (_, rollbackOnReloadFailure, runs) => {
       const source = sourceOf({ '/a': '1' });
       const more = { ...RESTARTS, rollbackOnReloadFailure };
       const lives = [await live(source, undefined, more)];
       for (let start = 0; start < 4; start++) lives.push(await live(source, lives.at(-1)?.files, more));
-      expect(lives.map(({ commands }) => commands.length)).toEqual([1, 1, 0, 0, 0]);
+      expect(lives.map(({ commands }) => commands.length)).toEqual(runs);
       const last = lives.at(-1);
       expect(last?.status('x')).toMatchObject({
         state: 'failed',
@@ -82,7 +83,7 @@ describe('a reload that the end of confetd cuts off', () => {
       runs.push(rig.commands.length);
       files = rig.files;
     }
-    expect(runs).toEqual([1, 1, 1, 0, 0]);
+    expect(runs).toEqual([1, 1, 0, 0, 0]);
   });
 
   it('that the stop of the whole unit has killed counts as cut off, though the stop is heard of later', async () => {

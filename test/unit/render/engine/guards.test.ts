@@ -70,7 +70,7 @@ describe('an owner that does not exist', () => {
   function rigOf(strict: boolean): Rig {
     const rig = new Rig({
       source: sourceOf({ '/a': '1' }),
-      pass: { strict },
+      options: { strict },
       accounts: { user: () => Promise.resolve(undefined), group: () => Promise.resolve(undefined) },
     }).template('x', '$/a');
     rig.files.put('/out/x', 'old', 0o640);
@@ -84,7 +84,7 @@ describe('an owner that does not exist', () => {
     expect(rig.out('x')).toBe('1');
     expect(rig.commands).toEqual(['reload']);
     await rig.put({ '/a': '2' });
-    await rig.renderer.reconcileNow();
+    await rig.renderer.resync();
     expect(rig.log.filter((line) => line.includes('nginx'))).toEqual([keeps]);
     expect(rig.events.filter(({ type }) => type === 'warning')).toHaveLength(1);
     expect(rig.status('x')).toMatchObject({ state: 'in_sync', warning: keeps });

@@ -209,18 +209,18 @@ describe('holding back', () => {
   ])('does not call a file in sync that was %s since, and repairs it when asked', async (_what, change) => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     await rig.start(resource('x', { reloadCmd: 'reload' }));
-    await rig.renderer.lookForEdits();
+    await rig.renderer.checkDrift();
     expect(rig.status('x')).toMatchObject({ state: 'in_sync', drifts: 0, renders: 1 });
 
     await change(rig);
-    await rig.renderer.lookForEdits();
+    await rig.renderer.checkDrift();
     expect(rig.status('x').state).toBe('pending');
     // Whoever waits for any change is answered when the file is back.
     expect(await rig.wait(1, 1000)).toMatchObject({ timedOut: false });
     expect(rig.out('x')).toBe('1');
     expect(rig.status('x')).toMatchObject({ state: 'in_sync', drifts: 1 });
     expect(rig.commands).toEqual(['reload', 'reload']);
-    await rig.renderer.lookForEdits();
+    await rig.renderer.checkDrift();
     expect(rig.status('x').state).toBe('in_sync');
   });
 

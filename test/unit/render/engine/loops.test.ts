@@ -33,7 +33,7 @@ describe('a reload that triggers itself', () => {
     expect(gaps.slice(0, 4).every((gap) => gap <= 1_200)).toBe(true);
     expect(Math.max(...gaps)).toBeLessThanOrEqual(60_200);
     expect(gaps.at(-1)).toBeGreaterThan(59_000);
-    expect(rig.status('x')).toMatchObject({ state: 'pending', pending: expect.stringMatching(/^reload in/) });
+    expect(rig.status('x')).toMatchObject({ state: 'pending', pending: expect.stringMatching(/^write in/) });
     expect(rig.status('x').warning).toMatch(/^reload_cmd seems to trigger itself.* \/h changes/);
     expect(rig.log.filter((line) => line.includes('trigger itself'))).toHaveLength(1);
   });

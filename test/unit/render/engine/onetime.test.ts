@@ -1,25 +1,25 @@
 import { describe, expect, it } from 'vitest';
 import { renderOnce } from '../../../../src/render/engine/onetime.js';
-import type { PassOptions } from '../../../../src/render/engine/pass/context.js';
+import type { RenderOptions } from '../../../../src/render/engine/options.js';
 import { Rig, resource, sourceOf } from './rig.js';
 
 function once(
   rig: Rig,
   resources: Parameters<typeof renderOnce>[0],
-  pass: Partial<PassOptions> = {},
+  options: Partial<RenderOptions> = {},
   stateDirectory?: string,
 ) {
   return renderOnce(resources, rig.source, rig.deps, {
     templates: '/c/templates',
     stateDirectory,
-    pass,
+    options,
     signal: new AbortController().signal,
   });
 }
 
 const saved = ({ files }: Rig): unknown => files.paths('/state').map((path) => [path, files.text(path)]);
 
-describe('one pass', () => {
+describe('a one-shot run', () => {
   it('goes on after errors, and says what failed', async () => {
     const rig = new Rig().template('x', '$/a').template('y', '$/gone').template('z', 'BROKEN');
     rig.source.keys.set('/a', '1');
@@ -33,11 +33,11 @@ describe('one pass', () => {
       resource('x', { reloadCmd: 'reload' }),
     ]);
     expect(result).toMatchObject({ ok: false, revision: 4 });
-    expect(result.files.map(({ dest, status, error }) => [dest, status, error])).toEqual([
-      ['/out/y', 'failed', '/c/templates/y.hbs:1:1: key does not exist: /gone'],
-      ['/out/z', 'failed', '/c/templates/z.hbs:1:1: broken'],
-      ['/out/w', 'failed', 'reload failed: exit 2'],
-      ['/out/x', 'written', ''],
+    expect(result.files.map(({ dest, state, error }) => [dest, state, error])).toEqual([
+      ['/out/y', 'Failed', '/c/templates/y.hbs:1:1: key does not exist: /gone'],
+      ['/out/z', 'Failed', '/c/templates/z.hbs:1:1: broken'],
+      ['/out/w', 'Failed', 'reload failed: exit 2'],
+      ['/out/x', 'UpToDate', ''],
     ]);
     expect(rig.out('x')).toBe('1');
   });
@@ -46,8 +46,8 @@ describe('one pass', () => {
     const rig = new Rig().template('x', '$/a');
     rig.source.keys.set('/a', '1');
     const resources = [resource('x', { checkCmd: 'check', reloadCmd: 'reload' })];
-    expect(await once(rig, resources)).toMatchObject({ ok: true, files: [{ status: 'written' }] });
-    expect(await once(rig, resources)).toMatchObject({ ok: true, files: [{ status: 'in sync' }] });
+    expect(await once(rig, resources)).toMatchObject({ ok: true, files: [{ written: true }] });
+    expect(await once(rig, resources)).toMatchObject({ ok: true, files: [{ written: false }] });
     expect(rig.commands).toHaveLength(2);
   });
 

@@ -17,7 +17,7 @@ describe('a paused destination', () => {
     expect(rig.status('x')).toMatchObject({ state: 'held' });
     expect(rig.status('x').lastError).toBe('paused: confetctl render resume /out/x ends it');
     rig.files.put('/out/x', 'by hand');
-    await rig.renderer.reconcileNow();
+    await rig.renderer.resync();
     expect(rig.out('x')).toBe('by hand');
     await rig.renderer.resume('/out/x');
     await rig.renderer.idle();
@@ -32,7 +32,7 @@ describe('a paused destination', () => {
     const before = rig.events.length;
     await rig.renderer.resume('/out/x');
     await rig.renderer.idle();
-    expect(rig.events.slice(before)).toMatchObject([{ type: 'in sync', dest: '/out/x' }]);
+    expect(rig.events.slice(before)).toMatchObject([{ type: 'unchanged', dest: '/out/x' }]);
   });
 
   it('goes on by itself when its time is over', async () => {

@@ -206,7 +206,7 @@ class RandomHistory {
       }
       case 8:
         this.#files.put(`/out/${name}`, 'by hand');
-        await this.#ended(rig.renderer.reconcileNow());
+        await this.#ended(rig.renderer.resync());
         return `edit ${name}`;
       case 9:
         await rig.renderer.pause(`/out/${name}`, 3000);

@@ -57,13 +57,17 @@ describe('check, verify and reload', () => {
     );
   });
 
-  it('runs a reload that was put off before it stops if nothing would remember it', async () => {
+  it('leaves a change that waits for its reload to the next start, even without a state directory', async () => {
+    const declared = resource('x', { reloadCmd: 'reload', minReloadIntervalMs: 30_000 });
     const rig = new Rig({ source: sourceOf({ '/a': '1' }), stateDirectory: undefined }).template('x', '$/a');
-    await rig.start(resource('x', { reloadCmd: 'reload', minReloadIntervalMs: 30_000 }));
+    await rig.start(declared);
     await rig.put({ '/a': '2' });
-    expect(rig.commands).toEqual(['reload']);
     await rig.renderer.shutdown();
-    expect(rig.commands).toEqual(['reload', 'reload']);
+    expect([rig.out('x'), rig.commands]).toEqual(['1', ['reload']]);
+    const next = await new Rig({ source: rig.source, files: rig.files, stateDirectory: undefined }).start(
+      declared,
+    );
+    expect([next.out('x'), next.commands]).toEqual(['2', ['reload']]);
   });
 
   it('a failed reload is shown with what the command printed, also after a restart', async () => {
@@ -83,8 +87,8 @@ describe('check, verify and reload', () => {
   });
 
   it('skips what is not there where it is told to: once shown, and never tried again by itself', async () => {
-    const pass = { skipsUnavailable: true };
-    const rig = new Rig({ source: sourceOf({ '/a': '1' }), pass }).template('x', '$/a');
+    const options = { skipsUnavailable: true };
+    const rig = new Rig({ source: sourceOf({ '/a': '1' }), options }).template('x', '$/a');
     rig.output = () => 'sh: 1: nginx: not found\n';
     rig.onRun = (command) => (command === 'reload' ? 1 : 127);
     await rig.start(resource('x', { checkCmd: 'nginx -t', reloadCmd: 'reload' }));

@@ -43,7 +43,7 @@ describe('what is rendered when', () => {
     const text = rig.out('x');
     rig.clock.advance(60_000);
     await rig.put({ '/other': '1' });
-    await rig.renderer.reconcileNow();
+    await rig.renderer.resync();
     expect(rig.out('x')).toBe(text);
 
     const again = new Rig({ source: rig.source, files: rig.files.reboot('all') });

@@ -16,7 +16,7 @@ import type { Resource } from '../../../../src/render/confdir/types.js';
 import type { RolloutSlots } from '../../../../src/render/engine/controller/rollout-slots.js';
 import type { RenderDeps } from '../../../../src/render/engine/deps.js';
 import type { Accounts } from '../../../../src/render/engine/disk/accounts.js';
-import { Renderer, type RendererOptions } from '../../../../src/render/engine/renderer.js';
+import { Renderer, type RendererSettings } from '../../../../src/render/engine/renderer.js';
 import type { RenderEvent } from '../../../../src/render/engine/status/events.js';
 import type { Lookup, LookupResults, Resolver } from '../../../../src/render/template/lookups.js';
 import { MemoryFiles } from './memory-files.js';
@@ -248,7 +248,7 @@ export class Rig {
       isWorldReadable?: (dest: string) => boolean;
       service?: SimulatedService;
       slots?: RolloutSlots;
-    } & Partial<RendererOptions> = {},
+    } & Partial<RendererSettings> = {},
   ) {
     this.files = options.files ?? new MemoryFiles(['/c/templates', '/out', '/state']);
     this.files.wallMs = () => this.clock.wallMs();

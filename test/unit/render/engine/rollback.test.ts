@@ -62,7 +62,7 @@ describe('rollback_on_reload_failure', () => {
 });
 
 describe('reload_splay', () => {
-  it('reloads at random within it after a swap, and another host at another time', async () => {
+  it('swaps and reloads at random within it, and another host at another time', async () => {
     const delays: number[] = [];
     for (const turns of [0, 1, 2]) {
       const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
@@ -70,7 +70,8 @@ describe('reload_splay', () => {
       await rig.renderer.start();
       await rig.adopt(resource('x', { reloadCmd: 'reload', reloadSplayMs: 10_000 }));
       rig.source.tell();
-      while (rig.out('x') === undefined || rig.clock.timers === 0) await rig.clock.yield();
+      while (rig.clock.timers === 0) await rig.clock.yield();
+      expect(rig.out('x')).toBeUndefined();
       const from = rig.clock.monotonicMs();
       while (rig.commands.length === 0) {
         rig.clock.advance(10);
@@ -83,14 +84,14 @@ describe('reload_splay', () => {
     expect(Math.max(...delays)).toBeLessThanOrEqual(10_010);
   });
 
-  it('holds no shutdown up: what is due is reloaded at once', async () => {
+  it('delays no shutdown, and leaves the file to the next start', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     await rig.renderer.start();
     await rig.adopt(resource('x', { reloadCmd: 'reload', reloadSplayMs: 3_600_000 }));
     rig.source.tell();
     while (rig.clock.timers === 0) await rig.clock.yield();
     await rig.renderer.shutdown();
-    expect(rig.commands).toEqual(['reload']);
+    expect([rig.out('x'), rig.commands]).toEqual([undefined, []]);
   });
 });
 
@@ -149,7 +150,7 @@ describe('backup', () => {
     const strict = new Rig({
       source: rig.source,
       stateDirectory: undefined,
-      pass: { strict: true },
+      options: { strict: true },
     }).template('x', '$/a');
     await strict.start(resource('x', { backup: 2 }));
     expect(strict.out('x')).toBeUndefined();

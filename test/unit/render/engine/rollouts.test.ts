@@ -250,7 +250,7 @@ it('a template that prints the revision prints that of the rollout', async () =>
   rig.source.put({ '/a': '2' });
   await rig.put({ '/other': '2' });
   expect(rig.out('x')).toBe(`2 ${revision}`);
-  await rig.renderer.reconcileNow();
+  await rig.renderer.resync();
   expect(slots.asked).toHaveLength(1);
 });
 

@@ -2,8 +2,8 @@ import { afterEach, expect, it, vi } from 'vitest';
 import { Mirror } from '../../../../src/render/backends/mirror.js';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import { MAX_ITEMS } from '../../../../src/render/engine/config/expansion.js';
-import { Targets } from '../../../../src/render/engine/schedule/targets.js';
-import type { Target } from '../../../../src/render/engine/target/target.js';
+import { StoredRecord } from '../../../../src/render/engine/disk/records.js';
+import { ManagedFile } from '../../../../src/render/engine/file/managed-file.js';
 import type { Template } from '../../../../src/render/template/types.js';
 import { Rig, resource, sourceOf } from './rig.js';
 
@@ -33,34 +33,16 @@ async function start(items: number, more: Partial<Resource>): Promise<Rig> {
 
 /** Counts the reads of each field of each file's state, and the calls to the mirror and to the file system. */
 async function stepsWith(items: number, more: Partial<Resource>): Promise<Record<string, number>> {
-  const added = vi.spyOn(Targets.prototype, 'add');
   const rig = await start(items, more);
-  let reads = 0;
-  const counting = (field: keyof Target): PropertyDescriptor => ({
-    get(this: { fields: Target }) {
-      reads++;
-      return this.fields[field];
-    },
-    set(this: { fields: Target }, value: unknown) {
-      Reflect.set(this.fields, field, value);
-    },
-  });
-  const accessors = Object.fromEntries(
-    (['resource', 'state', 'phase', 'tried', 'dependencies', 'unreloadedFrom'] as const).map((field) => [
-      field,
-      counting(field),
-    ]),
-  );
-  for (const [target] of added.mock.calls)
-    Object.defineProperties(target, {
-      fields: { value: Object.fromEntries(Object.entries(target)) },
-      ...accessors,
-    });
   const spies = [
+    ...(['resource', 'dest', 'reason', 'pendingRevision', 'relevantLookups'] as const).map((name) =>
+      vi.spyOn(ManagedFile.prototype, name, 'get'),
+    ),
+    vi.spyOn(StoredRecord.prototype, 'value', 'get'),
     ...(['get', 'children', 'withPrefix', 'scan'] as const).map((name) => vi.spyOn(Mirror.prototype, name)),
     ...(['resolve', 'list', 'version', 'step'] as const).map((name) => vi.spyOn(rig.files, name)),
   ];
-  const total = (): number => spies.reduce((sum, spy) => sum + spy.mock.calls.length, reads);
+  const total = (): number => spies.reduce((sum, spy) => sum + spy.mock.calls.length, 0);
   const stepsOf = async (name: string, value: string): Promise<number> => {
     rig.clock.wallOffsetMs += 1_000;
     const before = total();

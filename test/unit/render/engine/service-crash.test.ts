@@ -64,7 +64,8 @@ describe.each(NIGHTLY ? SURVIVORS : SURVIVORS.slice(0, 2))('a service when %s', 
         });
         expect(survived.paths('/out')).toEqual(['/out/x', '/out/y']);
         expect(survived.paths('/state')).toHaveLength(2);
-        expect(service.applied.filter((one) => one.includes('bad')).length).toBeLessThanOrEqual(2);
+        // If only one of the two rejections was saved, the other file is tried alone, and then both are.
+        expect(service.applied.filter((one) => one.includes('bad')).length).toBeLessThanOrEqual(3);
 
         // Everything is settled: another start asks nothing of the service.
         const settled = service.applied.length;

@@ -51,7 +51,12 @@ describe('contents that a service has refused', () => {
     const tried = rig.service.applied.length;
     expect(rig.renderer.retry('/out/x')).toEqual(['/out/x']);
     await rig.renderer.idle();
-    expect(rig.service.applied.slice(tried)).toEqual(['change x=bad y=1', 'rollback x=1 y=1']);
+    expect(rig.service.applied.slice(tried)).toEqual([
+      'change x=bad y=1',
+      'rollback x=1 y=1',
+      'change x=bad y=bad too',
+      'rollback x=1 y=1',
+    ]);
     expect(rig.status('x').lastError).toContain('confetctl render retry /out/x');
     rig.service.refuses = () => false;
     expect(rig.renderer.retry('')).toEqual(['/out/x', '/out/y']);
@@ -80,9 +85,9 @@ describe('contents that a service has refused', () => {
     await rig.put({ ...keys('2'), '/c': 'bad' });
     const refused = () => names.filter((name) => rig.out(name) === '1').join('');
     expect(refused()).toBe('abcdefgh');
-    await rig.advance(60_000);
+    await rig.advance(59_000);
     expect(refused()).toBe('abcdefgh');
-    await rig.advance(60_000);
+    await rig.advance(1_000);
     expect(refused()).toBe('abcd');
     for (let minute = 0; minute < 600; minute++) await rig.advance(60_000);
     expect(refused()).toBe('c');
@@ -220,7 +225,7 @@ describe('a service that refuses the previous files as well', () => {
     const before = rig.service.applied.length;
     for (let minute = 0; minute < 60; minute++) {
       await rig.advance(60_000);
-      await rig.renderer.reconcileNow();
+      await rig.renderer.resync();
       await rig.adopt(...pair());
       await rig.renderer.idle();
     }

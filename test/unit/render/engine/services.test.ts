@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ServiceStatus_Result, ServiceStep_Kind } from '../../../../src/proto/generated/render.js';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import { renderOnce } from '../../../../src/render/engine/onetime.js';
-import type { PassOptions } from '../../../../src/render/engine/pass/context.js';
+import type { RenderOptions } from '../../../../src/render/engine/options.js';
 import { Rig, resource, sourceOf } from './rig.js';
 import { both, pair, started, WEB } from './service-pair.js';
 import { SPEC } from './simulated-service.js';
@@ -139,13 +139,18 @@ describe('a service that is stopped, or shows nothing', () => {
 });
 
 describe('a run that only renders once', () => {
-  async function once(rig: Rig, pass: Partial<PassOptions> = {}) {
-    const options = { templates: '/c/templates', stateDirectory: undefined, pass };
+  async function once(rig: Rig, options: Partial<RenderOptions> = {}) {
+    const settings = { templates: '/c/templates', stateDirectory: undefined, options };
     const { ok, files } = await renderOnce(pair(), rig.source, rig.deps, {
-      ...options,
+      ...settings,
       signal: new AbortController().signal,
     });
-    return [ok, ...files.map(({ status, error }) => `${status} ${error.split('\n')[0]}`.trim())];
+    return [
+      ok,
+      ...files.map(({ written, error }) =>
+        `${written ? 'written' : 'failed'} ${error.split('\n')[0]}`.trim(),
+      ),
+    ];
   }
 
   it('restores what the service refuses, and fails; it tries the same contents each time', async () => {
@@ -205,7 +210,7 @@ describe('a reload of a service that the end of confetd cuts off', () => {
     rig = new Rig({ source, service, files: rig.files.reboot('all') });
     await rig.start(...pair());
     expect(rig.status('x')).toMatchObject({ state: 'failed', pending: 'reload at the next change' });
-    expect(rig.status('x').lastError).toContain('Does its reload restart confetd?');
+    expect(rig.status('x').lastError).toContain('does the command restart confetd?');
     await rig.put({ '/a': '3' });
     expect(service.running).toEqual({ x: '3', y: '1' });
   });
@@ -231,7 +236,7 @@ describe('a service that was taking a file when confetd was killed', () => {
     await again.adopt(...pair());
     await again.renderer.idle();
     // What the service did before can't excuse the file: it may have read it before confetd was killed.
-    expect(resumed).toEqual([true, undefined]);
+    expect(resumed).toEqual([true, false]);
     expect(again.out('x')).toBe('1');
     expect(service.running).toEqual({ x: '1', y: '1' });
   });

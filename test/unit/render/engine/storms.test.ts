@@ -57,6 +57,8 @@ describe('a storm of puts', () => {
       return 0;
     };
     for (const end of finish.splice(0)) end();
+    // Changes that arrive only during reloads look like a loop, so the last one may be delayed.
+    await rig.renderer.idle();
     await rig.advance(2000);
     expect(swapped).toEqual([...swapped].sort((a, b) => a - b));
     expect(swapped.length).toBeLessThanOrEqual(12);
@@ -116,7 +118,7 @@ describe('debounce and batch-interval', () => {
 describe('min_reload_interval', () => {
   const minReloadIntervalMs = 30_000;
 
-  it('puts a reload off, swaps meanwhile, and then reloads once for all that changed', async () => {
+  it('delays changes before their swap, and then reloads once for all of them', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
       .template('a', '$/a')
       .template('b', '$/b');
@@ -130,8 +132,8 @@ describe('min_reload_interval', () => {
     expect(atReload).toEqual([['1', '1']]);
     await rig.advance(10_000);
     await rig.put({ '/a': '2' });
-    expect([rig.out('a'), atReload.length]).toEqual(['2', 1]);
-    expect(rig.status('a')).toMatchObject({ state: 'pending', pending: 'reload in 20s' });
+    expect([rig.out('a'), atReload.length]).toEqual(['1', 1]);
+    expect(rig.status('a')).toMatchObject({ state: 'pending', pending: 'write in 20s' });
     await rig.put({ '/b': '2' });
     await rig.advance(19_999);
     expect(atReload).toHaveLength(1);
@@ -169,7 +171,7 @@ describe('min_reload_interval', () => {
     await rig.put({ '/a': '2' });
     expect(rig.commands).toEqual(['reload', 'reload']);
     await rig.put({ '/a': '3' });
-    expect(rig.status('a').pending).toBe('reload in 30s');
+    expect(rig.status('a').pending).toBe('write in 30s');
     await rig.advance(minReloadIntervalMs);
     expect(rig.commands).toEqual(['reload', 'reload', 'reload']);
   });
@@ -185,7 +187,7 @@ describe('min_reload_interval', () => {
       });
     const waiting = [wait(await rig.put({ '/a': '2' })), wait(await rig.put({ '/a': '3' }))];
     await rig.advance(999);
-    expect([rig.out('a'), answers]).toEqual(['3', []]);
+    expect([rig.out('a'), answers]).toEqual(['1', []]);
     await rig.advance(1);
     await Promise.all(waiting);
     expect(answers).toEqual(
@@ -210,28 +212,17 @@ describe('min_reload_interval', () => {
     expect(rig.commands).toEqual(['reload']);
   });
 
-  it('leaves a stop in good order no reload that is due within a second', async () => {
+  it('also delays a file that is rolled back if its reload fails, but not its rollback', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('a', '$/a');
-    await rig.start(resource('a', { ...reload, minReloadIntervalMs: 1000 }));
-    await rig.put({ '/a': '2' });
-    expect(rig.commands).toEqual(['reload']);
-    await rig.renderer.shutdown();
-    expect(rig.commands).toEqual(['reload', 'reload']);
-    const next = new Rig({ source: rig.source, files: rig.files });
-    await next.start(resource('a', { ...reload, minReloadIntervalMs: 1000 }));
-    expect(next.commands).toEqual([]);
-  });
-
-  it('is no matter of a file that comes back if its reload fails', async () => {
-    const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('a', '$/a').template('b', '$/a');
-    const rollback = { ...reload, rollbackOnReloadFailure: true };
-    await rig.start(resource('a', rollback), resource('b', { ...reload, minReloadIntervalMs: 1000 }));
+    await rig.start(resource('a', { ...reload, rollbackOnReloadFailure: true, minReloadIntervalMs: 1000 }));
     const seen: unknown[] = [];
     rig.onRun = () => {
       seen.push(rig.out('a'));
       return rig.out('a') === '2' ? 1 : 0;
     };
     await rig.put({ '/a': '2' });
+    expect(seen).toEqual([]);
+    await rig.advance(1000);
     expect(seen).toEqual(['2', '1']);
   });
 

@@ -25,7 +25,7 @@ describe('a change of a template that no watcher has reported', () => {
   it('is used at the next resync', async () => {
     const rig = await started();
     await edit(rig, 'new $/a');
-    await rig.renderer.reconcileNow();
+    await rig.renderer.resync();
     expect(rig.out('x')).toBe('new 1');
   });
 
@@ -110,7 +110,7 @@ describe('a template that has run into its timeout', () => {
     const before = rig.status('x');
     expect(before.state).toBe('failed');
     await rig.advance(3_600_000);
-    await rig.renderer.reconcileNow();
+    await rig.renderer.resync();
     await rig.put({ '/b': '2' });
     expect(rig.status('x')).toMatchObject({ state: 'failed', renders: before.renders });
     expect(rig.clock.timers).toBe(0);
@@ -141,7 +141,7 @@ describe('a template that has run into its timeout', () => {
   it('is replaced by its correction', async () => {
     const rig = await timedOut();
     await edit(rig, 'fixed $/a');
-    await rig.renderer.reconcileNow();
+    await rig.renderer.resync();
     expect(rig.out('x')).toBe('fixed 1');
   });
 });

@@ -73,7 +73,7 @@ describe('a new template that finds none of its keys, although the previous one 
     expect(rig.status('x').state).toBe('held');
     expect(rig.log).toContainEqual(expect.stringMatching(/^can't save the state of \/out\/x: ENOSPC/));
     rig.files.fail = () => undefined;
-    await rig.renderer.reconcileNow();
+    await rig.renderer.resync();
     await rig.renderer.shutdown();
 
     const again = new Rig({ source: rig.source, files: rig.files.reboot('all') });
@@ -345,7 +345,7 @@ describe('a new template that finds none of its keys, although the previous one 
       .template('x', 'fixed')
       .start(resource('x'));
     // A pass that finds the file in sync records this too.
-    await rig.renderer.reconcileNow();
+    await rig.renderer.resync();
     rig.template('x', 'fixed */maintenance');
     await rig.adopt(resource('x'));
     await rig.renderer.idle();

@@ -21,7 +21,7 @@ it('a lookup may change once, but one that keeps changing is named until it stop
   await rig.start(resource('x'));
   const warningWith = async (next: number) => {
     address = next;
-    await rig.renderer.reconcileNow();
+    await rig.renderer.resync();
     return rig.status('x').warning;
   };
   expect(await warningWith(2)).toBe('');

@@ -209,7 +209,7 @@ describe('what caused the last render', () => {
   it('keeps the change in sight while reconciles find nothing, and folds them into one line', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     await rig.put({ '/a': '2' });
-    for (let times = 0; times < 20; times++) await rig.renderer.reconcileNow();
+    for (let times = 0; times < 20; times++) await rig.renderer.resync();
     const { cause, caused, passes } = await ask(rig);
     expect(cause?.revision).toBe(2);
     expect(caused).toMatchObject({ written: true });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.js';
-import type { Activity } from '../../../../src/render/engine/pass/facts.js';
+import type { Activity } from '../../../../src/render/engine/status/events.js';
 import { describeReason } from '../../../../src/render/engine/status/messages.js';
 import { compareRevisions, compareWithDisk } from '../../../../src/render/preview/compare.js';
 import { Previewer, type PreviewFile } from '../../../../src/render/preview/previewer.js';

@@ -75,7 +75,7 @@ function settings(more: Partial<RendererSettings> = {}): RendererSettings {
     stateDirectory: join(directory, 'state'),
     intervalMs: 0,
     watchFiles: false,
-    pass: {},
+    options: {},
     logLevel: 'debug',
     source: { type: 'embedded' },
     ...more,

@@ -20,7 +20,7 @@ describe('service', () => {
       verifyCmd: undefined,
       jointVerifyCmd: 'nginx -t -c /etc/nginx/nginx.conf',
       reloadCmd: undefined,
-      minReloadIntervalMs: 1_000,
+      minReloadIntervalMs: undefined,
       service: {
         name: 'nginx',
         id: 'nginx',

@@ -1,15 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { silentLog } from '../../../../../src/lib/io/log.js';
 import { compileGlob } from '../../../../../src/lib/path-match.js';
 import { Mirror } from '../../../../../src/render/backends/mirror.js';
 import type { Change } from '../../../../../src/render/backends/source.js';
 import { instantiate } from '../../../../../src/render/confdir/for-each.js';
 import type { Item, Resource } from '../../../../../src/render/confdir/types.js';
 import { type Expanded, Expansion, MAX_ITEMS } from '../../../../../src/render/engine/config/expansion.js';
-import { StateDirectory } from '../../../../../src/render/engine/disk/state-directory.js';
 import { MemoryFiles } from '../memory-files.js';
-import { ManualClock, resource } from '../rig.js';
+import { resource } from '../rig.js';
 
 function parent(name: string, glob: string, more: Partial<Resource> = {}, prune = true): Resource {
   const root = (more.prefix ?? '') + glob.slice(0, glob.indexOf('/*'));
@@ -25,9 +23,8 @@ class Follower {
   last: Expanded = { resources: [], errors: [], warnings: [] };
 
   constructor(declared: readonly Resource[]) {
-    const states = new StateDirectory(this.disk, undefined, silentLog, new ManualClock());
-    const context = { deps: { files: this.disk }, states, mirror: this.mirror };
-    this.expansion = new Expansion(context, [{ directory: '/reserved', name: 'conf.d' }]);
+    const deps = { files: this.disk, mirror: this.mirror, knownItems: async () => [] };
+    this.expansion = new Expansion(deps, [{ directory: '/reserved', name: 'conf.d' }]);
     this.expansion.declare(declared);
   }
 

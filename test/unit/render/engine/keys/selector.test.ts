@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Mirror } from '../../../../../src/render/backends/mirror.js';
 import { inSubtrees } from '../../../../../src/render/backends/subtree.js';
-import type { Selector } from '../../../../../src/render/engine/core/key-index.js';
+import type { Selector } from '../../../../../src/render/engine/keys/key-index.js';
 import { selectorOf } from '../../../../../src/render/engine/keys/selector.js';
 import { MirrorView } from '../../../../../src/render/engine/keys/view.js';
 

@@ -1,0 +1,142 @@
+import pLimit from 'p-limit';
+import type { RunCommand } from '../../lib/subprocess/index.js';
+import type { History, Mirror } from '../backends/index.js';
+import type { ReservedDirectory } from '../confdir/index.js';
+import { Activator } from './commands/activator.js';
+import { Checker } from './commands/checker.js';
+import { Definitions } from './config/definitions.js';
+import { Expansion, type KnownItem } from './config/expansion.js';
+import type { Templates } from './config/templates.js';
+import { Evaluator } from './controller/evaluator.js';
+import { Pauses } from './controller/pauses.js';
+import type { RenderDeps } from './deps.js';
+import { Backups } from './disk/backups.js';
+import { FileWriter } from './disk/file-writer.js';
+import { Journals } from './disk/journal.js';
+import { Records, type StoredRecord } from './disk/records.js';
+import { StateDirectory } from './disk/state-directory.js';
+import type { Definition } from './file/definition.js';
+import { ManagedFile } from './file/managed-file.js';
+import { DEFAULT_OPTIONS, type Mode, type RenderOptions } from './options.js';
+import type { Redactions } from './sensitive/redactions.js';
+import { Sensitivity } from './sensitive/sensitivity.js';
+import { Reporter, type ReporterDeps } from './status/reporter.js';
+
+/** Maximum number of commands that run at the same time. */
+const MAX_COMMANDS = 64;
+
+export interface AssemblySettings extends Pick<ReporterDeps, 'onEvent' | 'onActivity'> {
+  readonly mode: Mode;
+  readonly options: Partial<RenderOptions> | undefined;
+  readonly templates: Templates;
+  /** Undefined if nothing outlives the process. */
+  readonly stateDirectory: string | undefined;
+  /** Directories where no file may be whose name comes from a key. */
+  readonly reserved: readonly ReservedDirectory[];
+  /** The current keys, and earlier revisions if the source can be asked for them. */
+  readonly mirror: Mirror;
+  readonly history?: History | undefined;
+  /** The keys that conf.d registers. */
+  readonly registeredKeys?: () => ReadonlySet<string>;
+  /** Undefined if nobody can ask for what was redacted. */
+  readonly redactions?: Redactions;
+  /** Ends lookups, checks and verify commands, and prevents further swaps. */
+  readonly stopping: AbortSignal;
+  /** Ends running reloads too. The same as `stopping` by default. */
+  readonly stopped?: AbortSignal;
+}
+
+export type Assembly = ReturnType<typeof assemble>;
+
+/** Creates the parts that a daemon, a one-shot run and a preview have in common. Each declares what it uses of them. */
+export function assemble(deps: RenderDeps, settings: AssemblySettings) {
+  const { files, clock, random, log, accounts, services, slots } = deps;
+  const {
+    mode,
+    templates,
+    stateDirectory,
+    mirror,
+    history,
+    stopping,
+    stopped = stopping,
+    onEvent,
+    onActivity,
+  } = settings;
+  const options = { ...DEFAULT_OPTIONS, ...settings.options };
+  const { skipsUnavailable } = options;
+
+  const sensitivity = new Sensitivity(deps.isWorldReadable, settings.redactions);
+  const reporter = new Reporter({ clock, log, sensitivity, options, onEvent, onActivity });
+
+  const directory = new StateDirectory(files, stateDirectory, log);
+  const records = new Records({ directory, clock, log });
+  const journals = new Journals(directory, log);
+  const pauses = new Pauses({ directory, clock, log });
+  const backups = new Backups(files, stateDirectory);
+  const writer = new FileWriter({ files, backups, random, log });
+
+  const limit = pLimit(MAX_COMMANDS);
+  const run: RunCommand = (...command) => limit(() => deps.run(...command));
+  const commandDeps = { run, clock, log, sensitivity, reporter, skipsUnavailable, stopping };
+  const checker = new Checker(commandDeps);
+  const activator = new Activator({ ...commandDeps, services, stopped });
+  const hasStateDirectory = stateDirectory !== undefined;
+  const evaluator = new Evaluator({
+    files,
+    accounts,
+    clock,
+    log,
+    writer,
+    pauses,
+    sensitivity,
+    reporter,
+    mode,
+    options,
+    hasStateDirectory,
+  });
+
+  const definitions = new Definitions({
+    templates,
+    records,
+    sensitivity,
+    clock,
+    log,
+    emit: (event) => reporter.emit(event),
+  });
+  const expansion = new Expansion(
+    { files, mirror, knownItems: () => knownItems(records, journals) },
+    settings.reserved,
+  );
+  const fileDeps = {
+    ...deps,
+    sensitivity,
+    history,
+    stopping,
+    distrustsEmptyStore: mode === 'daemon',
+    acceptsSource: options.acceptSource,
+    registeredKeys: settings.registeredKeys ?? (() => new Set<string>()),
+    onRendered: (durationMs: number) => reporter.meters.observe('render', durationMs),
+  };
+  const createFile = (
+    definition: Definition,
+    record: StoredRecord = records.of(definition.resource.dest),
+  ): ManagedFile => new ManagedFile(definition, record, fileDeps);
+
+  return {
+    ...{ files, clock, random, log, slots, mode, options, stopping },
+    ...{ sensitivity, reporter, directory, records, journals, pauses, backups, writer },
+    ...{ checker, activator, evaluator, definitions, expansion, createFile },
+  };
+}
+
+async function knownItems(records: Records, journals: Journals): Promise<readonly KnownItem[]> {
+  const recorded = (await records.ofItems()).map(({ dest, value }) => ({
+    dest,
+    item: value.item,
+    isUnfinished: value.dueReload !== undefined,
+  }));
+  const begun = journals.entries.map(({ dest, item }) => ({ dest, item, isUnfinished: true }));
+  return [...recorded, ...begun].flatMap(({ item, ...known }) =>
+    item === undefined ? [] : { ...known, item },
+  );
+}

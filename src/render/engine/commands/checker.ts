@@ -1,0 +1,208 @@
+import { ConfetdError } from '../../../lib/index.js';
+import type { Clock, Log } from '../../../lib/io/index.js';
+import type { CommandResult, CommandSpec, RunCommand } from '../../../lib/subprocess/index.js';
+import {
+  commandText,
+  commandTitle,
+  describeExit,
+  hasSrcPlaceholder,
+  substitute,
+} from '../../../lib/subprocess/index.js';
+import { goQuote } from '../../../lib/text/index.js';
+import type { Resource } from '../../confdir/index.js';
+import { type CommandSubject, runForFiles } from '../../service/index.js';
+import { type Reason, ReasonError } from '../core/reasons.js';
+import type { CommandRecord } from '../disk/record.js';
+import type { ManagedFile } from '../file/managed-file.js';
+import type { Sensitivity } from '../sensitive/sensitivity.js';
+import { describeSkip } from '../status/messages.js';
+import type { Reporter } from '../status/reporter.js';
+import { aboutDestination, diagnostics, firstPosition } from './diagnostics.js';
+import { lastLines, missingProgram, redactOutput } from './output.js';
+
+export interface CheckerDeps {
+  readonly run: RunCommand;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly sensitivity: Sensitivity;
+  readonly reporter: Reporter;
+  /** See `RenderOptions`. */
+  readonly skipsUnavailable: boolean;
+  /** Cancels the commands. */
+  readonly stopping: AbortSignal;
+}
+
+/** A file that was swapped in. `isChecked` is false if its check was left to its `jointVerifyCmd`. */
+export interface Unverified {
+  readonly file: ManagedFile;
+  readonly revision: number;
+  readonly isChecked: boolean;
+}
+
+/** The reason why files have to be rolled back, and the command that has found it. */
+export interface VerifyFailure {
+  readonly reason: Extract<Reason, { code: 'VerifyFailed' }>;
+  readonly command: string;
+}
+
+/** Runs the commands that examine new files: `check_cmd` before the swap, and `verify_cmd` after it. */
+export class Checker {
+  readonly #deps: CheckerDeps;
+
+  constructor(deps: CheckerDeps) {
+    this.#deps = deps;
+  }
+
+  /** Checks the staged file at `path`. Fails with the reason `CheckFailed`, which names the destination instead. */
+  async check(file: ManagedFile, path: string, content: Buffer, revision: number): Promise<void> {
+    const { sensitivity, reporter, skipsUnavailable } = this.#deps;
+    const { resource, record } = file;
+    const { checkCmd, checkTimeoutMs, dest, mainFileHint } = resource;
+    if (checkCmd === undefined) return;
+    if (hasSrcPlaceholder(checkCmd)) assertNoForeignSyntax(path, resource);
+    const [result, check] = await this.#run('check', checkCmd, checkTimeoutMs, [file], {
+      staged: path,
+      revision,
+    });
+    const program = skipsUnavailable ? missingProgram(result.exit, result.output) : undefined;
+    if (program !== undefined) {
+      // Reported once, not for every change.
+      if (record.value.check?.skipped?.program !== program)
+        reporter.emit({
+          type: 'skipped',
+          kind: 'check',
+          dests: [dest],
+          reason: describeSkip(result.exit, program),
+        });
+      record.update({ check: { ...check, ok: true, skipped: { program } } });
+      return;
+    }
+    record.update({ check });
+    if (result.ok) return;
+    const examined = { path, dest, content };
+    const located = diagnostics(result.output, examined);
+    const output = sensitivity.outputRedactor([resource])(
+      located ?? lastLines(aboutDestination(result.output, examined)),
+      firstPosition(result.output, [examined]),
+    );
+    // nginx and Apache say this of a directive that belongs into another context.
+    const hint = result.output.includes('not allowed here') ? mainFileHint : undefined;
+    throw new ReasonError({
+      code: 'CheckFailed',
+      exit: result.exit,
+      output,
+      isLocated: output === located,
+      hint,
+    });
+  }
+
+  /** Runs each verify command of the files once, up to the first that fails. */
+  async verify(swapped: readonly Unverified[]): Promise<VerifyFailure | undefined> {
+    const { sensitivity, skipsUnavailable } = this.#deps;
+    const all = swapped.map(({ file }) => file);
+    for (const { command, timeoutMs, revision, files, isOfGroup } of verifyCommands(swapped)) {
+      const subject = isOfGroup ? all : files;
+      const [{ ok, exit, output }, verify] = await this.#run('verify', command, timeoutMs, subject, {
+        revision,
+      });
+      const program = skipsUnavailable ? missingProgram(exit, output) : undefined;
+      for (const { record } of files)
+        record.update({
+          verify: program === undefined ? verify : { ...verify, ok: true, skipped: { program } },
+        });
+      if (ok || program !== undefined) continue;
+      const shown = lastLines(
+        redactOutput(
+          output,
+          subject.map(({ resource }) => resource),
+          sensitivity,
+        ),
+      );
+      return {
+        reason: { code: 'VerifyFailed', exit, output: shown, rolledBack: false },
+        command: commandText(command),
+      };
+    }
+    return undefined;
+  }
+
+  /** The output of the result isn't redacted. */
+  async #run(
+    kind: 'check' | 'verify',
+    command: CommandSpec,
+    timeoutMs: number,
+    files: readonly ManagedFile[],
+    subject: Omit<CommandSubject, 'dests'>,
+  ): Promise<[CommandResult, CommandRecord]> {
+    const { run, clock, log, sensitivity, reporter, stopping: signal } = this.#deps;
+    const resources = files.map(({ resource }) => resource);
+    const dests = resources.map(({ dest }) => dest);
+    const result = await reporter.track(kind, files, () =>
+      runForFiles(run, command, { ...subject, dests }, { timeoutMs, signal }),
+    );
+    const { ok, exit, durationMs } = result;
+    // A staged file no longer exists when somebody reads this.
+    const [dest = ''] = dests;
+    const shown = substitute(command, { src: dest, dest });
+    const output = redactOutput(result.output, resources, sensitivity);
+    log.debug({ command: shown, outcome: describeExit(exit), ms: durationMs, output }, 'command ran');
+    const { revision } = subject;
+    return [
+      result,
+      {
+        at: clock.wallMs(),
+        ok,
+        exit,
+        detail: '',
+        skipped: undefined,
+        durationMs,
+        command: commandTitle(shown),
+        revision,
+      },
+    ];
+  }
+}
+
+interface VerifyCommand {
+  readonly command: CommandSpec;
+  readonly files: ManagedFile[];
+  /** It belongs to a `[[group]]`, and is told of all files that were swapped. */
+  readonly isOfGroup: boolean;
+  timeoutMs: number;
+  revision: number;
+}
+
+function verifyCommands(swapped: readonly Unverified[]): Iterable<VerifyCommand> {
+  const found = new Map<string, VerifyCommand>();
+  for (const { file, revision, isChecked } of swapped) {
+    const { jointVerifyCmd, verifyCmd, verifyTimeoutMs, dest, groupName } = file.resource;
+    for (const spec of [isChecked ? undefined : jointVerifyCmd, verifyCmd]) {
+      if (spec === undefined) continue;
+      const command = substitute(spec, { src: dest, dest });
+      const isOfGroup = groupName !== undefined;
+      // Like one with {{.dest}}, a command with "$CONFETD_DEST" verifies a single file.
+      const isPerFile = !isOfGroup && /CONFETD_(SRC|DEST)/.test(commandText(command));
+      const id = JSON.stringify([command, isPerFile ? dest : '']);
+      const shared = found.get(id) ?? { command, files: [], isOfGroup, timeoutMs: 0, revision: 0 };
+      found.set(id, shared);
+      shared.files.push(file);
+      shared.timeoutMs = Math.max(shared.timeoutMs, verifyTimeoutMs);
+      shared.revision = Math.max(shared.revision, revision);
+    }
+  }
+  return found.values();
+}
+
+/**
+ * A file is staged where the links in `dest` lead, and the owner of a link chooses that path. So it may have a
+ * character that means something to a shell only if the operator's own paths have it too.
+ */
+function assertNoForeignSyntax(staged: string, { dest, stageDir = '' }: Resource): void {
+  const special = staged.match(/[^\w@%+=:,./\u00a0-\uffff-]/g) ?? [];
+  const foreign = special.find((character) => !`${dest}${stageDir}`.includes(character));
+  if (foreign === undefined) return;
+  throw new ConfetdError(
+    'config',
+    `the check wasn't run, because the path of the staged file, ${goQuote(staged)}, contains ${goQuote(foreign)}: set dest to the file that its links lead to, or write "$CONFETD_SRC" instead of {{.src}}`,
+  );
+}

@@ -1,0 +1,32 @@
+import type { Exit } from '../../../lib/subprocess/index.js';
+import type { Resource } from '../../confdir/index.js';
+import type { Sensitivity } from '../sensitive/sensitivity.js';
+import { firstPosition } from './diagnostics.js';
+
+const MAX_LINES = 5;
+const MAX_CHARACTERS = 2_000;
+
+/** The end of a command's output, for messages and records. */
+export function lastLines(output: string): string {
+  return output.trimEnd().split('\n').slice(-MAX_LINES).join('\n').slice(-MAX_CHARACTERS);
+}
+
+/** What a command or a service has said about these files, as far as it may be shown. */
+export function redactOutput(
+  output: string,
+  resources: readonly Resource[],
+  sensitivity: Sensitivity,
+): string {
+  if (!sensitivity.hasSensitiveOutput(resources)) return output;
+  const lines = lastLines(output);
+  const files = resources.map(({ dest }) => ({ path: dest, dest }));
+  return sensitivity.outputRedactor(resources)(lines, firstPosition(lines, files));
+}
+
+/** The program that a command couldn't run because it isn't installed; undefined if it has ended in any other way. */
+export function missingProgram(exit: Exit, output: string): string | undefined {
+  if (exit.type === 'notFound') return exit.program;
+  // Shells report `sh: 1: nginx: not found` or `bash: line 1: nginx: command not found`.
+  if (exit.type !== 'exited' || exit.code !== 127) return undefined;
+  return /(\S+): (?:command )?not found/.exec(output)?.[1] ?? 'its program';
+}

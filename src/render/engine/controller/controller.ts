@@ -1,0 +1,362 @@
+import { isDeepStrictEqual } from 'node:util';
+import { backoffMs } from '../../../lib/index.js';
+import type { DefinitionUpdate } from '../config/definitions.js';
+import { RETRY_BACKOFF } from '../core/batch.js';
+import { stateOf } from '../core/status.js';
+import type { Definition } from '../file/definition.js';
+import type { Dirty, Trigger } from '../file/dirty.js';
+import { FileSet } from '../file/file-set.js';
+import type { ManagedFile } from '../file/managed-file.js';
+import type { KeysChanged, Range } from '../keys/changes.js';
+import { missedChange } from '../status/missed-change.js';
+import type { FileOutcome, FileReport, GroupReport, Schedule } from '../status/reports.js';
+import { groupKeyOf } from './members.js';
+import { ReloadGroup, type ReloadGroupDeps, SLICE } from './reload-group.js';
+import { TimerQueue } from './timer-queue.js';
+
+export interface ControllerDeps extends Omit<ReloadGroupDeps, 'index'> {
+  readonly createFile: (definition: Definition) => ManagedFile;
+  /** Brings the definitions of files up to date before they are evaluated. Must not reject. */
+  readonly beforeReconcile?: (files: () => readonly ManagedFile[]) => Promise<void>;
+  /** Must not throw. */
+  readonly onReconciled: (outcomes: readonly FileOutcome[]) => void;
+}
+
+/** A group that asks for this many reconciles in a row without a delay gets one, so that it can't occupy the thread. */
+const MAX_CHAINED = 100;
+
+type Task =
+  | { readonly type: 'dirty'; readonly files: Iterable<ManagedFile>; readonly trigger: Trigger }
+  | { readonly type: 'wake'; readonly group: ReloadGroup };
+
+/**
+ * Assigns files to reload groups, and runs a group whenever one of its files is dirty or its timer has fired. Groups run
+ * independently, and nothing here waits for one, so a group that hangs delays no other.
+ */
+export class Controller {
+  readonly files = new FileSet();
+  readonly #deps: ControllerDeps;
+  readonly #groupDeps: ReloadGroupDeps;
+  readonly #groups = new Map<string, ReloadGroup>();
+  readonly #serviceGroups = new Set<ReloadGroup>();
+  readonly #groupOf = new Map<ManagedFile, ReloadGroup>();
+  /** New definitions, or undefined for a removal, that wait until the group of their file is idle. */
+  readonly #redefinitions = new Map<ReloadGroup, Map<ManagedFile, Definition | undefined>>();
+  readonly #running = new Map<ReloadGroup, Promise<void>>();
+  /** Groups that wait for a slice of their backlog, and the loop that hands those out. */
+  readonly #backlogged = new Set<ReloadGroup>();
+  #draining: Promise<void> | undefined;
+  readonly #timers: TimerQueue<Task>;
+  readonly #chained = new WeakMap<ReloadGroup, number>();
+  /** Consecutive failures of the files that are retried with a backoff of their own. */
+  readonly #failures = new WeakMap<ManagedFile, number>();
+
+  constructor(deps: ControllerDeps) {
+    this.#deps = deps;
+    this.#groupDeps = { ...deps, index: this.files };
+    this.#timers = new TimerQueue(deps.clock, (tasks) => this.#onDue(tasks));
+    // Nothing follows a one-shot run.
+    if (deps.mode !== 'daemon') this.#timers.close();
+  }
+
+  /** The groups that belong to a service with a recipe. */
+  get serviceGroups(): ReadonlySet<ReloadGroup> {
+    return this.#serviceGroups;
+  }
+
+  groupOf(file: ManagedFile): ReloadGroup | undefined {
+    return this.#groupOf.get(file);
+  }
+
+  scheduleOf(file: ManagedFile): Schedule {
+    const group = this.#groupOf.get(file);
+    return {
+      isDebouncing:
+        this.#timers.isDebouncing(file) || (group !== undefined && this.#timers.isDebouncing(group)),
+      retryAtMs:
+        this.#deps.mode === 'daemon' ? (this.#timers.dueAtMs(file) ?? group?.retryAtMs(file)) : undefined,
+      health: group?.health,
+      loop: group?.loop,
+    };
+  }
+
+  /** Adds, redefines and removes files. Callers that wait for a revision in `range` wait for them too. */
+  update({ changed, removed }: DefinitionUpdate, range: Range | undefined): void {
+    const touched = new Set<ReloadGroup>();
+    const redefine = (file: ManagedFile, definition: Definition | undefined): void => {
+      const group = this.#groupOf.get(file) as ReloadGroup;
+      this.#redefinitions.set(group, (this.#redefinitions.get(group) ?? new Map()).set(file, definition));
+      touched.add(group);
+    };
+    for (const dest of removed) {
+      const file = this.files.get(dest);
+      if (file !== undefined) redefine(file, undefined);
+    }
+    const files = changed.map((definition) => {
+      const { dest } = definition.resource;
+      const known = this.files.get(dest);
+      const file = known ?? this.#deps.createFile(definition);
+      const key = groupKeyOf(definition.resource);
+      // A journal is finished by the group that has begun it. Only then does the file move.
+      const owner = this.#deps.journals.ownerOf(dest) ?? key;
+      if (known === undefined) this.#join(file, owner);
+      if (known !== undefined || owner !== key) redefine(file, definition);
+      return file;
+    });
+    const isBulk = files.length > SLICE;
+    for (const group of touched) this.#redefine(group, isBulk);
+    this.markDirty(files, { trigger: 'configuration', range });
+  }
+
+  /** From a change to its render there is no timer, unless `wait` is set. */
+  onKeysChanged(keys: KeysChanged): void {
+    const { names, range } = keys;
+    if (names === undefined) {
+      this.markDirty([...this.files], { trigger: 'keys', range });
+      return;
+    }
+    const now: ManagedFile[] = [];
+    for (const [file, candidates] of this.files.candidates(names)) {
+      const isAffected = file.onKeysChanged(keys, candidates);
+      const { wait } = file.resource;
+      const group = this.#groupOf.get(file);
+      if (isAffected) this.files.updatePending(file);
+      if (isAffected && wait !== undefined && !file.history.isEmpty) {
+        // The files of an atomic group change together, so they wait as one.
+        const isAtomic = group?.members.isAtomic === true;
+        this.#timers.debounce(isAtomic ? group : file, wait, {
+          type: 'dirty',
+          files: isAtomic ? group.members : [file],
+          trigger: 'change',
+        });
+      } else if (isAffected || file.awaitsRevision) now.push(file);
+    }
+    this.markDirty(now, {});
+  }
+
+  markDirty(files: readonly ManagedFile[], dirty: Dirty): void {
+    // A one-shot run has nothing else to do meanwhile.
+    const isBulk = files.length > SLICE && this.#deps.mode === 'daemon';
+    for (const file of files) {
+      const group = this.#groupOf.get(file);
+      // It was removed while it waited.
+      if (group === undefined) continue;
+      file.markDirty(dirty);
+      this.files.updatePending(file);
+      group.enqueue(file, isBulk);
+      this.#start(group);
+    }
+  }
+
+  /** Resolves once no group is running or has a backlog. */
+  async idle(): Promise<void> {
+    while (!this.isIdle) await Promise.all([this.#draining, ...this.#running.values()]);
+  }
+
+  get isIdle(): boolean {
+    return this.#draining === undefined && this.#running.size === 0;
+  }
+
+  /** Cancels all timers. `stopping` must be aborted, so that no further reconcile begins. */
+  close(): void {
+    this.#timers.close();
+  }
+
+  #join(file: ManagedFile, key: string): ReloadGroup {
+    const group = this.#groups.get(key) ?? new ReloadGroup(key, this.#groupDeps);
+    this.#groups.set(key, group);
+    if (file.resource.service !== undefined) this.#serviceGroups.add(group);
+    this.#groupOf.set(file, group);
+    this.files.add(file);
+    group.add(file);
+    return group;
+  }
+
+  /** Applies the redefinitions of a group, if it is idle. */
+  #redefine(group: ReloadGroup, isBulk = false): void {
+    const redefinitions = group.isIdle ? this.#redefinitions.get(group) : undefined;
+    if (redefinitions === undefined) return;
+    this.#redefinitions.delete(group);
+    for (const [file, definition] of redefinitions) {
+      group.delete(file);
+      if (definition === undefined) {
+        this.#groupOf.delete(file);
+        this.#timers.delete(file);
+        this.files.delete(file);
+        this.#deps.records.release(file.dest);
+        continue;
+      }
+      if (definition !== file.definition) file.redefine(definition);
+      const next = this.#join(file, groupKeyOf(definition.resource));
+      next.enqueue(file, isBulk);
+      this.#start(next);
+    }
+    this.#start(group);
+  }
+
+  #start(group: ReloadGroup): void {
+    if (this.#running.has(group) || this.#deps.stopping.aborted) return;
+    if (group.hasWork) this.#running.set(group, this.#run(group));
+    else if (group.hasBacklog) {
+      this.#backlogged.add(group);
+      this.#draining ??= this.#drain();
+    } else if (group.members.size === 0 && group.isIdle) {
+      this.#groups.delete(group.key);
+      this.#serviceGroups.delete(group);
+      this.#timers.delete(group);
+    }
+  }
+
+  async #run(group: ReloadGroup): Promise<void> {
+    const { beforeReconcile, stopping } = this.#deps;
+    // Everything that becomes dirty in the same turn joins the reconcile.
+    await Promise.resolve();
+    await beforeReconcile?.(() => group.candidates);
+    const isDue = group.hasWork && !stopping.aborted;
+    for (const file of isDue ? group.candidates : []) this.#timers.delete(file);
+    const report = isDue ? await group.reconcile() : undefined;
+    const outcomes = report === undefined ? [] : this.#conclude(group, report);
+    this.#running.delete(group);
+    this.#redefine(group);
+    // Small changes don't starve the backlog.
+    if (group.hasBacklog && group.hasWork) group.admit(SLICE);
+    this.#start(group);
+    this.#deps.onReconciled(outcomes);
+  }
+
+  /** Lets in a slice of the backlogs in each turn of the event loop, so that keys and requests are served in between. */
+  async #drain(): Promise<void> {
+    await Promise.resolve();
+    while (this.#backlogged.size > 0 && !this.#deps.stopping.aborted) {
+      let budget = SLICE;
+      for (const group of this.#backlogged) {
+        if (budget <= 0) break;
+        this.#backlogged.delete(group);
+        budget -= group.admit(budget);
+        if (group.hasWork) this.#start(group);
+      }
+      await this.#deps.clock.yield();
+    }
+    this.#draining = undefined;
+  }
+
+  #onDue(tasks: readonly Task[]): void {
+    const byTrigger = new Map<Trigger, ManagedFile[]>();
+    for (const task of tasks) {
+      if (task.type === 'wake') {
+        task.group.wake();
+        this.#start(task.group);
+        continue;
+      }
+      const files = byTrigger.get(task.trigger) ?? [];
+      byTrigger.set(task.trigger, files);
+      for (const file of task.files) files.push(file);
+    }
+    for (const [trigger, files] of byTrigger) this.markDirty(files, trigger === 'change' ? {} : { trigger });
+  }
+
+  /** Records the results of a reconcile with its files, and sets the timers that follow from them. */
+  #conclude(group: ReloadGroup, report: GroupReport): readonly FileOutcome[] {
+    const { random, reporter, sensitivity } = this.#deps;
+    const { wakeAtMs, beganAtMs } = report;
+    this.#schedule(group, wakeAtMs);
+
+    // Files that have failed together are retried together.
+    const jitter = random.float();
+    const outcomes = report.files.flatMap((one) => {
+      const { file, result, draft } = one;
+      if (draft !== undefined)
+        file.history.recordChange(
+          draft.observed.file?.content,
+          draft.desired.content,
+          sensitivity.isSensitive(file.resource),
+          one.revision,
+        );
+      if (one.dirty !== undefined) file.release(result.type === 'deferred');
+      this.files.updatePending(file);
+      if (result.type !== 'deferred') return this.#concludeFile(one, beganAtMs, jitter);
+      if (one.dirty !== undefined) file.setPending(result.reason, one.isUsable);
+      return [];
+    });
+    reporter.onReconciled(group, report, outcomes);
+    return outcomes;
+  }
+
+  #schedule(group: ReloadGroup, wakeAtMs: number | undefined): void {
+    const nowMs = this.#deps.clock.monotonicMs();
+    const chained = wakeAtMs !== undefined && wakeAtMs <= nowMs ? (this.#chained.get(group) ?? 0) + 1 : 0;
+    this.#chained.set(group, chained % MAX_CHAINED);
+    if (wakeAtMs === undefined) this.#timers.cancel(group);
+    else if (chained > 0 && chained < MAX_CHAINED) group.wake();
+    else
+      this.#timers.set(group, chained > 0 ? nowMs + RETRY_BACKOFF.initialMs : wakeAtMs, {
+        type: 'wake',
+        group,
+      });
+  }
+
+  #concludeFile(report: FileReport, beganAtMs: number, jitter: number): FileOutcome {
+    const { clock, snapshot } = this.#deps;
+    const { file, result, dirty, draft, revision, swappedAtMs, isUsable } = report;
+    const { history } = file;
+    const reason = 'reason' in result ? result.reason : undefined;
+    const isFirst = history.isEmpty;
+    const isNew = !isDeepStrictEqual(history.entries[0]?.reason, reason) || dirty?.request === 'retry';
+    if (reason !== undefined)
+      file.condition = { is: 'Outdated', reason, revision: file.condition.revision, isUsable };
+    else if (dirty !== undefined) {
+      file.condition = { is: 'UpToDate', revision };
+      file.guard.onUpToDate(revision);
+    }
+    if (swappedAtMs !== undefined && file.resource.service !== undefined)
+      file.loadedContent = draft?.desired.content;
+
+    const nowMs = clock.monotonicMs();
+    const delayMs = this.#retryDelayMs(report, jitter);
+    if (delayMs !== undefined)
+      this.#timers.set(file, nowMs + delayMs, { type: 'dirty', files: [file], trigger: 'retry' });
+    const { retryAtMs } = this.scheduleOf(file);
+
+    // A file that has only been recovered has yet to be compared with its keys.
+    if (dirty !== undefined || !isFirst) {
+      const hasFailed = stateOf(reason) === 'Failed';
+      if (hasFailed) history.totals.failures++;
+      const { trigger = 'retry', cause } = dirty ?? {};
+      const entry = {
+        at: clock.wallMs(),
+        durationMs: nowMs - beganAtMs,
+        trigger,
+        revision,
+        written: swappedAtMs !== undefined,
+        reason,
+      };
+      history.record(
+        entry,
+        cause,
+        cause ??
+          (isFirst && hasFailed
+            ? missedChange(file.resource, file.record.value, file.renderer.dependencies, snapshot().keys)
+            : undefined),
+      );
+    }
+    return {
+      ...report,
+      reason,
+      isFirst,
+      isNew,
+      retryInMs: retryAtMs === undefined ? undefined : retryAtMs - nowMs,
+    };
+  }
+
+  #retryDelayMs({ file, result }: FileReport, jitter: number): number | undefined {
+    if (result.type !== 'failed') {
+      this.#failures.delete(file);
+      return result.type === 'skipped' ? result.retryInMs : undefined;
+    }
+    const failures = this.#failures.get(file) ?? 0;
+    this.#failures.set(file, failures + 1);
+    return file.renderer.hasTimedOut
+      ? undefined
+      : backoffMs(failures, RETRY_BACKOFF, { float: () => jitter });
+  }
+}

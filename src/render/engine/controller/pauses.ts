@@ -1,0 +1,105 @@
+import * as v from 'valibot';
+import { Mutex, messageOf } from '../../../lib/index.js';
+import type { Clock, Log } from '../../../lib/io/index.js';
+import { paused } from '../core/guards.js';
+import type { GuardReason } from '../core/reasons.js';
+import type { StateDirectory } from '../disk/state-directory.js';
+
+/** Name of the file in the state directory. */
+const NOTE = 'pauses';
+/** Maximum number of pauses; more are a mistake. */
+const MAX_PAUSES = 10_000;
+/** The wall clock may jump, so expired pauses are checked for at least this often. */
+const MAX_DELAY_MS = 3_600_000;
+/** No pause ends later, so that its end can be shown as a date. */
+const LATEST_END_MS = Date.UTC(9999, 11, 31);
+/** Stands for all destinations. */
+const ALL = '';
+
+/** An entry that isn't a number is ignored. */
+const PausesSchema = v.fallback(v.record(v.string(), v.fallback(v.optional(v.number()), undefined)), {});
+
+export interface PausesDeps {
+  readonly directory: StateDirectory;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/** Destinations paused by an operator. Pauses survive restarts, since an incident may outlast one. */
+export class Pauses {
+  readonly #deps: PausesDeps;
+  /** End of each pause in Unix milliseconds, by destination; 0 if it lasts until it is resumed. */
+  readonly #until = new Map<string, number>();
+  readonly #saving = new Mutex();
+
+  constructor(deps: PausesDeps) {
+    this.#deps = deps;
+  }
+
+  /** Loads the pauses of earlier processes. If the file is damaged, there are none. */
+  async load(): Promise<void> {
+    const { directory, log } = this.#deps;
+    try {
+      const parsed = v.parse(PausesSchema, JSON.parse((await directory.note(NOTE)) ?? '{}'));
+      for (const [dest, until] of Object.entries(parsed))
+        if (until !== undefined && this.#until.size < MAX_PAUSES) this.#until.set(dest, until);
+    } catch (error) {
+      this.#until.clear();
+      log.warn({ error: messageOf(error) }, 'the list of paused files is damaged: none is paused');
+    }
+  }
+
+  /** The pause of a destination; undefined if it isn't paused. */
+  reason(dest: string): GuardReason | undefined {
+    return paused({
+      own: this.#until.get(dest),
+      all: this.#until.get(ALL),
+      nowMs: this.#deps.clock.wallMs(),
+    });
+  }
+
+  /** Pauses `dest`, or all destinations if it is ''. With `forMs` 0, the pause lasts until it is resumed. */
+  async pause(dest: string, forMs: number): Promise<void> {
+    this.#until.set(dest, forMs === 0 ? 0 : Math.min(this.#deps.clock.wallMs() + forMs, LATEST_END_MS));
+    await this.#save();
+  }
+
+  /** Whether `dest` has a pause of its own, or for '', whether there is any. */
+  has(dest: string): boolean {
+    return dest === ALL ? this.#until.size > 0 : this.#until.has(dest);
+  }
+
+  /** Resumes `dest`; '' ends all pauses, including those of single destinations. */
+  async resume(dest: string): Promise<void> {
+    if (dest === ALL) this.#until.clear();
+    else this.#until.delete(dest);
+    await this.#save();
+  }
+
+  /** Milliseconds until `expire` should be called; undefined if no pause ends by itself. */
+  get nextExpiryMs(): number | undefined {
+    const ends = [...this.#until.values()].filter((until) => until !== 0);
+    if (ends.length === 0) return undefined;
+    return Math.min(MAX_DELAY_MS, Math.max(1, Math.min(...ends) - this.#deps.clock.wallMs()));
+  }
+
+  /** Removes expired pauses. Returns false if there were none. */
+  expire(): boolean {
+    const { clock, log } = this.#deps;
+    const nowMs = clock.wallMs();
+    const before = this.#until.size;
+    for (const [dest, until] of this.#until) if (until !== 0 && until <= nowMs) this.#until.delete(dest);
+    if (this.#until.size === before) return false;
+    // If a restart restores the pause, it expires again.
+    this.#save().catch((error: unknown) =>
+      log.warn({ error: messageOf(error) }, 'the end of a pause could not be saved'),
+    );
+    return true;
+  }
+
+  #save(): Promise<void> {
+    return this.#saving.run(() =>
+      this.#deps.directory.saveNote(NOTE, JSON.stringify(Object.fromEntries(this.#until))),
+    );
+  }
+}

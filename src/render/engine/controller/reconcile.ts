@@ -1,0 +1,461 @@
+import { assert } from '../../../lib/index.js';
+import { type Clock, sleep, unlessAborted } from '../../../lib/io/index.js';
+import { describeExit } from '../../../lib/subprocess/index.js';
+import type { Rollout } from '../../confdir/index.js';
+import type { Activated, ActivationRequest, Activator, Reloader } from '../commands/activator.js';
+import type { Checker } from '../commands/checker.js';
+import type { Retries } from '../core/batch.js';
+import { type Reason, ReasonError, reasonOf } from '../core/reasons.js';
+import type { Event, State, Work } from '../core/state.js';
+import { stateOf } from '../core/status.js';
+import type { Policy } from '../core/types.js';
+import { type Change, destsOf, type Result } from '../core/types.js';
+import type { KeySnapshot } from '../desired/snapshot.js';
+import type { RenderFiles } from '../disk/files.js';
+import { readDestination } from '../disk/observe.js';
+import { DUE } from '../disk/record.js';
+import type { Records } from '../disk/records.js';
+import type { Draft } from '../file/draft.js';
+import { type ManagedFile, reloaderOf } from '../file/managed-file.js';
+import type { Mode, RenderOptions } from '../options.js';
+import type { Sensitivity } from '../sensitive/sensitivity.js';
+import type { Reporter } from '../status/reporter.js';
+import type { ReloadReport } from '../status/reports.js';
+import { activationWarning } from '../status/service-reasons.js';
+import type { Evaluator } from './evaluator.js';
+import { groupKeyOf, type Members } from './members.js';
+import type { Pauses } from './pauses.js';
+import { slotFailure, slotRequest, swapWithinMs } from './rollout.js';
+import type { RolloutSlots } from './rollout-slots.js';
+import { failuresOf, loadedContent, type Transaction } from './transaction.js';
+
+export interface ReconcileDeps {
+  readonly files: RenderFiles;
+  readonly clock: Clock;
+  readonly slots: RolloutSlots | undefined;
+  readonly records: Records;
+  readonly pauses: Pauses;
+  readonly sensitivity: Sensitivity;
+  readonly evaluator: Evaluator;
+  readonly checker: Checker;
+  readonly activator: Activator;
+  readonly reporter: Reporter;
+  readonly mode: Mode;
+  readonly options: Pick<RenderOptions, 'syncOnly'>;
+  readonly stopping: AbortSignal;
+}
+
+/** The states that have an effect, apart from Planning, which needs the dirty files of the group. */
+export type Effect = Exclude<State, { is: 'Idle' | 'Stalled' | 'Planning' }>;
+
+/** Runs the effects of one reconcile. It decides nothing: `core/step.ts` chooses each from the event of the last. */
+export class Reconcile {
+  readonly #key: string;
+  readonly #members: Members;
+  readonly #transaction: Transaction;
+  readonly #deps: ReconcileDeps;
+  /** The files that differ, and the keys that they were rendered from. */
+  readonly drafts = new Map<string, Draft>();
+  #snapshot: KeySnapshot | undefined;
+  /** Clock.monotonicMs() of each swap. */
+  readonly swappedAtMs = new Map<string, number>();
+  readonly reloads: ReloadReport[] = [];
+  /** The records that couldn't be saved. */
+  readonly unsaved = new Map<string, Reason>();
+  /** The files whose records may have changed. */
+  readonly #affected = new Set<ManagedFile>();
+  #conflicts: ReadonlyMap<string, string> = new Map();
+  /** The rollout whose slot this host holds, and the changes that it is for. */
+  #slot: { readonly rollout: string; readonly dests: readonly string[] } | undefined;
+  #hasNotified = false;
+  /** The command whose failure leads to a rollback. */
+  #failedCommand: { readonly command: string; readonly outcome: string } | undefined;
+
+  constructor(key: string, members: Members, transaction: Transaction, deps: ReconcileDeps) {
+    this.#key = key;
+    this.#members = members;
+    this.#transaction = transaction;
+    this.#deps = deps;
+  }
+
+  /** Returns the event that ends Planning, for files that were evaluated with these keys. */
+  planned(
+    files: readonly ManagedFile[],
+    evaluations: readonly (Draft | Result)[],
+    snapshot: KeySnapshot,
+    isForced: boolean,
+  ): Event {
+    this.#snapshot = snapshot;
+    for (const one of evaluations) if ('change' in one) this.drafts.set(one.file.dest, one);
+    this.#touch(files);
+    return {
+      type: 'Planned',
+      policy: this.#policy(),
+      files: evaluations.map((one) => ('change' in one ? one.change : one)),
+      isReloadDue: this.#dueReloads().some((file) => !file.isReloadExhausted),
+      isForced,
+    };
+  }
+
+  async run(state: Effect, retries: Retries): Promise<Event> {
+    switch (state.is) {
+      case 'Recovering':
+        return this.#recover();
+      case 'Preparing':
+        return this.#unlessStopping(() => this.#prepare(state.work));
+      case 'Admitting':
+        return this.#unlessStopping(() => this.#admit(state.work, state.splayMs));
+      case 'Staging':
+        return this.#unlessStopping(() => this.#stage(state.work));
+      case 'Journaling':
+        await this.#transaction.begin(this.#draftsOf(state.work));
+        return { type: 'Journaled' };
+      case 'Swapping':
+        return this.#swap(state.work);
+      case 'Verifying':
+        return this.#verify(state.work);
+      case 'Activating':
+        return this.#activate(state.work);
+      case 'RollingBack':
+        return this.#rollBack(state.dests);
+      case 'Reloading':
+        // If the reload ends confetd, the next process must know what was rejected.
+        this.#updateRecords(state.work.results, retries);
+        return this.#reload(state.isRollback);
+      case 'Recording':
+        return this.#record(state.work.results, retries, state.keepsJournal);
+    }
+  }
+
+  /** Must be called with the outcome, even if the group has stalled. */
+  async end(results: readonly Result[], retries: Retries): Promise<void> {
+    const { slots, stopping } = this.#deps;
+    await this.#transaction.discard();
+    this.#updateRecords(results, retries);
+    this.#touch(this.#affected);
+    // If the journal is left for the next process, so is the slot.
+    if (this.#slot === undefined || (stopping.aborted && this.#transaction.hasJournal)) return;
+    const dests = new Set(this.#slot.dests);
+    const [reload] = this.reloads;
+    const warning = reload && activationWarning(reload.reloader, reload.result);
+    const own = results.filter(({ dest }) => dests.has(dest));
+    void slots?.release(
+      this.#slot.rollout,
+      slotFailure(own, warning?.code === 'Unverified' ? warning : undefined),
+    );
+  }
+
+  async #recover(): Promise<Event> {
+    const { records, pauses } = this.#deps;
+    const entries = [...this.#transaction.entries.values()];
+    await Promise.all(entries.map(({ dest }) => records.of(dest).load()));
+    const files = entries.flatMap(({ dest }) => this.#members.get(dest) ?? []);
+    const isRegrouped = files.some(({ resource }) => groupKeyOf(resource) !== this.#key);
+    const isResumable =
+      files.length === entries.length &&
+      !isRegrouped &&
+      files.every(({ dest }) => pauses.reason(dest) === undefined);
+    const isComplete = isResumable && (await this.#transaction.isSwapped());
+
+    // The service may have read any of the files. A damaged journal doesn't even say which they were.
+    const unknown =
+      entries.length > 0
+        ? []
+        : [...this.#members].map(({ dest, resource }) => ({ dest, item: resource.item }));
+    for (const { dest, item } of [...entries, ...unknown]) {
+      const record = records.of(dest);
+      record.update({ item, dueReload: record.value.dueReload ?? DUE });
+    }
+    if (isComplete)
+      for (const file of files) if (file.record.value.dueReload?.interruptions === 0) file.beginReload();
+    const isExhausted = isComplete && files.some((file) => file.isReloadExhausted);
+    // The previous version gets attempts of its own.
+    if (isExhausted)
+      for (const { dest, restoreOnFailure } of entries)
+        if (restoreOnFailure) this.#members.get(dest)?.resetReload();
+    this.#touch(entries.length > 0 ? files : this.#members);
+
+    const rollout = this.#rollout();
+    if (rollout !== undefined) this.#slot = { rollout: rollout.name, dests: destsOf(entries) };
+    const policy = this.#policy();
+    const changes = entries.map(
+      ({ dest, digest, restoreOnFailure }): Change => ({
+        type: 'change',
+        dest,
+        digest,
+        restoreOnFailure,
+        hasJointCheck: false,
+      }),
+    );
+    return {
+      type: 'Recovered',
+      policy: { ...policy, reloads: policy.reloads && !isRegrouped },
+      changes,
+      isComplete,
+      isExhausted,
+    };
+  }
+
+  async #prepare(work: Work): Promise<Event> {
+    const drafts = this.#draftsOf(work);
+    const { service, spec } = this.#reloader(drafts);
+    const files = drafts.map(({ file, desired, observed }) => ({
+      dest: file.dest,
+      before: spec && loadedContent(file, observed.file),
+      after: desired.content,
+    }));
+    const { method, pressure, conflicts } = await service.prepare(files);
+    this.#conflicts = conflicts;
+    return { type: 'Prepared', needsReload: method === 'reload', pressure };
+  }
+
+  async #admit(work: Work, splayMs: number): Promise<Event> {
+    const { clock, slots, evaluator, stopping } = this.#deps;
+    if (splayMs > 0) await sleep(clock, splayMs, stopping);
+    const drafts = this.#draftsOf(work);
+    const rollout = this.#rollout();
+    const spec = rollout && this.#reloader(drafts).spec;
+    const snapshot = this.#snapshot;
+    // A service that has no files yet can't be harmed by its first ones.
+    const isInUse = (): boolean =>
+      drafts.some(({ observed }) => observed.file !== undefined) || this.#members.hasApplied();
+    if (!rollout || !spec || !slots || !snapshot || stopping.aborted || !isInUse())
+      return { type: 'Admitted', deadlineMs: Number.POSITIVE_INFINITY };
+
+    const { resources } = this.#members;
+    const deadlineMs = clock.monotonicMs() + swapWithinMs(resources);
+    const decision = await unlessAborted(
+      slots.acquire(slotRequest(rollout, spec, resources, drafts, snapshot.keys)),
+      stopping,
+    );
+    if (decision?.status === 'blocked')
+      return { type: 'Denied', reason: decision.reason, retryInMs: decision.retryMs };
+    if (decision?.status === 'pending')
+      return {
+        type: 'Denied',
+        reason: { code: 'RolloutWait', rollout: rollout.name, detail: decision.reason },
+        retryInMs: decision.retryMs,
+      };
+    this.#slot = { rollout: rollout.name, dests: destsOf(work.changes) };
+
+    // Templates that print the revision print that of the rollout, on all hosts. A file that is only repaired keeps its own.
+    const { revision = 0 } = decision ?? {};
+    const newest = snapshot.keys.revision;
+    for (const draft of revision === 0 || revision >= newest ? [] : drafts)
+      if (draft.desired.version.revision === newest)
+        this.drafts.set(draft.file.dest, await evaluator.renumber(draft, snapshot, revision));
+    return { type: 'Admitted', deadlineMs };
+  }
+
+  async #stage(work: Work): Promise<Event> {
+    const { sensitivity, options } = this.#deps;
+    const failures = await failuresOf(this.#draftsOf(work), async (draft) => {
+      const { file } = draft;
+      const { dest, resource } = file;
+      if (file.reason !== undefined && stateOf(file.reason) === 'Pending') file.setPending();
+      const isJoint = resource.jointVerifyCmd !== undefined && work.changes.length > 1;
+      // The last check says nothing about this version.
+      if (isJoint) file.record.update({ check: undefined });
+      await this.#transaction.stage(draft, !isJoint && !options.syncOnly);
+      const conflict = this.#conflicts.get(dest);
+      if (conflict === undefined) return;
+      const detail = sensitivity.outputRedactor([resource])(conflict);
+      throw new ReasonError({ code: 'ServiceConflict', service: work.policy.service ?? '', detail });
+    });
+    return { type: 'Staged', failures };
+  }
+
+  async #swap(work: Work): Promise<Event> {
+    const { clock, reporter } = this.#deps;
+    const failures = await this.#transaction.swap(this.#draftsOf(work), (draft) => {
+      const atMs = clock.monotonicMs();
+      this.swappedAtMs.set(draft.file.dest, atMs);
+      draft.file.drift.onReplaced(atMs);
+      reporter.warn(draft.file, 'drift', draft.file.drift.warning(atMs));
+      reporter.onSwapped(draft);
+      // The event of a service's file also says what the service did with it.
+      if (work.policy.service === undefined) reporter.onWritten(draft, atMs, undefined);
+    });
+    return { type: 'Swapped', failures };
+  }
+
+  async #verify(work: Work): Promise<Event> {
+    const { checker, options, stopping } = this.#deps;
+    const swapped = this.#filesOf(work).map((file) => ({
+      file,
+      revision: this.#transaction.entries.get(file.dest)?.after.revision ?? 0,
+      // After a restart, it isn't known whether the file was checked.
+      isChecked: this.drafts.has(file.dest) && file.record.value.check !== undefined,
+    }));
+    const failure = options.syncOnly ? undefined : await checker.verify(swapped);
+    if (failure === undefined) return { type: 'Verified', failure };
+    if (stopping.aborted) return { type: 'Cancelled' };
+    this.#failedCommand = { command: failure.command, outcome: describeExit(failure.reason.exit) };
+    return { type: 'Verified', failure: failure.reason };
+  }
+
+  async #activate(work: Work): Promise<Event> {
+    const changes = new Map(work.changes.map((change) => [change.dest, change]));
+    const reloader = this.#reloader(work.changes.flatMap(({ dest }) => this.drafts.get(dest) ?? []));
+    const all = new Set([...this.#filesOf(work), ...this.#dueReloads()]);
+    const isResumed = [...all].some(({ record }) => record.value.dueReload !== undefined);
+    const files = await Promise.all(
+      [...all].map((file) => this.#activated(file, reloader, changes.get(file.dest))),
+    );
+    return this.#notify({ reloader, files, purpose: 'change', isResumed, isRepeated: isResumed });
+  }
+
+  async #rollBack(dests: readonly string[]): Promise<Event> {
+    const { pauses, reporter } = this.#deps;
+    await this.#transaction.rollBack(dests, (dest) => pauses.reason(dest) !== undefined);
+    if (this.#failedCommand !== undefined) reporter.emit({ type: 'restored', dests, ...this.#failedCommand });
+    return { type: 'RolledBack' };
+  }
+
+  async #reload(isRollback: boolean): Promise<Event> {
+    const due = this.#dueReloads();
+    if (due.every((file) => file.isReloadExhausted))
+      return { type: 'Activated', activation: { result: { type: 'accepted' }, beganAtMs: undefined } };
+    const reloader = this.#reloader([]);
+    const files = await Promise.all(due.map((file) => this.#activated(file, reloader, undefined)));
+    const isRestored = isRollback || due.every(({ record }) => record.value.rejection !== undefined);
+    const isResumed = !isRollback || !this.#hasNotified;
+    const isRepeated = !isRollback || this.swappedAtMs.size === 0;
+    return this.#notify({
+      reloader,
+      files,
+      purpose: isRestored ? 'rollback' : 'change',
+      isResumed,
+      isRepeated,
+    });
+  }
+
+  async #notify(request: ActivationRequest): Promise<Event> {
+    const files = request.files.map(({ file }) => file);
+    this.#hasNotified = true;
+    const { activation, report } = await this.#deps.activator
+      .activate(request)
+      .finally(() => this.#touch(files));
+    // If the service's files are rolled back, their own reason says what has happened.
+    const isRolledBack =
+      activation?.result.type !== 'accepted' &&
+      request.files.some(({ restoreOnFailure }) => restoreOnFailure);
+    if (report !== undefined && !(isRolledBack && report.isService && activation !== undefined))
+      this.reloads.push(report);
+    if (isRolledBack && report?.isService === false)
+      this.#failedCommand = { command: report.reloader, outcome: report.result.reason };
+    return activation === undefined ? { type: 'Cancelled' } : { type: 'Activated', activation };
+  }
+
+  /** `change` is undefined for a file that is only reloaded. */
+  async #activated(file: ManagedFile, { spec }: Reloader, change: Change | undefined): Promise<Activated> {
+    const { dest, record } = file;
+    const draft = change && this.drafts.get(dest);
+    const version = change === undefined ? record.value.applied : this.#transaction.entries.get(dest)?.after;
+    const common = {
+      file,
+      dest,
+      revision: version?.revision ?? 0,
+      restoreOnFailure: change?.restoreOnFailure === true,
+    };
+    // A reload command isn't told the contents.
+    if (spec === undefined) return { ...common, before: undefined, after: undefined };
+    if (draft === undefined)
+      return {
+        ...common,
+        before: undefined,
+        after: (await readDestination(dest, this.#deps.files))?.content,
+      };
+    const before =
+      record.value.dueReload === undefined ? loadedContent(file, draft.observed.file) : undefined;
+    return { ...common, before, after: draft.desired.content };
+  }
+
+  async #record(results: readonly Result[], retries: Retries, keepsJournal: boolean): Promise<Event> {
+    this.#updateRecords(results, retries);
+    const save = ({ dest, record }: ManagedFile): Promise<unknown> =>
+      record.save().catch((error: unknown) => this.unsaved.set(dest, reasonOf(error)));
+    await Promise.all([...this.#affected].map(save));
+    if (!keepsJournal) await this.#transaction.end();
+    return { type: 'Recorded' };
+  }
+
+  /** Can be repeated. */
+  #updateRecords(results: readonly Result[], { suspects, rejections, rejectedAtMs }: Retries): void {
+    const { records, clock } = this.#deps;
+    for (const result of results) {
+      const { dest, type } = result;
+      const suspect = suspects.get(dest);
+      if (type === 'written') this.#transaction.commit(dest);
+      else if (type === 'suspect' && result.wasTried && suspect?.isRejected === true) {
+        const { digest, reason } = suspect;
+        const at = Math.round(clock.wallMs() - (clock.monotonicMs() - rejectedAtMs));
+        if (
+          records.of(dest).value.rejection?.count !== rejections ||
+          records.of(dest).value.rejection?.digest !== digest
+        )
+          records.of(dest).update({ rejection: { digest, reason, at, count: rejections } });
+      } else if (type !== 'deferred' && suspect?.isRejected !== true && this.drafts.has(dest))
+        records.of(dest).update({ rejection: undefined });
+    }
+  }
+
+  /** Work before the swap is dropped when confetd stops. */
+  async #unlessStopping(effect: () => Promise<Event>): Promise<Event> {
+    const { stopping } = this.#deps;
+    const event = stopping.aborted ? undefined : await effect();
+    return event === undefined || stopping.aborted ? { type: 'Cancelled' } : event;
+  }
+
+  #policy(): Policy {
+    const { clock, mode, options } = this.#deps;
+    const { resources, isAtomic, reloadedAt } = this.#members;
+    const intervals = resources.flatMap(({ minReloadIntervalMs }) => minReloadIntervalMs ?? []);
+    const sinceMs = clock.wallMs() - reloadedAt;
+    return {
+      isAtomic,
+      reloads: !options.syncOnly && resources.some((resource) => reloaderOf(resource) !== undefined),
+      service: options.syncOnly ? undefined : resources[0]?.service?.name,
+      minIntervalMs: intervals.length === 0 ? undefined : Math.max(...intervals),
+      // A one-shot run has no later chance.
+      reloadedAtMs:
+        mode === 'daemon' && sinceMs >= 0 ? clock.monotonicMs() - sinceMs : Number.NEGATIVE_INFINITY,
+      splayMs: Math.max(0, ...resources.map(({ reloadSplayMs }) => reloadSplayMs)),
+    };
+  }
+
+  #rollout(): Rollout | undefined {
+    return this.#members.resources.find(({ rollout }) => rollout !== undefined)?.rollout;
+  }
+
+  /** The probe of a file that changes takes precedence. */
+  #reloader(drafts: readonly Draft[]): Reloader {
+    const reloader = this.#deps.activator.reloaderOf([
+      ...drafts.map(({ file }) => file.resource),
+      ...this.#members.resources,
+    ]);
+    assert(reloader !== undefined, `nothing reloads the group ${this.#key}`);
+    return reloader;
+  }
+
+  /** The reload of a paused file waits until it is resumed. */
+  #dueReloads(): readonly ManagedFile[] {
+    return [...this.#members.dueReloads].filter(({ dest }) => this.#deps.pauses.reason(dest) === undefined);
+  }
+
+  #touch(files: Iterable<ManagedFile>): void {
+    const wallMs = this.#deps.clock.wallMs();
+    for (const file of files) {
+      this.#affected.add(file);
+      this.#members.refresh(file, wallMs);
+    }
+  }
+
+  #draftsOf({ changes }: Work): readonly Draft[] {
+    return changes.flatMap(({ dest }) => this.drafts.get(dest) ?? []);
+  }
+
+  #filesOf({ changes }: Work): readonly ManagedFile[] {
+    return changes.flatMap(({ dest }) => this.#members.get(dest) ?? []);
+  }
+}

@@ -1,0 +1,176 @@
+import { bytesOf } from '../../../lib/text/index.js';
+import type { Mirror } from '../../backends/index.js';
+import type { Resource } from '../../confdir/index.js';
+import type { Dependencies, RenderContext, RenderResult, Template } from '../../template/index.js';
+import { LookupCache, MissingLookups, renderWithLookups } from '../../template/index.js';
+import type { Warning } from '../core/reasons.js';
+import type { RenderDeps } from '../deps.js';
+import { sha256 } from '../disk/observe.js';
+import type { Version } from '../disk/record.js';
+import { MirrorView } from '../keys/view.js';
+import type { Sensitivity } from '../sensitive/sensitivity.js';
+import { Inputs } from './inputs.js';
+
+export const LOOKUP_TIMEOUT_MS = 5_000;
+
+/** The revision and the time that a template has seen, and the digest of its text. */
+export type Stamp = Pick<Version, 'revision' | 'nowMs' | 'sha256'>;
+
+export interface Rendered {
+  readonly content: Buffer;
+  readonly stamp: Stamp;
+  /** See {@link RenderResult}. */
+  readonly warnings: readonly string[];
+}
+
+/** The keys must not change, because a render with lookups is asynchronous. */
+export interface RenderInput {
+  readonly resource: Resource;
+  readonly template: Template;
+  readonly keys: Mirror;
+}
+
+export interface FileRendererDeps extends Pick<RenderDeps, 'clock' | 'memory' | 'resolver' | 'env'> {
+  readonly sensitivity: Pick<Sensitivity, 'redactError'>;
+  /** Ends lookups. */
+  readonly stopping: AbortSignal;
+  /** Called with the duration of each run of a template, including its lookups. */
+  readonly onRendered: (durationMs: number) => void;
+}
+
+/** Renders the template of one file, and remembers what it has read. Errors are redacted if the file is sensitive. */
+export class FileRenderer {
+  readonly #deps: FileRendererDeps;
+  readonly lookups = new LookupCache();
+  #dependencies: Dependencies | undefined;
+  #inputs = new Inputs();
+  #stamp: Stamp | undefined;
+  /** Renders in a row whose text was new only because of what they looked up. */
+  #unstable = 0;
+  /** The error of a render that ran into its timeout. With the same inputs, it would only do so again. */
+  #timeout: { readonly error: unknown } | undefined;
+
+  constructor(deps: FileRendererDeps) {
+    this.#deps = deps;
+  }
+
+  /** The keys that the last render looked up, even if it failed; undefined before the first. */
+  get dependencies(): Dependencies | undefined {
+    return this.#dependencies;
+  }
+
+  /** What the last render read apart from keys. */
+  get inputs(): Inputs {
+    return this.#inputs;
+  }
+
+  get hasTimedOut(): boolean {
+    return this.#timeout !== undefined;
+  }
+
+  /** Lets a template that has timed out run again. */
+  clearTimeout(): void {
+    this.#timeout = undefined;
+  }
+
+  /** Makes the next render use the current revision and time. */
+  clearStamp(): void {
+    this.#stamp = { revision: 0, nowMs: 0, sha256: '' };
+  }
+
+  /**
+   * `@revision` and `datetime` change only if a key has changed or the text differs anyway, so that neither they nor a
+   * restart change a file by themselves. `applied` provides them at first.
+   */
+  async render(
+    input: RenderInput,
+    applied: Stamp | undefined,
+    { hasKeyChange, isEdited }: { readonly hasKeyChange: boolean; readonly isEdited: boolean },
+  ): Promise<Rendered> {
+    // A render blocks the thread, so each repetition would delay all other files by the whole timeout.
+    if (this.#timeout !== undefined) throw this.#timeout.error;
+    if (hasKeyChange) this.lookups.clear();
+    const stamp = this.#stamp ?? applied;
+    if (!hasKeyChange && stamp !== undefined && stamp.sha256 !== '') {
+      const rendered = await this.renderAt(input, stamp);
+      const isSame = rendered.stamp.sha256 === stamp.sha256;
+      this.#unstable = isSame || isEdited ? 0 : this.#unstable + 1;
+      if (isSame) return rendered;
+    }
+    return this.renderAt(input, { revision: input.keys.revision, nowMs: this.#deps.clock.wallMs() });
+  }
+
+  /** Renders with the given revision and time. */
+  async renderAt(input: RenderInput, { revision, nowMs }: Omit<Stamp, 'sha256'>): Promise<Rendered> {
+    const { clock, resolver, sensitivity, stopping: signal, onRendered } = this.#deps;
+    const { resource, template, keys } = input;
+    const view = new MirrorView(keys, resource, revision);
+    this.#dependencies = view.dependencies;
+    this.#inputs = new Inputs();
+    let hasTimedOut = false;
+    const timed: Template = {
+      files: template.files,
+      render(context) {
+        try {
+          return template.render(context);
+        } finally {
+          hasTimedOut = context.monotonicMs() > context.deadlineMs;
+        }
+      },
+    };
+    const beganAtMs = clock.monotonicMs();
+    try {
+      let result: RenderResult;
+      try {
+        result = timed.render(this.#contextOf(resource, view, nowMs));
+      } catch (error) {
+        if (!(error instanceof MissingLookups)) throw error;
+        const limits = { timeoutMs: LOOKUP_TIMEOUT_MS, clock, lookupCache: this.lookups, signal };
+        result = await renderWithLookups(timed, this.#contextOf(resource, view, nowMs), resolver, limits);
+      }
+      const content = bytesOf(result.text);
+      this.#stamp = { revision, nowMs, sha256: sha256(content) };
+      return { content, stamp: this.#stamp, warnings: result.warnings };
+    } catch (thrown) {
+      const error = sensitivity.redactError(resource, thrown);
+      if (hasTimedOut) this.#timeout = { error };
+      throw error;
+    } finally {
+      onRendered(clock.monotonicMs() - beganAtMs);
+    }
+  }
+
+  /** Warns of a template that makes different texts from the same keys. A lookup may well change once. */
+  nondeterminism({ src }: Resource): Warning | undefined {
+    const { lookups, time } = this.#inputs;
+    if (this.#unstable > 1 && lookups.length > 0)
+      return { code: 'Nondeterministic', src, lookups: [...new Set(lookups.map(({ type }) => type))] };
+    return time === '' ? undefined : { code: 'Nondeterministic', src, clock: time };
+  }
+
+  #contextOf(resource: Resource, keys: MirrorView, nowMs: number): RenderContext {
+    const { clock, memory, env } = this.#deps;
+    const { src, dest, item, renderTimeoutMs, maxOutputBytes } = resource;
+    const inputs = this.#inputs;
+    return {
+      keys,
+      env: inputs.watch(environmentOf(resource, env)),
+      src,
+      dest,
+      ...(item === undefined ? {} : { item }),
+      nowMs,
+      deadlineMs: clock.monotonicMs() + renderTimeoutMs,
+      maxBytes: maxOutputBytes,
+      monotonicMs: () => clock.monotonicMs(),
+      memory,
+      lookupCache: this.lookups,
+      onLookup: inputs.onLookup,
+      onTimeRead: (name) => (inputs.time = name),
+    };
+  }
+}
+
+/** Templates in both languages find the item of a for_each in their environment. */
+export function environmentOf({ item }: Resource, env: RenderContext['env']): RenderContext['env'] {
+  return item === undefined ? env : { ...env, CONFETD_ITEM: item.key, CONFETD_NAME: item.name };
+}

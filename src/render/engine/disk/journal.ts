@@ -1,0 +1,165 @@
+import * as v from 'valibot';
+import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
+import type { Log } from '../../../lib/io/index.js';
+import { parseJson } from '../../../lib/text/index.js';
+import type { Item } from '../../confdir/index.js';
+import type { Restorable } from './file-writer.js';
+import { item, VERSION, type Version } from './record.js';
+import { nameOf, type StateDirectory } from './state-directory.js';
+
+const EXTENSION = '.journal';
+
+/**
+ * The files that a reload group is swapping. It is durable before the first rename, never modified, and deleted once
+ * their records are saved. So whoever finds one can finish the change or roll it back, without any keys.
+ */
+export interface Journal {
+  /** The key of the reload group. */
+  readonly group: string;
+  /** Empty if the journal is damaged. */
+  readonly entries: readonly JournalEntry[];
+}
+
+export interface JournalEntry extends Restorable {
+  /** The applied version before the change, and after it. */
+  readonly before: Version | undefined;
+  readonly after: Version;
+  readonly item: Item | undefined;
+  /** See `Change` in core/plan.ts. */
+  readonly digest: string;
+  readonly restoreOnFailure: boolean;
+}
+
+/** A journal is one line of JSON, followed by the previous contents of its entries. */
+const HeaderSchema = v.object({
+  version: v.literal(1),
+  group: v.string(),
+  entries: v.array(
+    v.object({
+      dest: v.string(),
+      path: v.string(),
+      stageDir: v.optional(v.string()),
+      inPlace: v.boolean(),
+      backup: v.number(),
+      found: v.string(),
+      previous: v.optional(
+        v.object({ mode: v.number(), uid: v.number(), gid: v.number(), bytes: v.number() }),
+      ),
+      before: v.optional(v.object(VERSION)),
+      after: v.object(VERSION),
+      item,
+      digest: v.string(),
+      restoreOnFailure: v.boolean(),
+    }),
+  ),
+});
+
+/** Saves journals in the state directory, and hands out those that earlier processes have left. */
+export class Journals {
+  readonly #directory: StateDirectory;
+  readonly #log: Log;
+  /** By the name of the file; undefined if it is damaged. */
+  readonly #left = new Map<string, Journal | undefined>();
+  readonly #groupByDest = new Map<string, string>();
+
+  constructor(directory: StateDirectory, log: Log) {
+    this.#directory = directory;
+    this.#log = log;
+  }
+
+  /** Fails if a journal can't be read. */
+  async load(): Promise<void> {
+    for (const name of await this.#directory.list(EXTENSION)) {
+      const file = await this.#directory.read(name).catch((error: unknown) => {
+        if (systemCode(error) !== 'EFBIG') throw error;
+        return undefined;
+      });
+      const journal = file && decode(file.content);
+      this.#left.set(name, journal);
+      if (journal === undefined)
+        this.#log.warn(
+          { path: this.#directory.pathOf(name) },
+          'render state is damaged: reloading once more',
+        );
+      else for (const { dest } of journal.entries) this.#groupByDest.set(dest, journal.group);
+    }
+  }
+
+  /** The entries of the journals that have yet to be taken. */
+  get entries(): readonly JournalEntry[] {
+    return [...this.#left.values()].flatMap((journal) => journal?.entries ?? []);
+  }
+
+  /** The group that has to finish a journal from an earlier process before anything else may touch this file. */
+  ownerOf(dest: string): string | undefined {
+    return this.#groupByDest.get(dest);
+  }
+
+  /** Returns the journal that an earlier process has left for a group, only once. */
+  take(group: string): Journal | undefined {
+    const name = nameOf(group, EXTENSION);
+    const journal = this.#left.get(name) ?? { group, entries: [] };
+    return this.#left.delete(name) ? journal : undefined;
+  }
+
+  /** Fails with `data_dir`. The journal may exist even then. */
+  async save(journal: Journal): Promise<void> {
+    if (this.#directory.path === undefined) return;
+    await this.#directory
+      .replace(nameOf(journal.group, EXTENSION), encode(journal))
+      .catch((cause: unknown) => {
+        throw new ConfetdError('data_dir', `can't record the change before the swap: ${messageOf(cause)}`, {
+          cause,
+        });
+      });
+  }
+
+  /** Fails with `data_dir`. */
+  async delete({ group, entries }: Journal): Promise<void> {
+    try {
+      await this.#directory.remove(nameOf(group, EXTENSION));
+      await this.#directory.sync();
+    } catch (cause) {
+      throw new ConfetdError('data_dir', `can't record the end of the change: ${messageOf(cause)}`, {
+        cause,
+      });
+    }
+    for (const { dest } of entries) this.#groupByDest.delete(dest);
+  }
+}
+
+function encode({ group, entries }: Journal): Buffer {
+  const header: v.InferInput<typeof HeaderSchema> = {
+    version: 1,
+    group,
+    entries: entries.map(({ previous, ...entry }) => ({
+      ...entry,
+      previous: previous && {
+        mode: previous.mode,
+        uid: previous.uid,
+        gid: previous.gid,
+        bytes: previous.content.length,
+      },
+    })),
+  };
+  const contents = entries.flatMap(({ previous }) => previous?.content ?? []);
+  return Buffer.concat([Buffer.from(`${JSON.stringify(header)}\n`), ...contents]);
+}
+
+function decode(content: Buffer): Journal | undefined {
+  let end = content.indexOf('\n') + 1;
+  const header = v.safeParse(HeaderSchema, parseJson(content.toString('utf8', 0, end)));
+  if (!header.success) return undefined;
+  const entries = header.output.entries.map(({ stageDir, before, previous, ...entry }): JournalEntry => {
+    if (previous === undefined) return { ...entry, stageDir, before, previous };
+    const { bytes, ...attributes } = previous;
+    end += bytes;
+    return {
+      ...entry,
+      stageDir,
+      before,
+      previous: { ...attributes, content: content.subarray(end - bytes, end) },
+    };
+  });
+  return end === content.length ? { group: header.output.group, entries } : undefined;
+}

@@ -1,0 +1,150 @@
+import { isDeepStrictEqual } from 'node:util';
+import { ConfetdError, Mutex, messageOf } from '../../../lib/index.js';
+import type { Clock, Log } from '../../../lib/io/index.js';
+import { isRecord, parseJson } from '../../../lib/text/index.js';
+import type { FileNow } from './files.js';
+import { DUE, EMPTY_RECORD, type FileRecord, parseRecord } from './record.js';
+import { nameOf, type StateDirectory } from './state-directory.js';
+
+const FORMAT = 2;
+const EXTENSION = '.json';
+/** Number of records that are read in one turn of the event loop. */
+const SLICE = 256;
+
+export interface RecordDeps {
+  readonly directory: StateDirectory;
+  readonly clock: Pick<Clock, 'wallMs' | 'yield'>;
+  readonly log: Log;
+}
+
+/** The record of one destination: its current value, and the JSON file in which it is saved. */
+export class StoredRecord {
+  readonly dest: string;
+  readonly #deps: RecordDeps;
+  readonly #writing = new Mutex();
+  #value = EMPTY_RECORD;
+  /** Undefined until the file has been read. */
+  #saved: { readonly value: FileRecord; readonly atMs: number } | undefined;
+
+  constructor(dest: string, deps: RecordDeps) {
+    this.dest = dest;
+    this.#deps = deps;
+  }
+
+  get value(): FileRecord {
+    return this.#value;
+  }
+
+  /** Changes the value in memory. */
+  update(fields: Partial<FileRecord>): void {
+    const names = Object.keys(fields) as (keyof FileRecord)[];
+    if (names.some((name) => !isDeepStrictEqual(fields[name], this.#value[name])))
+      this.#value = { ...this.#value, ...fields };
+  }
+
+  /**
+   * Reads the file, unless that has succeeded before. If it is damaged, a reload counts as due. Fails with `data_dir` if
+   * it can't be read, or was written by a newer version: the age of the destination is unknown then.
+   */
+  async load(): Promise<void> {
+    if (this.#saved !== undefined) return;
+    const { directory } = this.#deps;
+    const text = await directory.note(this.#name).catch((cause: unknown) => {
+      throw new ConfetdError('data_dir', `can't read the state of ${this.dest}: ${messageOf(cause)}`, {
+        cause,
+      });
+    });
+    if (text === undefined) this.#saved ??= { value: this.#value, atMs: 0 };
+    else this.restore(parseJson(text));
+  }
+
+  /** Like {@link load}, for the parsed content of the file. */
+  restore(json: unknown): void {
+    if (this.#saved !== undefined) return;
+    const path = this.#deps.directory.pathOf(this.#name);
+    const { version, savedAtMs } = isRecord(json) ? json : {};
+    if (typeof version === 'number' && version > FORMAT) {
+      throw new ConfetdError(
+        'data_dir',
+        `${path} has version ${version}, but this confetd supports version ${FORMAT}: run a newer confetd, or remove the file`,
+      );
+    }
+    if (isRecord(json) && version === FORMAT) {
+      this.#value = parseRecord(json);
+      this.#saved = { value: this.#value, atMs: Number(savedAtMs) };
+      return;
+    }
+    this.#deps.log.warn({ path, dest: this.dest }, 'render state is damaged: reloading once more');
+    this.#saved = { value: EMPTY_RECORD, atMs: 0 };
+    this.#value = { ...EMPTY_RECORD, dueReload: DUE };
+  }
+
+  /** Makes the value durable. A record that couldn't be loaded is never overwritten. Fails with `data_dir`. */
+  save(): Promise<void> {
+    return this.#writing.run(async () => {
+      const value = this.#value;
+      if (this.#saved === undefined || this.#saved.value === value) return;
+      const { dest } = this;
+      const atMs = this.#deps.clock.wallMs();
+      const json = JSON.stringify({ version: FORMAT, dest, savedAtMs: atMs, ...value });
+      await this.#deps.directory.saveNote(this.#name, `${json}\n`).catch((cause: unknown) => {
+        throw new ConfetdError('data_dir', `can't save the state of ${dest}: ${messageOf(cause)}`, { cause });
+      });
+      this.#saved = { value, atMs };
+    });
+  }
+
+  delete(): Promise<void> {
+    this.#value = EMPTY_RECORD;
+    this.#saved = { value: EMPTY_RECORD, atMs: 0 };
+    return this.#writing.run(() => this.#deps.directory.remove(this.#name));
+  }
+
+  /** Whether a copy of the record was put back that had been saved before the last change of the destination. */
+  async isOldCopy({ changedAtMs }: FileNow): Promise<boolean> {
+    const file = await this.#deps.directory.read(this.#name);
+    return file !== undefined && (this.#saved?.atMs ?? 0) < changedAtMs && changedAtMs < file.changedAtMs;
+  }
+
+  get #name(): string {
+    return nameOf(this.dest, EXTENSION);
+  }
+}
+
+/** The records of all destinations. */
+export class Records {
+  readonly #deps: RecordDeps;
+  readonly #byDest = new Map<string, StoredRecord>();
+
+  constructor(deps: RecordDeps) {
+    this.#deps = deps;
+  }
+
+  /** Always returns the same object for a destination, until it is released. The caller must load it. */
+  of(dest: string): StoredRecord {
+    const record = this.#byDest.get(dest) ?? new StoredRecord(dest, this.#deps);
+    this.#byDest.set(dest, record);
+    return record;
+  }
+
+  release(dest: string): void {
+    this.#byDest.delete(dest);
+  }
+
+  /** Loads the records of all files that were made for items, in no particular order. Unreadable ones are omitted. */
+  async ofItems(): Promise<readonly StoredRecord[]> {
+    const { directory, clock } = this.#deps;
+    const found: StoredRecord[] = [];
+    for (const [index, name] of (await directory.list(EXTENSION)).entries()) {
+      if (index % SLICE === SLICE - 1) await clock.yield();
+      const json = parseJson((await directory.note(name).catch(() => undefined)) ?? '');
+      // No file is removed on the basis of a damaged record.
+      if (!isRecord(json) || json.version !== FORMAT || !isRecord(json.item) || typeof json.dest !== 'string')
+        continue;
+      const record = this.of(json.dest);
+      record.restore(json);
+      found.push(record);
+    }
+    return found;
+  }
+}

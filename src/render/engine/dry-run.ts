@@ -1,0 +1,171 @@
+import { Mirror, type Snapshot } from '../backends/index.js';
+import type { ReservedDirectory, Resource } from '../confdir/index.js';
+import type { Dependencies } from '../template/index.js';
+import { type Assembly, assemble } from './assembly.js';
+import type { Expanded } from './config/expansion.js';
+import type { Templates } from './config/templates.js';
+import { type Reason, reasonOf } from './core/reasons.js';
+import { stateOf } from './core/status.js';
+import type { RenderDeps } from './deps.js';
+import { type Observed, reasonToKeep } from './disk/observe.js';
+import { StoredRecord } from './disk/records.js';
+import { StateDirectory } from './disk/state-directory.js';
+import type { Definition } from './file/definition.js';
+import type { Desired } from './file/draft.js';
+import type { ManagedFile } from './file/managed-file.js';
+import type { Activity } from './status/events.js';
+
+export interface DryRunSettings {
+  readonly templates: Templates;
+  /** The renderer's state directory, which is only read; undefined if there is none. */
+  readonly stateDirectory: string | undefined;
+  readonly reserved: readonly ReservedDirectory[];
+  /** Whether warnings are treated as errors. */
+  readonly strict: boolean;
+  /** Aborts lookups and checks. */
+  readonly signal: AbortSignal;
+  /** Called when a slow operation starts. Must not throw. */
+  readonly onActivity: ((activity: Activity) => void) | undefined;
+}
+
+/** What the daemon would write for one destination. */
+export interface PreviewFile {
+  readonly resource: Resource;
+  /** Undefined if rendering failed, or if the file would be removed because its `for_each` item is gone. */
+  readonly content: Buffer | undefined;
+  /** Why the update of the destination would be blocked or paused; undefined if it wouldn't. */
+  readonly blocked: Reason | undefined;
+  /** Why the file can't be rendered or compared; undefined if it can. */
+  readonly failure: Reason | undefined;
+  /** Warnings about keys that the template has skipped. */
+  readonly warnings: readonly string[];
+  /** The keys that the render looked up; undefined if it failed before that. */
+  readonly dependencies: Dependencies | undefined;
+  /** The observed state of the destination; undefined if it wasn't requested or can't be inspected. */
+  readonly observed: Observed | undefined;
+  /** Whether the content may include secrets of the host, as far as that is known. */
+  readonly isPrivate: boolean;
+  /** Whether the content is shown only on explicit request. The error is already redacted. */
+  readonly isSensitive: boolean;
+}
+
+interface Examined {
+  readonly desired?: Desired;
+  readonly observed?: Observed;
+  /** What has ended the examination early. */
+  readonly reason?: Reason;
+}
+
+/** Evaluates files at one revision of the keys as a daemon would, and stops there: nothing is written or recorded. */
+export class DryRun {
+  readonly #keys: Mirror;
+  readonly #parts: Assembly;
+
+  constructor(snapshot: Snapshot, deps: RenderDeps, { strict, signal, ...settings }: DryRunSettings) {
+    this.#keys = new Mirror(snapshot);
+    this.#parts = assemble(deps, {
+      ...settings,
+      mode: 'preview',
+      options: { strict },
+      mirror: this.#keys,
+      stopping: signal,
+    });
+  }
+
+  get revision(): number {
+    return this.#keys.revision;
+  }
+
+  /** Determines the files of the resources. Must be called first. Fails if the directory of one can't be read. */
+  async expand(declared: readonly Resource[]): Promise<Expanded> {
+    const { pauses, expansion, sensitivity } = this.#parts;
+    await pauses.load();
+    expansion.declare(declared);
+    const expanded = await expansion.expand(() => true);
+    for (const resource of expanded.resources) await sensitivity.assess(resource);
+    return expanded;
+  }
+
+  /** Never rejects. With `disk`, the destination is inspected too. */
+  async preview(resource: Resource, disk: boolean): Promise<PreviewFile> {
+    const { definitions, pauses, sensitivity, createFile } = this.#parts;
+    const { template, error, errorPosition } = await definitions.template(resource.srcPath);
+    const definition = { resource, template, templateError: error, isEditedOffline: false };
+    const file = createFile(definition);
+    let blocked: Reason | undefined = pauses.reason(resource.dest);
+    let examined = await this.#examine(file, disk);
+    if (examined.desired === undefined && isGuard(examined.reason) && !resource.absent) {
+      blocked ??= examined.reason;
+      // A guard such as `min_entries` blocks the file, but its content is still worth showing. If rendering fails
+      // without the guard, the guard's reason is the better message.
+      const unguarded = await this.#examine(
+        this.#unrecorded({ ...definition, resource: { ...resource, minEntries: 0 } }),
+        disk,
+      );
+      if (unguarded.desired !== undefined) examined = unguarded;
+    }
+    const { desired, observed, reason } = examined;
+    const kept =
+      resource.absent && observed?.file !== undefined
+        ? reasonToKeep(file.record.value, observed.file)
+        : undefined;
+    if (kept !== undefined) blocked ??= { code: 'NotPruned', detail: kept };
+    if (isGuard(reason)) blocked ??= reason;
+    const failure = isGuard(reason) ? undefined : reason;
+    return {
+      resource,
+      content: desired?.content,
+      blocked,
+      failure:
+        failure?.code === 'TemplateFailed' && template === undefined
+          ? { ...failure, position: errorPosition }
+          : failure,
+      warnings: desired?.warnings ?? [],
+      dependencies: file.renderer.dependencies,
+      observed,
+      isPrivate: file.renderer.inputs.isPrivate || observed === undefined,
+      isSensitive: sensitivity.isSensitive(resource),
+    };
+  }
+
+  /** Runs the check command of a resource on a file that the caller has staged. Fails like `Checker.check`. */
+  check(resource: Resource, path: string, content: Buffer): Promise<void> {
+    const file = this.#unrecorded({
+      resource,
+      template: undefined,
+      templateError: undefined,
+      isEditedOffline: false,
+    });
+    return this.#parts.checker.check(file, path, content, this.revision);
+  }
+
+  /** Reports how many files are about to be previewed. */
+  announce(count: number): void {
+    this.#parts.reporter.activity({ type: 'files', count });
+  }
+
+  async #examine(file: ManagedFile, disk: boolean): Promise<Examined> {
+    const { evaluator } = this.#parts;
+    let examined: Examined = {};
+    try {
+      await file.record.load();
+      const desired = await evaluator.render(file, this.#keys, false);
+      examined = { desired };
+      await evaluator.validate(file.resource, desired);
+      return disk ? { desired, observed: await evaluator.observe(file) } : examined;
+    } catch (error) {
+      return { ...examined, reason: reasonOf(error) };
+    }
+  }
+
+  /** A file as if confetd had never seen it. */
+  #unrecorded(definition: Definition): ManagedFile {
+    const { files, clock, log, createFile } = this.#parts;
+    const directory = new StateDirectory(files, undefined, log);
+    return createFile(definition, new StoredRecord(definition.resource.dest, { directory, clock, log }));
+  }
+}
+
+function isGuard(reason: Reason | undefined): boolean {
+  return reason !== undefined && stateOf(reason) !== 'Failed';
+}

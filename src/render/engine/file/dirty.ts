@@ -1,0 +1,69 @@
+import type { RenderCause } from '../../../proto/generated/render.js';
+import type { Change } from '../core/types.js';
+import type { KeysChanged, Range } from '../keys/changes.js';
+
+/** What has started a reconcile. `keys`: all keys were loaded again; `group`: another file of the group was dirty. */
+export type Trigger =
+  | 'change'
+  | 'start'
+  | 'keys'
+  | 'configuration'
+  | 'retry'
+  | 'resync'
+  | 'pause'
+  | 'resume'
+  | 'accept'
+  | 'group';
+
+/** Maximum number of changed keys kept per cause, and number of keys shown in a line on a terminal. */
+const MAX_KEYS = 10;
+const MAX_FIRST = 3;
+
+/** Why a file has to be reconciled: everything that has accumulated since it last was. */
+export interface Dirty {
+  /** The revisions whose callers wait for it. */
+  readonly range?: Range | undefined;
+  readonly trigger?: Trigger | undefined;
+  readonly request?: Change['request'];
+  /** The relevant changes of keys, newest first, and the times and first names that the planner needs of them. */
+  readonly cause?: RenderCause | undefined;
+  readonly commits?: Change['cause'];
+}
+
+/** `names`: the relevant ones of the changed keys, in order; at least one. */
+export function dirtyFrom(keys: KeysChanged, names: readonly string[]): Dirty {
+  const { range, committedAt: at, committedAtMs } = keys;
+  const newest = names
+    .slice(-MAX_KEYS)
+    .map((name) => keys.of(name))
+    .sort((a, b) => b.revision - a.revision);
+  return {
+    range,
+    cause: { revision: range.to, at, count: names.length, keys: newest },
+    commits: { firstAtMs: committedAtMs, lastAtMs: committedAtMs, keys: names.slice(0, MAX_FIRST) },
+  };
+}
+
+export function merge(earlier: Dirty, later: Dirty): Dirty {
+  // These two concern all files, and so say less than any other.
+  const isWeak = later.trigger === 'resync' || later.trigger === 'resume';
+  return {
+    range: combine(earlier.range, later.range, (a, b) => ({ from: Math.min(a.from, b.from), to: b.to })),
+    trigger: isWeak ? (earlier.trigger ?? later.trigger) : (later.trigger ?? earlier.trigger),
+    request: earlier.request === 'retry' ? 'retry' : (later.request ?? earlier.request),
+    cause: combine(earlier.cause, later.cause, (a, b) => ({
+      ...b,
+      count: a.count + b.count,
+      keys: [...b.keys, ...a.keys].slice(0, MAX_KEYS),
+    })),
+    commits: combine(earlier.commits, later.commits, (a, b) => ({
+      firstAtMs: a.firstAtMs,
+      lastAtMs: b.lastAtMs,
+      keys: [...a.keys, ...b.keys].slice(0, MAX_FIRST),
+    })),
+  };
+}
+
+function combine<T>(a: T | undefined, b: T | undefined, both: (a: T, b: T) => T): T | undefined {
+  return a === undefined || b === undefined ? (a ?? b) : both(a, b);
+}

@@ -1,0 +1,27 @@
+import type { Change } from '../core/types.js';
+import type { Observed } from '../disk/observe.js';
+import type { Version } from '../disk/record.js';
+import type { Dirty } from './dirty.js';
+import type { ManagedFile } from './managed-file.js';
+
+/** What a file should be. */
+export interface Desired {
+  /** Undefined if the file is to be removed, because its item is gone. */
+  readonly content: Buffer | undefined;
+  readonly version: Version;
+  /** Of the keys that it was rendered from. That of `version` is older if they haven't changed since. */
+  readonly revision: number;
+  /** See `RenderResult` in template/. */
+  readonly warnings: readonly string[];
+}
+
+/** A file that differs, with all that is needed to replace it. */
+export interface Draft {
+  readonly file: ManagedFile;
+  readonly dirty: Dirty;
+  readonly change: Change;
+  readonly desired: Desired;
+  readonly observed: Observed;
+  /** It had been edited by hand. */
+  readonly isDrift: boolean;
+}

@@ -1,0 +1,36 @@
+/** Settings from the command line that apply to all files. */
+export interface RenderOptions {
+  /** Runs no check, verify or reload commands. */
+  readonly syncOnly: boolean;
+  /** Treats warnings as errors. */
+  readonly strict: boolean;
+  /** Keeps staged files whose check has failed. */
+  readonly keepStage: boolean;
+  /** Whether `written` events carry diffs, and the lines shown around a change. */
+  readonly diffs: boolean;
+  readonly diffContext: number;
+  /**
+   * Skips a check whose program isn't installed, and a reload that fails, with a message. This is for samples, which
+   * have to work on a machine without the services that they configure.
+   */
+  readonly skipsUnavailable: boolean;
+  /** Replaces files that are blocked because of their source. */
+  readonly acceptSource: boolean;
+}
+
+export const DEFAULT_OPTIONS: RenderOptions = {
+  syncOnly: false,
+  strict: false,
+  keepStage: false,
+  diffs: false,
+  diffContext: 3,
+  skipsUnavailable: false,
+  acceptSource: false,
+};
+
+/**
+ * - `daemon` retries, limits the rate of reloads, and distrusts a store without keys.
+ * - `once` was told to write the files now. It does none of that, and logs differences as confd does.
+ * - `preview` doesn't even create a directory.
+ */
+export type Mode = 'daemon' | 'once' | 'preview';

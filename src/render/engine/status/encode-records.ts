@@ -1,0 +1,75 @@
+import { describeExit } from '../../../lib/subprocess/index.js';
+import * as api from '../../../proto/generated/render.js';
+import type { ServiceStep } from '../../service/index.js';
+import { stateOf } from '../core/status.js';
+import type { CommandRecord, ServiceOutcome, ServiceRecord } from '../disk/record.js';
+import type { Trigger } from '../file/dirty.js';
+import type { HistoryEntry } from '../file/history.js';
+import { encodeExit, encodeReason, encodeState } from './encode.js';
+import { describeSkip } from './messages.js';
+
+// Converts what is recorded about a file to the messages of render.proto.
+
+export function encodeCommand(record: CommandRecord): api.CommandStatus {
+  const { at, ok, exit, skipped, durationMs, command, revision } = record;
+  const common = { at, ok, durationMs, command, revision, skipped: skipped !== undefined };
+  if (exit === undefined) return { ...common, exit, outcome: record.detail };
+  const outcome =
+    skipped === undefined ? describeExit(exit) : `skipped: ${describeSkip(exit, skipped.program)}`;
+  return { ...common, exit: encodeExit(exit), outcome };
+}
+
+export function encodeService({ name, at, revision, restored, ...latest }: ServiceRecord): api.ServiceStatus {
+  const encode = ({ status, reason, output, steps }: ServiceOutcome): api.ServiceStatus => ({
+    name,
+    at,
+    revision,
+    result: RESULTS[status],
+    reason,
+    output,
+    steps: steps.map(({ type, ...step }) => ({ ...step, kind: STEPS[type] })),
+    restored: undefined,
+  });
+  return { ...encode(latest), restored: restored && encode(restored) };
+}
+
+export function encodeHistoryEntry(
+  { reason, trigger, ...entry }: HistoryEntry,
+  dest: string,
+): api.RenderPass {
+  return {
+    ...entry,
+    startedBy: TRIGGERS[trigger],
+    state: encodeState(stateOf(reason)),
+    problem: reason && encodeReason(reason, dest),
+  };
+}
+
+const RESULTS: Readonly<Record<ServiceOutcome['status'], api.ServiceStatus_Result>> = {
+  active: api.ServiceStatus_Result.ACTIVE,
+  rejected: api.ServiceStatus_Result.REJECTED,
+  stopped: api.ServiceStatus_Result.NOT_RUNNING,
+  unverified: api.ServiceStatus_Result.UNVERIFIED,
+};
+
+const STEPS: Readonly<Record<ServiceStep['type'], api.ServiceStep_Kind>> = {
+  update: api.ServiceStep_Kind.UPDATE,
+  reload: api.ServiceStep_Kind.RELOAD,
+  start: api.ServiceStep_Kind.START,
+  proof: api.ServiceStep_Kind.PROOF,
+  probe: api.ServiceStep_Kind.PROBE,
+  health: api.ServiceStep_Kind.HEALTH,
+};
+
+const TRIGGERS: Readonly<Record<Trigger, api.RenderPass_Trigger>> = {
+  change: api.RenderPass_Trigger.CHANGE,
+  start: api.RenderPass_Trigger.START,
+  keys: api.RenderPass_Trigger.KEYS,
+  configuration: api.RenderPass_Trigger.CONFIGURATION,
+  retry: api.RenderPass_Trigger.RETRY,
+  resync: api.RenderPass_Trigger.RESYNC,
+  pause: api.RenderPass_Trigger.PAUSE,
+  resume: api.RenderPass_Trigger.RESUME,
+  accept: api.RenderPass_Trigger.ACCEPT,
+  group: api.RenderPass_Trigger.GROUP,
+};

@@ -1,0 +1,59 @@
+import { type State, stateOf } from '../core/status.js';
+import type { FileSet } from '../file/file-set.js';
+import type { ManagedFile } from '../file/managed-file.js';
+import type { RenderEvent } from './events.js';
+
+/** Events that are emitted once per process: every file was tried, and every file is there. */
+export class Milestones {
+  readonly #emit: (event: RenderEvent) => void;
+  #next: 'ready' | 'complete' | undefined = 'ready';
+  #written = 0;
+  /** A file that prevents the next event. While it does, the others needn't be examined. */
+  #straggler: ManagedFile | undefined;
+
+  constructor(emit: (event: RenderEvent) => void) {
+    this.#emit = emit;
+  }
+
+  onWritten(): void {
+    if (this.#next === 'ready') this.#written++;
+  }
+
+  /** Must only be called when the set has the files of all resources. */
+  update(files: FileSet, revision: number): void {
+    if (this.#next === 'ready' && this.#all(files, wasTried)) {
+      this.#next = 'complete';
+      this.#emitReady([...files], revision);
+    }
+    if (this.#next === 'complete' && this.#all(files, ({ isUsable }) => isUsable)) {
+      this.#next = undefined;
+      this.#emit({ type: 'complete', revision });
+    }
+  }
+
+  #all(files: FileSet, isDone: (file: ManagedFile) => boolean): boolean {
+    const known = this.#straggler;
+    // Files tend to finish in order, so the last one remains the straggler longest.
+    if (known === undefined || !files.has(known) || isDone(known))
+      this.#straggler = [...files].findLast((file) => !isDone(file));
+    return this.#straggler === undefined;
+  }
+
+  #emitReady(files: readonly ManagedFile[], revision: number): void {
+    const count = (state: State): number => files.filter(({ reason }) => stateOf(reason) === state).length;
+    this.#emit({
+      type: 'ready',
+      revision,
+      written: this.#written,
+      upToDate: Math.max(0, count('UpToDate') - this.#written),
+      failed: count('Failed'),
+      blocked: count('Blocked'),
+      paused: count('Paused'),
+    });
+  }
+}
+
+/** A file that waits for `min_reload_interval` counts too, since that may take hours. */
+function wasTried({ history, reason }: ManagedFile): boolean {
+  return !history.isEmpty || reason?.code === 'RateLimited';
+}

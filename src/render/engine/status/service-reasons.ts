@@ -1,0 +1,40 @@
+import type { Health } from '../../service/index.js';
+import type { Reason, Warning } from '../core/reasons.js';
+import type { ServiceOutcome, ServiceRecord } from '../disk/record.js';
+
+/** Undefined if the service has loaded its files, or has rejected them. */
+export function activationWarning(
+  service: string,
+  { status, reason: detail }: Pick<ServiceOutcome, 'status' | 'reason'>,
+): Warning | undefined {
+  if (status === 'stopped') return { code: 'NotRunning', service, detail };
+  return status === 'unverified' ? { code: 'Unverified', service, detail } : undefined;
+}
+
+export function crashOf(service: string, { status, reason: detail }: Health): Reason | undefined {
+  return status === 'crashed' ? { code: 'ServiceCrashed', service, detail } : undefined;
+}
+
+/**
+ * What is left open about a file that is in place. The service's current health takes precedence over what it did at
+ * the last change: one that was stopped then has read the file if it runs now.
+ */
+export function serviceWarning(
+  service: string,
+  last: ServiceRecord | undefined,
+  health: Health | undefined,
+): Warning | undefined {
+  const atChange = last && activationWarning(service, last.restored ?? last);
+  switch (health?.status) {
+    case undefined:
+      return atChange;
+    case 'running':
+      return atChange?.code === 'Unverified' ? atChange : undefined;
+    case 'stopped':
+      return { code: 'NotRunning', service, detail: health.reason };
+    case 'unknown':
+      return atChange ?? { code: 'Unverified', service, detail: health.reason };
+    case 'crashed':
+      return undefined;
+  }
+}

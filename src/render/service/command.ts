@@ -1,0 +1,51 @@
+import type { CommandResult, CommandSpec, RunCommand } from '../../lib/subprocess/index.js';
+import { describeExit, fitsEnvironmentVariable, substitute } from '../../lib/subprocess/index.js';
+import type { Service } from './types.js';
+
+/** The files that a check, verify or reload command is run for. */
+export interface CommandSubject {
+  readonly dests: readonly string[];
+  /** The file with the new content, if it isn't in place yet. Only then is the standard input left empty. */
+  readonly staged?: string | undefined;
+  readonly revision: number;
+}
+
+/** Runs a command with the placeholders, variables and input that docs/resources.md describes. Never rejects. */
+export function runForFiles(
+  run: RunCommand,
+  command: CommandSpec,
+  { dests, staged, revision }: CommandSubject,
+  limits: { readonly timeoutMs: number; readonly signal: AbortSignal },
+): Promise<CommandResult> {
+  const [dest = ''] = dests;
+  const src = staged ?? dest;
+  const list = dests.join('\n');
+  const env = {
+    CONFETD_SRC: src,
+    // Omitted if it is too long: a script would mistake the first few for all.
+    ...(fitsEnvironmentVariable(list) && { CONFETD_DEST: list }),
+    CONFETD_COUNT: String(dests.length),
+    CONFETD_REVISION: String(revision),
+  };
+  // One per line, since a variable can't hold thousands of them.
+  const input = staged === undefined && { input: `${list}\n` };
+  return run(substitute(command, { src, dest }), { ...limits, env, ...input });
+}
+
+/** A `reload_cmd` as a service. Its exit code is the only proof, and nothing else is known about what it reloads. */
+export function commandService(run: RunCommand, command: CommandSpec, timeoutMs: number): Service {
+  return {
+    health: async () => ({ status: 'unknown', reason: "a reload_cmd doesn't show whether its service runs" }),
+    prepare: async () => ({ method: 'reload', pressure: undefined, conflicts: new Map() }),
+    async apply({ files, revision = 0 }, signal) {
+      const subject = { dests: files.map(({ dest }) => dest), revision };
+      const { ok, exit, output, durationMs } = await runForFiles(run, command, subject, {
+        timeoutMs,
+        signal,
+      });
+      const reason = describeExit(exit);
+      const steps = [{ type: 'reload', ok, text: reason, durationMs }] as const;
+      return { status: ok ? 'active' : 'rejected', reason, output, notified: true, steps, exit };
+    },
+  };
+}
