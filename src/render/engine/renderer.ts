@@ -18,6 +18,8 @@ import { type ConfdCopy, SavedConfiguration } from './config/saved-configuration
 import { Templates } from './config/templates.js';
 import { Controller } from './controller/controller.js';
 import { findEdited } from './controller/drift-scan.js';
+import { groupKeyOf } from './controller/members.js';
+import type { ReloadGroup } from './controller/reload-group.js';
 import { TimerQueue } from './controller/timer-queue.js';
 import { stateOf } from './core/status.js';
 import type { RenderDeps } from './deps.js';
@@ -86,6 +88,7 @@ export class Renderer {
   /** The generation whose keys the feed follows. */
   #followed: Generation | undefined;
   #healthCheck: Promise<unknown> | undefined;
+  #poll: Promise<unknown> | undefined;
 
   constructor(source: Source, deps: RenderDeps, settings: RendererSettings) {
     const { clock, random, log } = deps;
@@ -124,7 +127,7 @@ export class Renderer {
       ...this.#parts,
       covers,
       snapshot: () => this.#currentKeys(),
-      beforeReconcile: (files) => this.#refreshDefinitions(files),
+      beforeReconcile: (group) => this.#refreshDefinitions(group),
       onReconciled: (outcomes) => this.#onReconciled(outcomes),
     });
     this.#saved = new SavedConfiguration(directory, settings.templates, log);
@@ -265,9 +268,11 @@ export class Renderer {
   async resume(dest: string): Promise<void> {
     this.#named(dest);
     const { pauses } = this.#parts;
-    if (!pauses.has(dest))
+    const wasPaused = pauses.has(dest);
+    // Saved in any case: an earlier call may have ended the pause in this process only.
+    await pauses.resume(dest).finally(() => wasPaused && this.#onResumed());
+    if (!wasPaused)
       throw new ConfetdError('not_found', `${dest === '' ? 'nothing is' : `${dest} is not`} paused`);
-    await pauses.resume(dest).finally(() => this.#onResumed());
   }
 
   /**
@@ -332,7 +337,7 @@ export class Renderer {
     const timer = this.#deps.clock.schedule(reloadTimeoutMs, () => this.#stopped.abort());
     await this.#feed.close();
     await this.idle();
-    await this.#retention.idle();
+    await Promise.all([this.#retention.idle(), this.#poll]);
     timer.cancel();
     this.#progress.close();
   }
@@ -381,10 +386,10 @@ export class Renderer {
     this.#progress.update();
   }
 
-  /** No file is rendered from an old template, or for an item that is gone. */
-  async #refreshDefinitions(candidates: () => readonly ManagedFile[]): Promise<void> {
+  /** No file is rendered from an old template, for an item that is gone, or without the new items of its group. */
+  async #refreshDefinitions(group: ReloadGroup): Promise<void> {
     // File system events miss some changes, such as a link on the way to a template that is switched.
-    const paths = new Set(candidates().map(({ resource }) => resource.srcPath));
+    const paths = new Set(group.candidates.map(({ resource }) => resource.srcPath));
     const changed =
       this.#settings.watchFiles === false
         ? undefined
@@ -392,8 +397,10 @@ export class Renderer {
     if (changed !== undefined && changed.size > 0) await this.#loadChangedTemplates();
     const hasLostItem = ({ resource: { absent, prefix, item } }: ManagedFile): boolean =>
       !absent && item !== undefined && !this.#mirror.hasSubtree(prefix + item.key);
-    while (this.#loader.pendingRevision !== undefined && candidates().some(hasLostItem))
-      await this.#loader.idle();
+    const dependsOnItems = (): boolean =>
+      group.candidates.some(hasLostItem) ||
+      this.#parts.expansion.parents.some((resource) => groupKeyOf(resource) === group.key);
+    while (this.#loader.pendingRevision !== undefined && dependsOnItems()) await this.#loader.idle();
   }
 
   async #loadChangedTemplates(): Promise<void> {
@@ -450,7 +457,7 @@ export class Renderer {
       return;
     this.#after('poll', POLL_INTERVAL_MS, () => {
       this.#schedulePoll();
-      void Promise.all([this.checkDrift(files.reportingDrift), this.checkHealth()]);
+      this.#poll = Promise.all([this.checkDrift(files.reportingDrift), this.checkHealth()]);
     });
   }
 

@@ -184,13 +184,13 @@ export class Expansion {
 
   async #recall(): Promise<void> {
     if (this.#recalled) return;
-    this.#recalled = true;
     const unfinished = new Map<string, Set<string>>();
     for (const { dest, item, isUnfinished } of await this.#deps.knownItems()) {
       if (!this.#made.has(dest)) this.#made.set(dest, item);
       if (isUnfinished) unfinished.set(item.of, (unfinished.get(item.of) ?? new Set<string>()).add(item.key));
     }
     for (const [name, keys] of unfinished) this.#lastItems.set(name, keys);
+    this.#recalled = true;
   }
 
   /** Returns the resources of those items that may have a file. Over the limit, these are the ones that have it. */

@@ -16,8 +16,8 @@ import { TimerQueue } from './timer-queue.js';
 
 export interface ControllerDeps extends Omit<ReloadGroupDeps, 'index'> {
   readonly createFile: (definition: Definition) => ManagedFile;
-  /** Brings the definitions of files up to date before they are evaluated. Must not reject. */
-  readonly beforeReconcile?: (files: () => readonly ManagedFile[]) => Promise<void>;
+  /** Brings the definitions of a group's files up to date before they are evaluated. Must not reject. */
+  readonly beforeReconcile?: (group: ReloadGroup) => Promise<void>;
   /** Must not throw. */
   readonly onReconciled: (outcomes: readonly FileOutcome[]) => void;
 }
@@ -124,6 +124,8 @@ export class Controller {
       if (isAffected && wait !== undefined && !file.history.isEmpty) {
         // The files of an atomic group change together, so they wait as one.
         const isAtomic = group?.members.isAtomic === true;
+        // Whatever starts a reconcile before then must not leave this file at an older revision than the others.
+        if (isAtomic) group.defer(file);
         this.#timers.debounce(isAtomic ? group : file, wait, {
           type: 'dirty',
           files: isAtomic ? group.members : [file],
@@ -211,7 +213,7 @@ export class Controller {
     const { beforeReconcile, stopping } = this.#deps;
     // Everything that becomes dirty in the same turn joins the reconcile.
     await Promise.resolve();
-    await beforeReconcile?.(() => group.candidates);
+    await beforeReconcile?.(group);
     const isDue = group.hasWork && !stopping.aborted;
     for (const file of isDue ? group.candidates : []) this.#timers.delete(file);
     const report = isDue ? await group.reconcile() : undefined;

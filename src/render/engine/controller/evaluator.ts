@@ -66,7 +66,6 @@ export class Evaluator {
     const { files, writer, pauses } = this.#deps;
     const { resource, dest } = file;
     const keys = keysOf(dest, snapshot);
-    file.drift.version = undefined;
     try {
       if (!this.#visited.has(file)) await writer.removeStale(resource);
       this.#visited.add(file);
@@ -78,12 +77,18 @@ export class Evaluator {
       const lookups = { resource, keys, dependencies: file.renderer.dependencies };
       this.#checkRetention(file, lookups, snapshot);
       const draft = await this.#compare(file, dirty, lookups, desired, observed);
-      if (draft !== undefined) return { draft };
+      if (draft !== undefined) {
+        file.drift.version = undefined;
+        // If a resync has found the difference, nothing else shows that the file is no longer up to date.
+        if (file.reason === undefined) file.setPending();
+        return { draft };
+      }
       if (observed.file === undefined || !resource.absent)
         this.#recordUnchanged(file, desired.version, isNewItem);
       return { result: { dest, type: 'unchanged' }, isUsable: true };
     } catch (error) {
       const reason = reasonOf(error);
+      if (reason.code !== 'Modified') file.drift.version = undefined;
       const type = stateOf(reason) === 'Failed' ? 'failed' : 'skipped';
       const isKept =
         type === 'skipped' ||
@@ -203,6 +208,7 @@ export class Evaluator {
   ): Promise<Draft | undefined> {
     const { clock, log, sensitivity, reporter, mode } = this.#deps;
     const { resource, record, guard, drift, dest } = file;
+    drift.version = observed.version;
     this.#checkBackups(file);
     const kept =
       resource.absent && observed.file !== undefined ? reasonToKeep(record.value, observed.file) : undefined;
@@ -223,7 +229,6 @@ export class Evaluator {
     reporter.warn(file, 'drift', drift.warning(clock.monotonicMs()));
     if (found.length === 0) {
       log.debug({ dest }, `Target config ${dest} in sync`);
-      drift.version = observed.version;
       return undefined;
     }
 
@@ -231,7 +236,6 @@ export class Evaluator {
     if (isEdit) drift.onEdit(observed.file);
     const edited = modified({ isDrift: isEdit, onDrift: resource.onDrift, differences: found });
     if (edited !== undefined) {
-      drift.version = observed.version;
       file.history.recordExcerpt(observed.file?.content, desired.content, isSensitive);
       enforce(edited);
     }
@@ -268,7 +272,8 @@ export class Evaluator {
   #recordUnchanged({ record, resource }: ManagedFile, version: Version, isNewItem: boolean): void {
     const { applied } = record.value;
     // Another host that mounts the same file system has written it, so the service here has read the previous one.
-    const isForeign = applied === undefined ? isNewItem : applied.sha256 !== version.sha256;
+    const isForeign =
+      applied === undefined ? isNewItem && !resource.absent : applied.sha256 !== version.sha256;
     if (isForeign && reloaderOf(resource) !== undefined && !this.#deps.options.syncOnly)
       record.update({ dueReload: DUE });
     // A newer revision alone isn't worth a write.

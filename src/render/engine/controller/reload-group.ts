@@ -137,6 +137,11 @@ export class ReloadGroup {
     }
   }
 
+  /** Makes a file part of the next reconcile, without starting one. */
+  defer(file: ManagedFile): void {
+    this.#deferred.add(file);
+  }
+
   /** Admits up to `limit` files of the backlog to the next reconcile, and returns their number. */
   admit(limit: number): number {
     const before = this.#slice.size;

@@ -82,7 +82,7 @@ export class Transaction {
       .map(({ file }) => file)
       .filter(({ record }) => record.value.dueReload?.interruptions);
     for (const file of interrupted) file.resetReload();
-    await Promise.all(interrupted.map(({ record }) => record.save()));
+    await allEnded(interrupted.map(({ record }) => record.save()));
     this.#journal = { group: this.#group, entries: [...this.#entries.values()] };
     await this.#deps.journals.save(this.#journal);
   }
@@ -99,8 +99,9 @@ export class Transaction {
       await (staged === undefined ? writer.remove(observed.path) : writer.swap(staged));
       this.#staged.delete(file.dest);
       onSwapped(draft);
-      const [version] = await Promise.all([files.version(observed.path), writer.sync(observed.path)]);
-      file.drift.version = version;
+      const version = files.version(observed.path);
+      await allEnded<unknown>([version, writer.sync(observed.path)]);
+      file.drift.version = await version;
     });
   }
 
@@ -108,9 +109,9 @@ export class Transaction {
   async isSwapped(): Promise<boolean> {
     const { writer } = this.#deps;
     const entries = [...this.#entries.values()];
-    const swapped = await Promise.all(entries.map((entry) => writer.isSwapped(entry)));
+    const swapped = await allEnded(entries.map((entry) => writer.isSwapped(entry)));
     if (entries.length === 0 || swapped.includes(false)) return false;
-    await Promise.all(entries.map(({ path }) => writer.sync(path)));
+    await allEnded(entries.map(({ path }) => writer.sync(path)));
     return true;
   }
 
@@ -135,10 +136,7 @@ export class Transaction {
         throw error;
       });
     };
-    const results = await Promise.allSettled(
-      dests.flatMap((dest) => this.#entries.get(dest) ?? []).map(restore),
-    );
-    for (const result of results) if (result.status === 'rejected') throw result.reason;
+    await allEnded(dests.flatMap((dest) => this.#entries.get(dest) ?? []).map(restore));
   }
 
   /** Removes the temporary files that weren't swapped in. */
@@ -151,7 +149,7 @@ export class Transaction {
   async end(): Promise<void> {
     const { records, journals } = this.#deps;
     if (this.#journal === undefined) return;
-    await Promise.all(this.#journal.entries.map(({ dest }) => records.of(dest).save()));
+    await allEnded(this.#journal.entries.map(({ dest }) => records.of(dest).save()));
     await journals.delete(this.#journal);
     this.#journal = undefined;
   }
@@ -172,6 +170,12 @@ export class Transaction {
     await copy?.remove().catch(() => undefined);
     return staged;
   }
+}
+
+/** Like `Promise.all`, but fails only when all have ended, so that no write outlasts its step. */
+async function allEnded<T>(tasks: readonly Promise<T>[]): Promise<T[]> {
+  await Promise.allSettled(tasks);
+  return Promise.all(tasks);
 }
 
 /** Runs a task for all drafts at once, and returns the reasons of those for which it has failed. */

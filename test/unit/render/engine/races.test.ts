@@ -1,0 +1,98 @@
+// Orders of events and failures that the simulation (test/sim/renderer/) has found.
+
+import { describe, expect, it } from 'vitest';
+import type { Resource } from '../../../../src/render/confdir/types.js';
+import { systemError } from './memory-files.js';
+import { Rig, resource, sourceOf } from './rig.js';
+
+function sites(more: Partial<Resource> = {}): Resource {
+  const forEach = { glob: '/sites/*', root: '/sites', subtrees: [''], prune: true };
+  return resource('site', { dest: '/out/{{name}}.conf', forEach, reloadCmd: 'reload', ...more });
+}
+
+/** Lets everything happen that waits for no timer and no command. */
+async function runTasks(rig: Rig): Promise<void> {
+  for (let turn = 0; turn < 5; turn++) await rig.clock.yield();
+}
+
+/** Makes a call wait until the returned function is called. */
+function gate(): { readonly opened: Promise<void>; readonly open: () => void } {
+  let open = (): void => {};
+  const opened = new Promise<void>((resolve) => {
+    open = resolve;
+  });
+  return { opened, open };
+}
+
+describe('a for_each', () => {
+  it('adds an item in the same reload as another file of the transaction', async () => {
+    const rig = new Rig({ source: sourceOf({ '/main': '1', '/sites/a': '1' }) });
+    await rig
+      .template('main', '$/main')
+      .template('site', '#NAME')
+      .start(resource('main', { reloadCmd: 'reload' }), sites());
+    const before = rig.commands.length;
+    const resolve = rig.files.resolve.bind(rig.files);
+    rig.files.resolve = async (path) => {
+      if (path === '/out/b.conf') await runTasks(rig);
+      return resolve(path);
+    };
+    await rig.put({ '/main': '2', '/sites/b': '1' });
+    expect([rig.out('main'), rig.out('b.conf')]).toEqual(['2', 'b']);
+    expect(rig.commands.slice(before)).toEqual(['reload']);
+  });
+
+  it('still removes the files of an earlier process if the state directory was unreadable at first', async () => {
+    const first = new Rig({ source: sourceOf({ '/sites/a': '1', '/sites/b': '1' }) });
+    await first.template('site', '#NAME').start(sites());
+    const rig = new Rig({ files: first.files.reboot('all'), source: sourceOf({ '/sites/a': '1' }, 2) });
+    await rig.renderer.start();
+    const list = rig.files.list.bind(rig.files);
+    rig.files.list = (directory) => Promise.reject(systemError('EIO', directory));
+    await expect(rig.adopt(sites())).rejects.toThrow('EIO');
+    rig.files.list = list;
+    await rig.adopt(sites());
+    rig.source.tell();
+    await rig.renderer.idle();
+    expect(rig.files.paths('/out')).toEqual(['/out/a.conf']);
+  });
+});
+
+it('a retry of one file takes the debounced changes of its [[group]] along', async () => {
+  const grouped = { groupName: 'g', reloadCmd: 'reload', wait: { minMs: 100, maxMs: 400 } };
+  const rig = new Rig({ source: sourceOf({ '/key': '1' }) }).template('a', '$/key').template('b', '$/key');
+  await rig.start(resource('a', grouped), resource('b', grouped));
+  await rig.put({ '/key': '2' });
+  rig.renderer.retry('/out/a');
+  await rig.renderer.idle();
+  expect([rig.out('a'), rig.out('b')]).toEqual(['2', '2']);
+});
+
+it('a file is pending while a resync repairs it', async () => {
+  const rig = new Rig({ source: sourceOf({ '/key': '1' }) }).template('a', '$/key');
+  await rig.start(resource('a'));
+  const { opened, open } = gate();
+  const rename = rig.files.rename.bind(rig.files);
+  rig.files.rename = (from, to) => opened.then(() => rename(from, to));
+  rig.files.put('/out/a', 'by hand');
+  const resync = rig.renderer.resync();
+  await runTasks(rig);
+  await rig.renderer.checkDrift();
+  expect(rig.status('a').state).toBe('pending');
+  open();
+  await resync;
+  expect(rig.out('a')).toBe('1');
+});
+
+it('a resume that could not be saved is saved when it is repeated', async () => {
+  const rig = new Rig({ source: sourceOf({ '/key': '1' }) }).template('a', '$/key');
+  await rig.start(resource('a'));
+  await rig.renderer.pause('/out/a', 0);
+  rig.files.fail = (step, path) => (step === 'create' ? systemError('ENOSPC', path) : undefined);
+  await expect(rig.renderer.resume('/out/a')).rejects.toThrow('ENOSPC');
+  rig.files.fail = () => undefined;
+  await expect(rig.renderer.resume('/out/a')).rejects.toMatchObject({ code: 'not_found' });
+  await rig.renderer.shutdown(0);
+  const next = await new Rig({ files: rig.files.reboot('all'), source: rig.source }).start(resource('a'));
+  expect(next.status('a').lastError).toBe('');
+});
