@@ -2,12 +2,14 @@ import { parseArgs } from 'node:util';
 import { PLANTED_BUGS } from './planted/all.js';
 import { findPlantedBugs, runMany } from './pool.js';
 import { describeDetection, describeViolation, Summary } from './report.js';
-import { type Result, runSeed } from './run.js';
+import type { Result } from './result.js';
+import { runSeed } from './run.js';
 
 const USAGE = `usage: npm run sim -- [--seed N | --seeds COUNT [--from N]] [--profile NAME] [--workers N] [--trace] [--hashes]
   --seed N      replay one seed; with --trace every event is printed, one line each
   --seeds COUNT run that many seeds, from --from (default 1) on
-  --profile     use this fault profile for all seeds, instead of the one that each seed selects
+  --profile     use this fault profile for all seeds, instead of the one that each seed selects; 'renderer' simulates
+                the renderer instead of a cluster
   --workers N   threads (default 2)
   --planted     plant each bug of planted/ in turn, and report which seed finds it
   --plant NAME  the same for one of them; can be repeated

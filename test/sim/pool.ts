@@ -1,5 +1,5 @@
 import { Worker } from 'node:worker_threads';
-import type { Result } from './run.js';
+import type { Result } from './result.js';
 
 /** The task of a thread. */
 export type Job =

@@ -1,4 +1,4 @@
-import type { Result } from './run.js';
+import type { Counts, Result } from './result.js';
 
 const TAIL_LINES = 60;
 
@@ -8,7 +8,7 @@ export function describeViolation({ seed, profile, violation, tail }: Result): s
     '',
     ...tail.slice(-TAIL_LINES),
     `seed ${seed} (${profile}): ${violation?.invariant}: ${violation?.detail}`,
-    `replay: npm run sim -- --seed ${seed} --trace`,
+    `replay: npm run sim -- --seed ${seed} --profile ${profile} --trace`,
     '',
   ];
   return lines.join('\n');
@@ -25,52 +25,35 @@ export function describeDetection(name: string, result: Result | undefined): str
 export class Summary {
   readonly failed: number[] = [];
   readonly #beganMs = performance.now();
-  readonly #sums = new Map<string, number>();
-  readonly #outcomes = new Map<string, number>();
+  readonly #totals = new Map<string, number>();
+  readonly #operations = new Map<string, number>();
   readonly #faults = new Map<string, number>();
+  #seeds = 0;
+  #virtualMs = 0;
 
-  add({ seed, violation, virtualMs, lines, elections, revisions, counters }: Result): void {
+  add({ seed, violation, virtualMs, totals, operations, faults }: Result): void {
     if (violation !== undefined) this.failed.push(seed);
-    const { crashes, halts, installs, watched, outcomes, faults } = counters;
-    addAll(this.#sums, {
-      seeds: 1,
-      virtualMs,
-      lines,
-      elections,
-      revisions,
-      crashes,
-      halts,
-      installs,
-      watched,
-    });
-    addAll(this.#outcomes, outcomes);
+    this.#seeds++;
+    this.#virtualMs += virtualMs;
+    addAll(this.#totals, totals);
+    addAll(this.#operations, operations);
     addAll(this.#faults, faults);
   }
 
   line(): string {
-    const sum = (name: string) => this.#sums.get(name) ?? 0;
     const list = (counts: ReadonlyMap<string, number>) =>
-      [...counts]
-        .sort(([a], [b]) => (a < b ? -1 : 1))
-        .map(([name, count]) => `${count} ${name}`)
-        .join(', ');
+      [...counts].sort(([a], [b]) => (a < b ? -1 : 1)).map(([name, count]) => `${count} ${name}`);
     const seconds = (performance.now() - this.#beganMs) / 1_000;
     return [
-      `${sum('seeds')} seeds (${this.failed.length} failed${this.failed.length > 0 ? `: ${this.failed.join(' ')}` : ''})`,
-      `${(sum('virtualMs') / 3_600_000).toFixed(2)} virtual hours in ${seconds.toFixed(1)} s`,
-      `${sum('lines')} events`,
-      `${sum('elections')} elections`,
-      `${sum('crashes')} crashes`,
-      `${sum('halts')} members halted`,
-      `${sum('installs')} snapshots installed`,
-      `${sum('revisions')} revisions`,
-      `${sum('watched')} revisions delivered to watchers`,
-      `operations: ${list(this.#outcomes)}`,
-      `faults: ${list(this.#faults)}`,
+      `${this.#seeds} seeds (${this.failed.length} failed${this.failed.length > 0 ? `: ${this.failed.join(' ')}` : ''})`,
+      `${(this.#virtualMs / 3_600_000).toFixed(2)} virtual hours in ${seconds.toFixed(1)} s`,
+      ...list(this.#totals),
+      ...(this.#operations.size > 0 ? [`operations: ${list(this.#operations).join(', ')}`] : []),
+      `faults: ${list(this.#faults).join(', ')}`,
     ].join('; ');
   }
 }
 
-function addAll(sums: Map<string, number>, counts: Readonly<Record<string, number>>): void {
+function addAll(sums: Map<string, number>, counts: Counts): void {
   for (const [name, count] of Object.entries(counts)) sums.set(name, (sums.get(name) ?? 0) + count);
 }

@@ -2,7 +2,6 @@ import { LivenessCheck } from './check/liveness-check.js';
 import { OrderCheck } from './check/order-check.js';
 import { checkRegisters } from './check/register-check.js';
 import { checkResponses } from './check/response-check.js';
-import type { Violation } from './check/violations.js';
 import { KvClient } from './clients/kv-client.js';
 import { LeaseClient } from './clients/lease-client.js';
 import { V2Client } from './clients/v2-client.js';
@@ -10,7 +9,9 @@ import { WatchClient } from './clients/watch-client.js';
 import { randomBulkRequest } from './clients/workload.js';
 import { Nemesis } from './faults/nemesis.js';
 import { limitLogMemory } from './log-memory.js';
-import type { Counters } from './world.js';
+import { RENDERER_PROFILE, runRendererSeed } from './renderer/run.js';
+import type { WorldOptions as RendererOptions } from './renderer/world.js';
+import type { Result } from './result.js';
 import './long-entries.js';
 import { Fleet } from './fleet/fleet.js';
 import { observe } from './observe.js';
@@ -22,24 +23,9 @@ const SLICE_MS = 50;
 /** Number of clients that work on many keys at once. */
 const BULK_CLIENTS = 1;
 
-/** The result of a seed. */
-export interface Result {
-  readonly seed: number;
-  readonly profile: string;
-  readonly violation: Violation | undefined;
-  /** Hash of the trace; equal runs have equal hashes. */
-  readonly hash: string;
-  readonly lines: number;
-  readonly virtualMs: number;
-  readonly elections: number;
-  readonly revisions: number;
-  readonly counters: Counters;
-  /** The end of the trace, if there was a violation. */
-  readonly tail: readonly string[];
-}
-
 /** Runs one seed from the first start to the last check. */
-export async function runSeed(seed: number, options: WorldOptions = {}): Promise<Result> {
+export async function runSeed(seed: number, options: WorldOptions & RendererOptions = {}): Promise<Result> {
+  if (options.profile === RENDERER_PROFILE) return runRendererSeed(seed, options);
   const world = new World(seed, options);
   const onError = (error: unknown) =>
     world.violations.add(
@@ -64,11 +50,18 @@ export async function runSeed(seed: number, options: WorldOptions = {}): Promise
     profile: profile.name,
     violation: violations.first,
     hash: trace.hash,
-    lines: trace.lines,
     virtualMs: clock.monotonicMs(),
-    elections: log.elections,
-    revisions: history.model.head,
-    counters,
+    totals: {
+      events: trace.lines,
+      elections: log.elections,
+      crashes: counters.crashes,
+      'members halted': counters.halts,
+      'snapshots installed': counters.installs,
+      revisions: history.model.head,
+      'revisions delivered to watchers': counters.watched,
+    },
+    operations: counters.outcomes,
+    faults: counters.faults,
     tail: violations.first === undefined ? [] : trace.tail(),
   };
 }

@@ -20,6 +20,8 @@ const PLANTED_ALWAYS = [
 const BUGS = NIGHTLY ? PLANTED_BUGS.map(({ name }) => name) : PLANTED_ALWAYS;
 const ROLLOUTS = NIGHTLY ? 60 : 4;
 const STALLS = NIGHTLY ? 60 : 4;
+const RENDERER_SEEDS = NIGHTLY ? 10_000 : 300;
+const RENDERER_FROM = NIGHTLY ? Math.floor(Date.now() / 1_000) * RENDERER_SEEDS : 0;
 const TIMEOUT_MS = NIGHTLY ? 3_600_000 : 900_000;
 
 const run = promisify(execFile);
@@ -138,6 +140,19 @@ describe('a whole cluster under virtual time', () => {
       console.log(output);
       expect(failed, output).toBe(false);
       for (const name of BUGS) expect(output).toContain(`${name}: found by seed`);
+    },
+    TIMEOUT_MS,
+  );
+});
+
+describe('the renderer under virtual time', () => {
+  test(
+    `${RENDERER_SEEDS} seeds violate no invariant`,
+    async () => {
+      const seeds = ['--seeds', String(RENDERER_SEEDS), '--from', String(RENDERER_FROM)];
+      const { output, failed } = await simulate('--profile', 'renderer', ...seeds);
+      console.log(`seeds from ${RENDERER_FROM}: ${output.trim().split('\n').at(-1)}`);
+      expect(failed, output).toBe(false);
     },
     TIMEOUT_MS,
   );

@@ -11,6 +11,11 @@ export interface Violation {
 export class Violations {
   readonly #trace: Trace;
   #first: Violation | undefined;
+  #onFound = (): void => {};
+  /** Resolves at the first violation. */
+  readonly found = new Promise<void>((resolve) => {
+    this.#onFound = resolve;
+  });
 
   constructor(trace: Trace) {
     this.#trace = trace;
@@ -23,5 +28,6 @@ export class Violations {
   add(invariant: string, detail: string): void {
     this.#trace.add('!', `${invariant}: ${detail}`);
     this.#first ??= { invariant, detail };
+    this.#onFound();
   }
 }

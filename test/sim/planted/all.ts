@@ -16,9 +16,10 @@ import {
   reuseReadContext,
   snapshotWithoutConfiguration,
 } from './raft.js';
+import { RENDERER_BUGS } from './renderer.js';
 import { hideRolloutFailure, releaseSlotEarly, renderStaleKeys } from './rollouts.js';
 
-/** Bugs that lose data, or that change too many hosts. The simulator must find each of them. */
+/** Bugs that lose data or reloads, or that change too many hosts. The simulator must find each of them. */
 export const PLANTED_BUGS: readonly PlantedBug[] = [
   acknowledgeBeforeSync,
   skipVoteSync,
@@ -37,4 +38,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   releaseSlotEarly,
   renderStaleKeys,
   hideRolloutFailure,
+  ...RENDERER_BUGS,
 ];

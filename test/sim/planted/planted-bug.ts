@@ -1,7 +1,9 @@
 import type { PortsWrapper } from '../machine.js';
-import { type Result, runSeed } from '../run.js';
+import type { DepsWrapper } from '../renderer/host.js';
+import type { Result } from '../result.js';
+import { runSeed } from '../run.js';
 
-/** A bug that a consensus system must not have, to show that the simulator finds it. */
+/** A bug that confetd must not have, to show that the simulator finds it. */
 export interface PlantedBug {
   readonly name: string;
   /** The profile of faults under which the bug matters. */
@@ -14,6 +16,8 @@ export interface PlantedBug {
   readonly plant?: () => () => void;
   /** Modifies the ports of members. */
   readonly wrapPorts?: PortsWrapper;
+  /** Modifies the dependencies of the renderer, in the profile `renderer`. */
+  readonly wrapDeps?: DepsWrapper;
 }
 
 /** Runs seeds with a planted bug until one has a violation; undefined if none has. */
@@ -23,11 +27,12 @@ export async function findPlantedBug({
   seeds,
   plant,
   wrapPorts,
+  wrapDeps,
 }: PlantedBug): Promise<Result | undefined> {
   const undo = plant?.();
   try {
     for (let seed = from; seed < from + seeds; seed++) {
-      const result = await runSeed(seed, { profile, wrapPorts });
+      const result = await runSeed(seed, { profile, wrapPorts, wrapDeps });
       if (result.violation !== undefined) return result;
     }
     return undefined;

@@ -1,0 +1,158 @@
+import { Reconcile } from '../../../src/render/engine/controller/reconcile.js';
+import { ReloadGroup } from '../../../src/render/engine/controller/reload-group.js';
+import { Transaction } from '../../../src/render/engine/controller/transaction.js';
+import { FileWriter } from '../../../src/render/engine/disk/file-writer.js';
+import { Journals } from '../../../src/render/engine/disk/journal.js';
+import type { Version } from '../../../src/render/engine/disk/record.js';
+import { Outcomes } from '../../../src/render/engine/status/outcomes.js';
+import { wrap } from '../wrap.js';
+import type { PlantedBug } from './planted-bug.js';
+
+const OF_RENDERER = { profile: 'renderer', seeds: 500 };
+
+/** The journal is only written once the files have been swapped. */
+const journalAfterRename: PlantedBug = {
+  ...OF_RENDERER,
+  name: 'write the journal after the rename',
+  plant: () => {
+    const saves = new WeakMap<Version, () => Promise<void>>();
+    const undo = [
+      wrap(
+        Journals.prototype,
+        'save',
+        (save) =>
+          async function (this: Journals, journal) {
+            for (const { after } of journal.entries) saves.set(after, () => save.call(this, journal));
+          },
+      ),
+      wrap(
+        Transaction.prototype,
+        'swap',
+        (swap) =>
+          async function (this: Transaction, drafts, onSwapped) {
+            const failures = await swap.call(this, drafts, onSwapped);
+            await (drafts[0] && saves.get(drafts[0].desired.version)?.());
+            return failures;
+          },
+      ),
+    ];
+    return () => {
+      for (const one of undo) one();
+    };
+  },
+};
+
+/** The change is recorded as done as soon as the files have been swapped. */
+const endJournalEarly: PlantedBug = {
+  ...OF_RENDERER,
+  name: 'delete the journal before the reload',
+  plant: () =>
+    wrap(
+      Transaction.prototype,
+      'swap',
+      (swap) =>
+        async function (this: Transaction, drafts, onSwapped) {
+          const failures = await swap.call(this, drafts, onSwapped);
+          if (failures.size > 0) return failures;
+          for (const { file } of drafts) this.commit(file.dest);
+          await this.end();
+          return failures;
+        },
+    ),
+};
+
+const ignoreFailedSwap: PlantedBug = {
+  ...OF_RENDERER,
+  name: 'activate after a failed swap',
+  plant: () =>
+    wrap(
+      Transaction.prototype,
+      'swap',
+      (swap) =>
+        async function (this: Transaction, drafts, onSwapped) {
+          await swap.call(this, drafts, onSwapped);
+          return new Map();
+        },
+    ),
+};
+
+/** A rename is taken for durable. */
+const skipDirectorySync: PlantedBug = {
+  ...OF_RENDERER,
+  name: 'swap without a directory sync',
+  plant: () => wrap(FileWriter.prototype, 'sync', () => () => Promise.resolve()),
+};
+
+/** The previous files are restored, but the service isn't told. */
+const skipReloadAfterRollback: PlantedBug = {
+  ...OF_RENDERER,
+  name: 'roll back without a reload',
+  wrapDeps: (deps) => ({
+    ...deps,
+    services: (spec) => {
+      const service = deps.services(spec);
+      return {
+        health: () => service.health(),
+        prepare: (files) => service.prepare(files),
+        apply: async (change, signal) =>
+          change.purpose === 'rollback'
+            ? { status: 'active', reason: '', output: '', notified: false, steps: [] }
+            : service.apply(change, signal),
+      };
+    },
+  }),
+};
+
+/** Without rule 2 of `core/batch.ts`, a certificate and its key block each other. */
+const skipJointAttempt: PlantedBug = {
+  ...OF_RENDERER,
+  name: 'never try failed files together',
+  plant: () =>
+    wrap(
+      Reconcile.prototype,
+      'end',
+      (end) =>
+        function (this: Reconcile, results, retries) {
+          if (retries.isJointDue) Object.assign(retries, { isJointDue: false });
+          return end.call(this, results, retries);
+        },
+    ),
+};
+
+const ignoreHealth: PlantedBug = {
+  ...OF_RENDERER,
+  name: 'ignore the health of a service',
+  plant: () => wrap(ReloadGroup.prototype, 'checkHealth', () => () => Promise.resolve(false)),
+};
+
+const hideFailureFromWait: PlantedBug = {
+  ...OF_RENDERER,
+  name: 'hide a failure from those who wait',
+  plant: () =>
+    wrap(
+      Outcomes.prototype,
+      'record',
+      (record) =>
+        function (this: Outcomes, outcome) {
+          record.call(this, { ...outcome, reason: undefined });
+        },
+    ),
+};
+
+const keepStagedFile: PlantedBug = {
+  ...OF_RENDERER,
+  name: 'leave a staged file behind',
+  plant: () => wrap(FileWriter.prototype, 'discard', () => () => Promise.resolve()),
+};
+
+export const RENDERER_BUGS: readonly PlantedBug[] = [
+  journalAfterRename,
+  endJournalEarly,
+  ignoreFailedSwap,
+  skipDirectorySync,
+  skipReloadAfterRollback,
+  skipJointAttempt,
+  ignoreHealth,
+  hideFailureFromWait,
+  keepStagedFile,
+];

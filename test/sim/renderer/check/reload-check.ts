@@ -1,0 +1,112 @@
+import type { ManagedFile } from '../managed-file.js';
+import type { Program } from '../program.js';
+import type { World } from '../world.js';
+
+/** Checks each reload that confetd causes. */
+export class ReloadCheck {
+  readonly #world: World;
+  readonly #reloading = new Set<Program>();
+  /** Programs of which confetd can't be sure that they have the files in place. */
+  readonly #excused = new Set<Program>();
+  /** Programs whose reload in progress makes up for such a doubt. */
+  readonly #makingUp = new Set<Program>();
+  /** Files that a program has loaded without confetd since the last reload. */
+  readonly #seen = new Set<ManagedFile>();
+  /** Programs whose `[[group]]` has got new files, and that haven't loaded it in one revision since. */
+  readonly #disturbed = new Set<string>();
+  /** Programs whose reload in progress has the group in one revision. It may still be rolled back. */
+  readonly #reunited = new Set<string>();
+  /** The reload of a paused file stays due, even if the program loads it with another one. */
+  #mayHavePauses = false;
+  readonly #endedAtMs = new Map<Program, number>();
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  /** A reload begins. The returned function ends it. */
+  begin(program: Program): (ok: boolean) => void {
+    if (this.#reloading.has(program)) this.#world.violations.add('one reload at a time', program.name);
+    this.#reloading.add(program);
+    if (this.#excused.delete(program)) this.#makingUp.add(program);
+    return (ok) => {
+      this.#reloading.delete(program);
+      this.#makingUp.delete(program);
+      this.#endedAtMs.set(program, this.#world.clock.monotonicMs());
+      if (!ok) this.#excused.add(program);
+      if (this.#reunited.delete(program.name) && ok) this.#disturbed.delete(program.name);
+    };
+  }
+
+  /** The program is about to read these files. */
+  onReload(program: Program, files: readonly ManagedFile[]): void {
+    const { violations, checks, destinations } = this.#world;
+    this.#world.count('reloads');
+    for (const file of files) {
+      this.#seen.delete(file);
+      if (!file.isMoving && checks.files.isUnverified(file))
+        violations.add('only verified content is loaded', `${program.name} gets ${file.dest}: ${file.text}`);
+    }
+    if (destinations.some(({ isMoving }) => isMoving)) return;
+    const isInDoubt = this.#mayHavePauses || this.#excused.has(program) || this.#makingUp.has(program);
+    if (!isInDoubt && files.every(({ text, loaded }) => text === loaded))
+      violations.add('a reload has a cause', `${program.name} already has all of its files`);
+    this.#checkGroup(program, files);
+  }
+
+  #checkGroup({ name }: Program, files: readonly ManagedFile[]): void {
+    const grouped = files.filter(({ treatment }) => treatment?.file.isGrouped);
+    if (grouped.length === 0 || grouped.some(({ isForeign }) => isForeign)) return;
+    const [first = [], ...others] = grouped.map((file) => file.revisionsOf(file.text));
+    if (first.some((revision) => others.every((revisions) => revisions.includes(revision))))
+      this.#reunited.add(name);
+    else if (!this.#disturbed.has(name) && grouped.some(({ text }) => text !== undefined)) {
+      const texts = grouped.map(({ dest, text }) => text ?? `no ${dest}`);
+      this.#world.violations.add('a group is reloaded in one revision', texts.join(' | '));
+    }
+  }
+
+  /** `isDrift`: somebody else has changed the file, or confetd is repairing that. */
+  onWrite(file: ManagedFile, isDrift: boolean, isRollback: boolean): void {
+    const name = file.treatment?.program.name;
+    if (file.mayLackReloads) file.load(file.text);
+    // confetd can't know that somebody has started the program on a file that it then rolls back.
+    if (this.#seen.delete(file) && isRollback) file.load(file.text);
+    if (isDrift && name !== undefined) this.excuse(this.#world.program(name));
+  }
+
+  /** The program has been started by hand. */
+  onManualStart(program: Program): void {
+    for (const file of program.files()) this.#seen.add(file);
+  }
+
+  /** Recovery may repeat a reload. Those of the previous process have ended with it. */
+  onStart(): void {
+    this.#reloading.clear();
+    this.#reunited.clear();
+    this.excuseAll();
+  }
+
+  onPause(): void {
+    this.#mayHavePauses = true;
+  }
+
+  hasReloadedSince(program: Program, sinceMs: number): boolean {
+    return this.#reloading.has(program) || (this.#endedAtMs.get(program) ?? -1) >= sinceMs;
+  }
+
+  /** Allows the next reload, even if no file has changed. */
+  excuse(program: Program): void {
+    this.#excused.add(program);
+  }
+
+  excuseAll(): void {
+    for (const program of this.#world.programs) this.excuse(program);
+  }
+
+  /** Files have joined a `[[group]]`, which may not get to a common revision at once. */
+  disturbGroup(name: string): void {
+    this.#disturbed.add(name);
+    this.#reunited.delete(name);
+  }
+}

@@ -1,0 +1,65 @@
+// What the simulated files contain. A template is `NAME VERSION`, and renders `NAME VERSION OWN SHARED end`, with the
+// values of the file's own key and of a key that all files read. So a text shows whether it is whole, and from which
+// revisions it can have been rendered.
+
+import { ConfetdError } from '../../../src/lib/errors.js';
+import type { Template, TemplateEngine } from '../../../src/render/template/types.js';
+
+export const SHARED_KEY = '/shared';
+export const ITEMS_KEY = '/sites';
+export const BROKEN_TEMPLATE = '{{';
+
+/**
+ * A value may end in a defect, which is named after the first step that notices it. `port` is a conflict that only
+ * `prepare` finds, and `late` makes a service crash some time after it has loaded the file.
+ */
+export const DEFECTS = ['!check', '!verify', '!load', '!port', '!late'] as const;
+export type Defect = (typeof DEFECTS)[number];
+
+export interface Rendered {
+  readonly version: number;
+  readonly own: string;
+  readonly shared: string;
+}
+
+export const keyOf = (name: string): string => `/files/${name}`;
+
+/** Returns undefined unless the text is the whole output of a template. */
+export function parse(text: string | undefined): Rendered | undefined {
+  const [, version, own = '', shared = '', end] = text?.split(' ') ?? [];
+  return end === 'end' ? { version: Number(version), own, shared } : undefined;
+}
+
+export function hasDefect(text: string | undefined, ...defects: readonly Defect[]): boolean {
+  return defects.some((defect) => text?.includes(defect));
+}
+
+/** Whether files fit together: those with a `pair:N` have the same one, and each `needs:N` has its `has:N`. */
+export function fitTogether(texts: readonly (string | undefined)[]): boolean {
+  const all = texts.join(' ');
+  const numbers = (pattern: RegExp) => new Set([...all.matchAll(pattern)].map(([, number]) => number));
+  const provided = numbers(/has:(\d+)/g);
+  return numbers(/pair:(\d+)/g).size < 2 && [...numbers(/needs:(\d+)/g)].every((one) => provided.has(one));
+}
+
+/** The template language. `read` returns the text of a template. */
+export function templateEngine(read: (path: string) => Promise<string | undefined>): TemplateEngine {
+  return { extension: '.hbs', compile: async (path) => compile(path, await read(path)) };
+}
+
+function compile(path: string, source: string | undefined): Template {
+  if (source === undefined || source === BROKEN_TEMPLATE)
+    throw new ConfetdError('template', `${path}:1:1: not a template`);
+  const [name = ''] = source.split(' ');
+  return {
+    files: [path],
+    render: ({ keys, item }) => {
+      const values = [item?.key ?? keyOf(name), SHARED_KEY].map((key) => {
+        const pair = keys.get(key);
+        if (pair === undefined) throw new ConfetdError('template', `${path}:1:1: key does not exist: ${key}`);
+        return pair.value;
+      });
+      return { text: `${source} ${values.join(' ')} end`, warnings: [] };
+    },
+  };
+}

@@ -1,0 +1,224 @@
+import { basename, dirname } from 'node:path';
+import { codeOf, messageOf } from '../../../src/lib/errors.js';
+import { withTimeout } from '../../../src/lib/io/clock.js';
+import { silentLog } from '../../../src/lib/io/log.js';
+import { QUIET_PERIOD_MS } from '../../../src/render/confdir/index.js';
+import { type RenderDeps, Renderer } from '../../../src/render/engine/index.js';
+import type { Service } from '../../../src/render/service/types.js';
+import type { Resolver } from '../../../src/render/template/lookups.js';
+import { commandRunner } from './commands.js';
+import { TEMPLATES, toGeneration } from './confd.js';
+import { templateEngine } from './content.js';
+import type { Dice } from './dice.js';
+import { SimulatedFiles } from './files.js';
+import { Process } from './process.js';
+import { SimulatedService } from './service.js';
+import { SimulatedSlots } from './slots.js';
+import type { World } from './world.js';
+
+export const STATE_DIRECTORY = '/var/lib/confetd';
+/** Longer than the timeouts of all commands and file operations that a shutdown may wait for. */
+const MAX_SHUTDOWN_MS = 600_000;
+/** Longer than the backoff after a file operation has failed. */
+const MAX_RETRY_MS = 90_000;
+
+/** Changes the dependencies of each renderer, to plant a bug. */
+export type DepsWrapper = (deps: RenderDeps) => RenderDeps;
+
+export type Crash = 'kill' | 'power loss';
+
+export interface Daemon {
+  readonly process: Process;
+  readonly renderer: Renderer;
+  readonly slots: SimulatedSlots;
+  phase: 'starting' | 'running' | 'stopping';
+}
+
+/** Runs one process of confetd after another, as systemd does. */
+export class Host {
+  readonly #world: World;
+  readonly #dice: Dice;
+  readonly #wrapDeps: DepsWrapper;
+  /** With 0, no resync makes up for a timer that the renderer has lost. */
+  readonly #intervalMs: number;
+  #daemon: Daemon | undefined;
+  #processes = 0;
+  /** Crashes to come, each after a number of further effects. */
+  #crashes: { readonly kind: Crash; effects: number }[] = [];
+
+  constructor(world: World, wrapDeps: DepsWrapper = (deps) => deps) {
+    this.#world = world;
+    this.#dice = world.fork();
+    this.#wrapDeps = wrapDeps;
+    this.#intervalMs = this.#dice.pick([0, 0, 600_000]);
+  }
+
+  /** The daemon, if it answers requests. */
+  get daemon(): Daemon | undefined {
+    return this.#daemon?.phase === 'running' ? this.#daemon : undefined;
+  }
+
+  start(): void {
+    const { trace, keys, checks } = this.#world;
+    const process = new Process(this.#world, ++this.#processes);
+    const slots = new SimulatedSlots(this.#world, process);
+    const renderer = new Renderer(keys.source(process.clock), this.#wrapDeps(this.#deps(process, slots)), {
+      templates: TEMPLATES,
+      stateDirectory: STATE_DIRECTORY,
+      intervalMs: this.#intervalMs,
+    });
+    const daemon: Daemon = { process, renderer, slots, phase: 'starting' };
+    this.#daemon = daemon;
+    trace.add('host', `process ${process.id} starts`);
+    checks.rates.onStimulus();
+    checks.reloads.onStart();
+    const failures = this.#world.diskFaults.count;
+    process
+      .call('start', () => renderer.start())
+      .then(
+        () => {
+          daemon.phase = 'running';
+          return this.#loadConfd(daemon);
+        },
+        (error: unknown) => {
+          if (this.#world.diskFaults.count === failures) throw error;
+          trace.add('host', `the renderer can't start: ${messageOf(error)}`);
+          this.#exit(daemon);
+        },
+      )
+      .catch(this.#world.onError);
+  }
+
+  /** The watcher has seen a change of conf.d or of a template. */
+  notifyOfEdit(): void {
+    const daemon = this.#daemon;
+    daemon?.process.clock.schedule(QUIET_PERIOD_MS, () => {
+      if (daemon.phase === 'running') this.#loadConfd(daemon).catch(this.#world.onError);
+    });
+  }
+
+  async #loadConfd({ process, renderer }: Daemon): Promise<void> {
+    const { confd, destinations, checks, trace, clock, diskFaults } = this.#world;
+    trace.add('host', 'loads conf.d');
+    checks.rates.onStimulus();
+    const failures = diskFaults.count;
+    try {
+      await process.call('setGeneration', () => renderer.setGeneration(toGeneration(confd)));
+    } catch (error) {
+      if (diskFaults.count === failures) throw error;
+      trace.add('host', `conf.d can't be applied: ${messageOf(error)}`);
+      this.notifyOfEdit();
+      return;
+    }
+    for (;;) {
+      await process.call('idle', () => renderer.idle());
+      // A group that can't finish a change is idle between its retries, but keeps its previous settings.
+      const mayBeStalled = clock.monotonicMs() <= diskFaults.lastAtMs + MAX_RETRY_MS;
+      if (!mayBeStalled && renderer.status().filesKnown) break;
+      await process.delay(mayBeStalled ? MAX_RETRY_MS : 100);
+      if (this.daemon?.process !== process) return;
+    }
+    if (confd !== this.#world.confd || this.daemon?.process !== process) return;
+    if (destinations.some(({ isMoving }) => isMoving)) {
+      trace.add('host', 'conf.d is in effect');
+      checks.reloads.excuseAll();
+    }
+    for (const file of destinations) file.endMove();
+  }
+
+  /** Runs an operator's command, if confetd is running. It may fail if it has nothing to do, or if the disk does. */
+  async operate(command: string, request: (renderer: Renderer) => Promise<unknown>): Promise<void> {
+    const { daemon } = this;
+    if (daemon === undefined) return;
+    const { trace, diskFaults, checks } = this.#world;
+    const failures = diskFaults.count;
+    trace.add('admin', command);
+    checks.reloads.excuseAll();
+    checks.rates.onStimulus();
+    try {
+      await daemon.process.request(command, () => request(daemon.renderer));
+    } catch (error) {
+      trace.add('admin', `${command}: ${messageOf(error)}`);
+      if (codeOf(error) === undefined && diskFaults.count === failures) throw error;
+    }
+  }
+
+  /** Shuts confetd down, and checks that it leaves nothing behind. It is started again, as after any exit. */
+  async restart(reloadTimeoutMs: number): Promise<void> {
+    const { daemon } = this;
+    if (daemon === undefined) return;
+    const { process, renderer } = daemon;
+    daemon.phase = 'stopping';
+    await process.drainRequests();
+    this.#world.trace.add('host', `shuts down, with ${reloadTimeoutMs} ms for reloads`);
+    this.#world.checks.files.onFailure();
+    const shutdown = process.call('shutdown', () => renderer.shutdown(reloadTimeoutMs));
+    await withTimeout(process.clock, MAX_SHUTDOWN_MS, shutdown);
+    await process.clock.yield();
+    this.#world.checks.answers.onShutdown(daemon);
+    this.#exit(daemon);
+  }
+
+  /** Crashes after a number of further effects, counted from the previous crash if one is still to come. */
+  crashAfter(effects: number, kind: Crash): void {
+    this.#crashes.push({ kind, effects });
+  }
+
+  cancelCrashes(): void {
+    this.#crashes = [];
+  }
+
+  beforeEffect(): void {
+    const [next] = this.#crashes;
+    if (next === undefined || next.effects-- > 0) return;
+    this.#crashes.shift();
+    this.crash(next.kind);
+  }
+
+  crash(kind: Crash): void {
+    const { trace, disk, programs } = this.#world;
+    trace.add('host', kind);
+    this.#world.count(kind === 'kill' ? 'kills' : 'power losses');
+    if (this.#daemon !== undefined) this.#exit(this.#daemon);
+    if (kind === 'kill') return;
+    disk.losePower();
+    for (const program of programs) if (program.state !== 'stopped') program.start();
+  }
+
+  #exit({ process }: Daemon): void {
+    process.clock.die();
+    this.#daemon = undefined;
+    this.#world.checks.files.onFailure();
+    this.#world.clock.schedule(this.#dice.duration(10, 10_000), () => this.start());
+  }
+
+  #deps(process: Process, slots: SimulatedSlots): RenderDeps {
+    const world = this.#world;
+    const files = new SimulatedFiles(world, process);
+    const services = new Map<string, Service>();
+    return {
+      clock: process.rendererClock,
+      random: world.fork(),
+      log: silentLog,
+      files,
+      isWorldReadable: async () => true,
+      accounts: { user: async () => 0, group: async () => 0 },
+      resolver: { resolve: () => Promise.reject(new Error('no template looks up names')) } as Resolver,
+      run: commandRunner(world, process),
+      services: ({ config = '' }) => {
+        const name = basename(dirname(config));
+        const service = services.get(name) ?? new SimulatedService(world, process, world.program(name));
+        services.set(name, service);
+        return service;
+      },
+      slots,
+      env: {},
+      engine: async (_extension, copies) =>
+        templateEngine(async (path) => {
+          if (copies === undefined) return (await files.read(path))?.content.toString();
+          const copy = await copies.open(path, 'read');
+          return (await copy.read(0, await copy.size())).toString();
+        }),
+    };
+  }
+}

@@ -1,0 +1,110 @@
+import type { Confd, Destination, FileConfig, ProgramConfig } from './confd.js';
+import { parse, SHARED_KEY } from './content.js';
+import type { World } from './world.js';
+
+/** The content of a file; undefined if there is none. */
+export type Text = string | undefined;
+
+/** The part of conf.d that decides how a file must be treated. */
+export interface Treatment {
+  readonly program: ProgramConfig;
+  readonly file: FileConfig;
+}
+
+/** What is really the case with one destination, whatever the renderer believes. */
+export class ManagedFile implements Destination {
+  readonly dest: string;
+  readonly name: string;
+  readonly key: string;
+  readonly isItem: boolean;
+  /** What is on the disk. */
+  text: Text;
+  /** Whether confetd doesn't know it as its own: it was edited, torn or left behind. */
+  isForeign = false;
+  /** When it was last edited or torn. */
+  editedAtMs = Number.NEGATIVE_INFINITY;
+  /** When confetd last changed it. */
+  writtenAtMs = Number.NEGATIVE_INFINITY;
+  /** What its program runs with. */
+  loaded: Text;
+  /** Everything that its program has ever run with. */
+  readonly everLoaded = new Set<Text>();
+  /** The last reload was skipped or has no proof, and confetd was told so. */
+  isUnproven = false;
+  /** Undefined if conf.d doesn't declare it. */
+  treatment: Treatment | undefined;
+  /** Whether the renderer may still be using an earlier treatment. */
+  isMoving = false;
+  /** Whether one of the treatments that it may be using asks for no reload. */
+  mayLackReloads: boolean;
+  /** When its treatment was last changed, or may have taken effect. */
+  movedAtMs = Number.NEGATIVE_INFINITY;
+  readonly #world: World;
+
+  constructor(world: World, { dest, name, key, isItem }: Destination, confd: Confd) {
+    this.#world = world;
+    this.dest = dest;
+    this.name = name;
+    this.key = key;
+    this.isItem = isItem;
+    this.treatment = treatmentIn(confd, name);
+    this.mayLackReloads = !hasReloads(this.treatment);
+  }
+
+  load(text: Text): void {
+    this.loaded = text;
+    this.everLoaded.add(text);
+  }
+
+  /** The revisions, from `from` on, at which the keys render to this text. */
+  revisionsOf(text: Text, from = 1): readonly number[] {
+    const { keys } = this.#world;
+    const rendered = parse(text);
+    const revisions: number[] = [];
+    for (let revision = from; revision <= keys.revision; revision++) {
+      const own = keys.value(this.key, revision);
+      const matches =
+        rendered === undefined
+          ? text === undefined && this.isItem && own === undefined
+          : rendered.own === own && rendered.shared === keys.value(SHARED_KEY, revision);
+      if (matches) revisions.push(revision);
+    }
+    return revisions;
+  }
+
+  /** Takes note of an edit of conf.d. */
+  configure(confd: Confd): void {
+    const [before, after] = [this.treatment, treatmentIn(confd, this.name)];
+    // The resources of a `[[group]]` are numbered, so any edit may rename a `for_each`.
+    const mayBeRenamed = this.isItem && after?.file.isGrouped === true;
+    if (before?.file === after?.file && before?.program === after?.program && !mayBeRenamed) return;
+    // Nobody expects a new program to be reloaded for a file that hasn't changed.
+    this.mayLackReloads ||= !hasReloads(after);
+    if (this.mayLackReloads || this.isUnproven) this.load(this.text);
+    this.treatment = after;
+    this.isMoving = true;
+    this.movedAtMs = this.#world.clock.monotonicMs();
+  }
+
+  /** The renderer has finished all that it began under earlier versions of conf.d. */
+  endMove(): void {
+    if (!this.isMoving) return;
+    this.isMoving = false;
+    // A `for_each` doesn't remove the files that were made under another name.
+    if (this.isItem && this.text !== undefined && this.#world.keys.value(this.key) === undefined)
+      this.isForeign = true;
+    this.movedAtMs = this.#world.clock.monotonicMs();
+    this.mayLackReloads = !hasReloads(this.treatment);
+    if (this.isUnproven) this.load(this.text);
+  }
+}
+
+function hasReloads(treatment: Treatment | undefined): boolean {
+  return treatment !== undefined && treatment.program.kind !== 'none';
+}
+
+function treatmentIn({ files, programs }: Confd, name: string): Treatment | undefined {
+  const file = files.find((one) => one.name === name);
+  const program = programs.find((one) => one.name === file?.program);
+  return file && program && { file, program };
+}

@@ -1,0 +1,280 @@
+import { sleep, type Timer } from '../../../src/lib/io/clock.js';
+import type { Renderer } from '../../../src/render/engine/index.js';
+import { randomEdit, TEMPLATES } from './confd.js';
+import { DEFECTS, keyOf, SHARED_KEY } from './content.js';
+import type { Dice } from './dice.js';
+import type { Crash } from './host.js';
+import { PROGRAM_FAULTS } from './program.js';
+import type { World } from './world.js';
+
+const ACTIONS = 30;
+
+/** Changes keys and files, acts as an operator, and injects faults, at random times. */
+export class Nemesis {
+  readonly #world: World;
+  readonly #dice: Dice;
+  readonly #timers: Timer[] = [];
+  #edits = 0;
+  /** Whether a template was changed without the watcher noticing. */
+  #hasMissedEdit = false;
+
+  readonly #faults: Readonly<Record<string, () => void>> = {
+    'bad values': () => this.#putDefect(),
+    'deleted keys': () => this.#put({ [this.#anyFile().key]: undefined }),
+    'dependent files': () => this.#putDependent(),
+    'lost sources': () => this.#loseSource(),
+    'I/O errors': () => this.#failOperations(),
+    'full disks': () => this.#fillDirectory(),
+    'hanging directories': () => this.#hangDirectory(),
+    kills: () => this.#crash('kill'),
+    'power losses': () => this.#crash('power loss'),
+    restarts: () => this.#restart(),
+    'faulty programs': () => this.#breakProgram(),
+    'stopped services': () => this.#stopService(),
+    'paused rollouts': () => this.#pauseRollouts(),
+    'edits of conf.d': () => this.#editConfd(),
+    'edits of templates': () => this.#editTemplate(),
+    'edits by hand': () => this.#editFile(),
+    pauses: () => this.#pause(),
+    'retries and accepts': () => this.#retryOrAccept(),
+  };
+
+  constructor(world: World) {
+    this.#world = world;
+    this.#dice = world.fork();
+  }
+
+  /** Each run has only some kinds of faults, which then happen often enough to meet each other. */
+  async run(): Promise<void> {
+    const { clock, trace, checks, faults, host } = this.#world;
+    const dice = this.#dice;
+    const share = dice.pick([0.15, 0.3, 0.6]);
+    const kinds = Object.keys(this.#faults).filter(() => dice.chance(share));
+    trace.add('sim', `faults: ${kinds.join(', ')}`);
+    for (let action = 0; action < ACTIONS; action++) {
+      await sleep(clock, dice.duration(1, dice.chance(0.05) ? 600_000 : 10_000));
+      checks.rates.onStimulus();
+      if (kinds.length > 0 && dice.chance(0.45)) {
+        const kind = dice.pick(kinds);
+        faults[kind] = (faults[kind] ?? 0) + 1;
+        this.#faults[kind]?.();
+      } else if (dice.chance(0.7)) this.#putValid();
+      else if (host.daemon !== undefined) checks.answers.status(host.daemon).catch(this.#world.onError);
+    }
+  }
+
+  /** Ends all faults, and corrects the keys and templates that are wrong. */
+  heal(): void {
+    const world = this.#world;
+    const { keys, host } = world;
+    world.trace.add('sim', 'all faults end');
+    world.checks.rates.onStimulus();
+    for (const timer of this.#timers) timer.cancel();
+    host.cancelCrashes();
+    world.diskFaults.heal();
+    keys.setReachable(true);
+    world.areRolloutsPaused = false;
+    for (const program of world.programs) program.fault = undefined;
+    const broken = [...world.templates].filter(([, version]) => version === undefined);
+    for (const [name] of broken) world.writeTemplate(name, true);
+    // A template that couldn't be read is only read again with conf.d.
+    if (broken.length > 0 || this.#hasMissedEdit || world.diskFaults.unreadable.has(TEMPLATES))
+      host.notifyOfEdit();
+    const wrong = world.destinations.filter(
+      ({ key, isItem }) => !/^\d+$/.test(keys.value(key) ?? (isItem ? '0' : '')),
+    );
+    if (wrong.length > 0) keys.put(Object.fromEntries(wrong.map(({ key }) => [key, this.#newValue()])));
+  }
+
+  #anyFile() {
+    return this.#dice.pick(this.#world.destinations);
+  }
+
+  #newValue(suffix = ''): string {
+    return `${this.#world.keys.revision + 1}${suffix}`;
+  }
+
+  #put(values: Readonly<Record<string, string | undefined>>): void {
+    const { keys, host, checks, onError } = this.#world;
+    const revision = keys.put(values);
+    if (host.daemon !== undefined && this.#dice.chance(0.5))
+      checks.answers.wait(host.daemon, revision).catch(onError);
+  }
+
+  #putValid(): void {
+    const { keys } = this.#world;
+    const { key, isItem } = this.#anyFile();
+    const value = this.#newValue();
+    const earlier = keys.value(key, Math.max(1, keys.revision - 1 - this.#dice.below(4)));
+    this.#put(
+      this.#dice.pick([
+        { [key]: value },
+        { [key]: isItem ? undefined : value },
+        { [key]: earlier },
+        { [key]: value, [this.#anyFile().key]: value },
+        { [SHARED_KEY]: value },
+      ]),
+    );
+  }
+
+  #putDefect(): void {
+    const shared = this.#dice.chance(0.3) ? { [SHARED_KEY]: this.#newValue() } : {};
+    this.#put({ [this.#anyFile().key]: this.#newValue(this.#dice.pick(DEFECTS)), ...shared });
+  }
+
+  /** Puts a certificate and its key, or a main file and one that it needs: together, or one after the other. */
+  #putDependent(): void {
+    const { confd, keys, destinations } = this.#world;
+    const fixed = confd.files.filter(({ role }) => role === 'main' || role === 'crt');
+    if (fixed.length === 0) return;
+    const { name, role, program } = this.#dice.pick(fixed);
+    const id = keys.revision + 1;
+    const others = destinations.filter((file) => file.treatment?.program.name === program);
+    const values =
+      role === 'crt'
+        ? [{ [keyOf(name)]: `pair:${id}` }, { [keyOf(`${program}-key`)]: `pair:${id}` }]
+        : [{ [keyOf(name)]: `needs:${id}` }, { [this.#dice.pick(others).key]: `has:${id}` }];
+    const [first = {}, second = {}] = this.#dice.chance(0.5) ? values : values.reverse();
+    if (this.#dice.chance(0.3)) this.#put({ ...first, ...second });
+    else {
+      this.#put(first);
+      this.#later(() => this.#put(second));
+    }
+  }
+
+  /** Runs a task some time later, unless all faults have ended by then. */
+  #later(task: () => void): void {
+    const timer = this.#world.clock.schedule(this.#dice.duration(10, 60_000), () => {
+      this.#world.checks.rates.onStimulus();
+      task();
+    });
+    this.#timers.push(timer);
+  }
+
+  /** Starts a fault, which ends some time later. A change follows, so that the fault has something to hit. */
+  #during(fault: string, set: (isOn: boolean) => void): void {
+    const toggle = (isOn: boolean): void => {
+      this.#world.trace.add('fault', `${isOn ? 'begins' : 'ends'}: ${fault}`);
+      set(isOn);
+    };
+    this.#putValid();
+    this.#timers.push(
+      this.#world.clock.schedule(this.#dice.duration(0.1, 500), () => {
+        toggle(true);
+        this.#later(() => toggle(false));
+      }),
+    );
+  }
+
+  #loseSource(): void {
+    this.#during('the source is lost', (isOn) => this.#world.keys.setReachable(!isOn));
+  }
+
+  #failOperations(): void {
+    const rate = this.#dice.pick([0.02, 0.1, 0.5]);
+    this.#during(`${rate} of all file operations fail`, (isOn) => {
+      this.#world.diskFaults.errorRate = isOn ? rate : 0;
+    });
+  }
+
+  #anyDirectory(): string {
+    const { disk } = this.#world;
+    const hasFiles = (directory: string) =>
+      disk.list(directory).some((name) => disk.inode(`${directory}/${name}`) !== undefined);
+    const used = disk.directories.filter(hasFiles);
+    return this.#dice.pick(this.#dice.chance(0.8) ? used : disk.directories);
+  }
+
+  #fillDirectory(): void {
+    const directory = this.#anyDirectory();
+    const { full } = this.#world.diskFaults;
+    this.#during(`${directory} is full`, (isOn) => (isOn ? full.add(directory) : full.delete(directory)));
+  }
+
+  #hangDirectory(): void {
+    const directory = this.#anyDirectory();
+    const { diskFaults } = this.#world;
+    // Templates are read without a timeout, so the whole process would hang.
+    if (directory === TEMPLATES) return;
+    this.#during(`${directory} hangs`, (isOn) => {
+      if (!isOn) diskFaults.endHang(directory);
+      else if (!diskFaults.hanging.has(directory)) diskFaults.hanging.set(directory, []);
+    });
+  }
+
+  /** Crashes now, or in the middle of a change, and perhaps again during the recovery. */
+  #crash(kind: Crash): void {
+    const { host } = this.#world;
+    if (this.#dice.chance(0.2)) host.crash(kind);
+    else {
+      host.crashAfter(this.#dice.below(30), kind);
+      this.#putValid();
+    }
+    while (this.#dice.chance(0.3)) host.crashAfter(this.#dice.below(20), this.#dice.pick(['kill', kind]));
+  }
+
+  #restart(): void {
+    this.#world.host.restart(this.#dice.pick([0, 100, 10_000])).catch(this.#world.onError);
+  }
+
+  #breakProgram(): void {
+    const program = this.#dice.pick(this.#world.programs);
+    const fault = this.#dice.pick(PROGRAM_FAULTS);
+    this.#during(`${program.name} is ${fault}`, (isOn) => {
+      program.fault = isOn ? fault : undefined;
+    });
+  }
+
+  #stopService(): void {
+    const services = this.#world.programs.filter(({ kind }) => kind === 'service');
+    if (services.length === 0) return;
+    const service = this.#dice.pick(services);
+    const how = this.#dice.pick(['stop', 'stop', 'crash'] as const);
+    this.#during(`${service.name} is down`, (isOn) => {
+      if (isOn) service[how]();
+      else service.startByHand();
+    });
+  }
+
+  #pauseRollouts(): void {
+    this.#during('rollouts are paused', (isOn) => {
+      this.#world.areRolloutsPaused = isOn;
+    });
+  }
+
+  #editConfd(): void {
+    this.#world.writeConfd(randomEdit(this.#dice, this.#world.confd));
+    this.#world.host.notifyOfEdit();
+  }
+
+  #editTemplate(): void {
+    this.#world.writeTemplate(this.#anyFile().name, this.#dice.chance(0.7));
+    if (this.#dice.chance(0.8)) this.#world.host.notifyOfEdit();
+    else this.#hasMissedEdit = true;
+  }
+
+  #editFile(): void {
+    const { dest, text, writtenAtMs } = this.#anyFile();
+    // Only a resync finds an edit between a rename and the `stat` that follows it.
+    if (text !== undefined && this.#world.clock.monotonicMs() > writtenAtMs + 100)
+      this.#world.disk.edit(dest, this.#dice.chance(0.8) ? `edit-${++this.#edits}` : undefined);
+  }
+
+  #pause(): void {
+    const dest = this.#dice.chance(0.2) ? '' : this.#anyFile().dest;
+    const forMs = this.#dice.pick([0, 0, 5_000]);
+    this.#world.checks.reloads.onPause();
+    this.#operate(`pause ${dest} for ${forMs} ms`, (renderer) => renderer.pause(dest, forMs));
+    this.#later(() => this.#operate(`resume ${dest}`, (renderer) => renderer.resume(dest)));
+  }
+
+  #retryOrAccept(): void {
+    const dest = this.#dice.chance(0.5) ? '' : this.#anyFile().dest;
+    const verb = this.#dice.pick(['retry', 'accept'] as const);
+    this.#operate(`${verb} ${dest}`, async (renderer) => renderer[verb](dest));
+  }
+
+  #operate(command: string, request: (renderer: Renderer) => Promise<unknown>): void {
+    this.#world.host.operate(command, request).catch(this.#world.onError);
+  }
+}

@@ -1,0 +1,17 @@
+import { expect, test } from 'vitest';
+import { describeViolation } from '../report.js';
+import { runRendererSeed } from './run.js';
+
+// A few seeds for `npm test`. ../simulator.test.ts runs many more, and plants bugs.
+const SEEDS = Array.from({ length: 20 }, (_, at) => at + 1);
+
+test.each(SEEDS)('the renderer violates no invariant with seed %i', async (seed) => {
+  const result = await runRendererSeed(seed);
+  expect(result.violation, describeViolation(result)).toBeUndefined();
+});
+
+test('a seed has the same trace again, whatever ran before it', async () => {
+  const { hash } = await runRendererSeed(1);
+  expect((await runRendererSeed(2)).hash).not.toBe(hash);
+  expect((await runRendererSeed(1)).hash).toBe(hash);
+});

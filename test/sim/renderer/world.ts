@@ -1,0 +1,153 @@
+import { dirname } from 'node:path';
+import { assert } from '../../../src/lib/assert.js';
+import { Violations } from '../check/violations.js';
+import { VirtualClock } from '../clock.js';
+import { Trace, type TraceOptions } from '../trace.js';
+import { AnswerCheck } from './check/answer-check.js';
+import { FileCheck } from './check/file-check.js';
+import { RateCheck } from './check/rate-check.js';
+import { ReloadCheck } from './check/reload-check.js';
+import { type Confd, destinationsOf, randomConfd, TEMPLATES, templateOf, toToml } from './confd.js';
+import { BROKEN_TEMPLATE, SHARED_KEY } from './content.js';
+import { Dice } from './dice.js';
+import { Disk, type Writer } from './disk.js';
+import { DiskFaults } from './files.js';
+import { type DepsWrapper, Host } from './host.js';
+import { Keys } from './keys.js';
+import { ManagedFile } from './managed-file.js';
+import { Program } from './program.js';
+
+export interface WorldOptions extends TraceOptions {
+  readonly wrapDeps?: DepsWrapper | undefined;
+}
+
+/** Everything that belongs to one run: a host with confetd, its disk and its programs, and the keys. */
+export class World {
+  readonly clock = new VirtualClock();
+  readonly trace: Trace;
+  readonly violations: Violations;
+  readonly totals: Record<string, number> = {};
+  readonly faults: Record<string, number> = {};
+  readonly disk: Disk;
+  readonly diskFaults = new DiskFaults();
+  readonly keys = new Keys(this);
+  readonly programs: readonly Program[];
+  readonly destinations: readonly ManagedFile[];
+  readonly host: Host;
+  readonly checks = {
+    files: new FileCheck(this),
+    reloads: new ReloadCheck(this),
+    answers: new AnswerCheck(this),
+    rates: new RateCheck(this),
+  };
+  /** The version of each template; undefined while it is broken. */
+  readonly templates = new Map<string, number | undefined>();
+  areRolloutsPaused = false;
+  #confd: Confd;
+  #templateVersions = 0;
+  readonly #dice: Dice;
+  readonly #latencies: Dice;
+  /** The share of system calls that take time. */
+  readonly #slowShare: number;
+
+  constructor(seed: number, options: WorldOptions) {
+    this.#dice = new Dice(seed);
+    this.#latencies = this.fork();
+    this.#slowShare = this.#dice.pick([0, 0.1, 0.5]);
+    this.trace = new Trace(this.clock, options);
+    this.violations = new Violations(this.trace);
+    this.trace.add('sim', `seed ${seed}, profile renderer`);
+    this.disk = new Disk(this);
+    this.host = new Host(this, options.wrapDeps);
+    const confd = randomConfd(this.fork());
+    this.#confd = confd;
+    this.#traceConfd(new Map());
+    this.programs = confd.programs.map((program) => new Program(this, program));
+    this.destinations = confd.files.flatMap(destinationsOf).map((one) => new ManagedFile(this, one, confd));
+    this.disk.makeDirectory(TEMPLATES);
+    for (const { name } of confd.files) this.writeTemplate(name, true);
+    for (const { dest, isItem } of this.destinations) {
+      this.disk.makeDirectory(dirname(dest));
+      if (!isItem && this.#dice.chance(0.3)) this.disk.edit(dest, 'from the package');
+    }
+    for (const file of this.destinations) file.load(file.text);
+    const keys = this.destinations.map(({ key }) => key);
+    this.keys.put(Object.fromEntries([SHARED_KEY, ...keys].map((key) => [key, '1'])));
+  }
+
+  get confd(): Confd {
+    return this.#confd;
+  }
+
+  /** A generator of its own for one part, so that its draws don't change those of the others. */
+  fork(): Dice {
+    return new Dice(this.#dice.uint32());
+  }
+
+  /** The duration of a system call. */
+  latencyMs(): number {
+    return this.#latencies.chance(this.#slowShare) ? this.#latencies.duration(0.1, 20) : 0;
+  }
+
+  count(name: string): void {
+    this.totals[name] = (this.totals[name] ?? 0) + 1;
+  }
+
+  file(dest: string): ManagedFile {
+    const file = this.destinations.find((one) => one.dest === dest);
+    assert(file !== undefined, `${dest} is not a destination`);
+    return file;
+  }
+
+  program(name: string): Program {
+    const program = this.programs.find((one) => one.name === name);
+    assert(program !== undefined, `${name} is not a program`);
+    return program;
+  }
+
+  writeTemplate(name: string, isValid: boolean): void {
+    const version = isValid ? ++this.#templateVersions : undefined;
+    this.templates.set(name, version);
+    this.trace.add('edit', `template ${name}: ${version ?? 'broken'}`);
+    this.disk.edit(templateOf(name), isValid ? `${name} ${version}` : BROKEN_TEMPLATE);
+  }
+
+  writeConfd(confd: Confd): void {
+    const before = toToml(this.#confd);
+    this.#confd = confd;
+    this.#traceConfd(before);
+    for (const file of this.destinations) {
+      file.configure(confd);
+      if (file.isMoving && file.treatment?.file.isGrouped === true)
+        this.checks.reloads.disturbGroup(file.treatment.program.name);
+    }
+  }
+
+  /** Called by the disk after anything may have changed at a path. */
+  onWrite(path: string, writer: Writer): void {
+    const file = this.destinations.find(({ dest }) => dest === path);
+    const text = file && this.disk.text(path);
+    if (file === undefined || text === file.text) return;
+    const before = file.text;
+    file.text = text;
+    this.trace.add('file', `${path} by ${writer}: ${text ?? '(removed)'}`);
+    const { isForeign } = file;
+    const isRollback = this.checks.files.onWrite(file, before, writer);
+    this.checks.reloads.onWrite(file, isForeign || writer !== 'confetd', isRollback);
+  }
+
+  readonly onError = (error: unknown): void => {
+    const detail = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    this.violations.add('nothing throws', detail);
+  };
+
+  #traceConfd(before: ReadonlyMap<string, string>): void {
+    const after = toToml(this.#confd);
+    for (const name of new Set([...before.keys(), ...after.keys()])) {
+      const text = after.get(name);
+      if (text === before.get(name)) continue;
+      const lines = text?.split('\n').filter((line) => !/^(src|keys) /.test(line));
+      this.trace.add('edit', `${name}.toml: ${lines?.join('; ') ?? '(removed)'}`);
+    }
+  }
+}
