@@ -666,7 +666,7 @@ export interface RenderWaitResponse {
    * that may read the key.
    */
   problems: RenderProblem[];
-  /** The same for other files and other errors of the configuration, and the warnings of the files that were written. */
+  /** The same for other files and other errors of the configuration, and the warnings of the files that it concerns. */
   notices: RenderProblem[];
   /** Further notices, which were left out because there are too many. */
   moreNotices: number;

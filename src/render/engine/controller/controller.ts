@@ -215,7 +215,8 @@ export class Controller {
     await Promise.resolve();
     await beforeReconcile?.(group);
     const isDue = group.hasWork && !stopping.aborted;
-    for (const file of isDue ? group.candidates : []) this.#timers.delete(file);
+    // A stalled group only finishes its journal, so its files keep their retries.
+    for (const file of isDue && group.isIdle ? group.candidates : []) this.#timers.delete(file);
     const report = isDue ? await group.reconcile() : undefined;
     const outcomes = report === undefined ? [] : this.#conclude(group, report);
     this.#running.delete(group);

@@ -21,6 +21,8 @@ export interface Outcome {
 
 /** The part of a response that concerns the revision itself. */
 export interface RevisionOutcome extends Pick<RenderWaitResponse, 'files' | 'latencyMs' | 'timedOut'> {
+  /** The files that the revision concerns, whether or not they had to be written. */
+  readonly concerned: ReadonlySet<string>;
   readonly problems: readonly { readonly dest: string; readonly reason: Reason }[];
 }
 
@@ -121,6 +123,7 @@ export class Outcomes {
       files,
       latencyMs: Math.max(0, ...own.map(({ endedAtMs }) => since(endedAtMs))),
       timedOut,
+      concerned: new Set(own.map(({ dest }) => dest)),
       problems: own.flatMap(({ dest, reason }) => (reason === undefined ? [] : { dest, reason })),
     };
   }

@@ -114,8 +114,11 @@ export class Progress {
   /** See `Renderer.wait`. */
   async wait(revision: number, timeoutMs: number, key: string): Promise<RenderWaitResponse> {
     const { loader } = this.#deps;
-    const { problems, ...progress } = await this.#outcomes.wait(revision, timeoutMs, this.#settledRevision());
-    const written = new Set(progress.files.map(({ dest }) => dest));
+    const { problems, concerned, ...progress } = await this.#outcomes.wait(
+      revision,
+      timeoutMs,
+      this.#settledRevision(),
+    );
     const invalid = ({ message }: ConfigError): Problem => ({
       dest: '',
       reason: { code: 'ConfigInvalid', detail: message },
@@ -128,7 +131,7 @@ export class Progress {
       ...loader.errors.filter((error) => !mayRead(error, key)).map(invalid),
       ...loader.warnings.filter((warning) => mayRead(warning, key)).map(ignored),
       ...[...this.#deps.controller.files].flatMap((file) =>
-        this.#noticesOf(file, key, written.has(file.dest)),
+        this.#noticesOf(file, key, concerned.has(file.dest)),
       ),
     ];
     const failures = [...problems, ...loader.errors.filter((error) => mayRead(error, key)).map(invalid)];
@@ -157,7 +160,7 @@ export class Progress {
     return Math.min(loader.isEmpty ? Number.POSITIVE_INFINITY : received, pending - 1);
   }
 
-  #noticesOf(file: ManagedFile, key: string, isWritten: boolean): readonly Problem[] {
+  #noticesOf(file: ManagedFile, key: string, isConcerned: boolean): readonly Problem[] {
     const { controller, options } = this.#deps;
     const { dest, subtrees } = file.resource;
     const { health } = controller.scheduleOf(file);
@@ -166,7 +169,7 @@ export class Progress {
     const warnings = [
       ...file.warnings.filter(({ code }) => isRead && (code === 'KeysSkipped' || code === 'KeysRetained')),
       // The services of the samples aren't expected to be running.
-      ...(isWritten ? changeWarnings(file, health, options.syncOnly) : []).filter(
+      ...(isConcerned ? changeWarnings(file, health, options.syncOnly) : []).filter(
         ({ code }) => code === 'CheckSkipped' || !options.skipsUnavailable,
       ),
     ];

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import { systemError } from './memory-files.js';
 import { Rig, resource, sourceOf } from './rig.js';
+import { SPEC } from './simulated-service.js';
 
 function sites(more: Partial<Resource> = {}): Resource {
   const forEach = { glob: '/sites/*', root: '/sites', subtrees: [''], prune: true };
@@ -95,4 +96,29 @@ it('a resume that could not be saved is saved when it is repeated', async () => 
   await rig.renderer.shutdown(0);
   const next = await new Rig({ files: rig.files.reboot('all'), source: rig.source }).start(resource('a'));
   expect(next.status('a').lastError).toBe('');
+});
+
+it('a file of a [[group]] recovers by itself after its record could not be saved', async () => {
+  const rig = new Rig({ source: sourceOf({ '/key': '1' }) }).template('a', '$/key');
+  await rig.start(resource('a', { groupName: 'g', reloadCmd: 'reload' }));
+  const before = rig.commands.length;
+  rig.files.fail = (step, path) =>
+    step === 'create' && rig.commands.length > before ? systemError('EIO', path) : undefined;
+  // With the same jitter, the retries of the group and of the file would be due together.
+  let jitter = 0;
+  rig.deps.random.float = () => (jitter += 0.01);
+  await rig.put({ '/key': '2' });
+  expect(rig.status('a').state).toBe('failed');
+  rig.files.fail = () => undefined;
+  for (let step = 0; step < 1_000; step++) await rig.advance(2);
+  expect(rig.status('a').state).toBe('in_sync');
+});
+
+it('a wait warns of a stopped service even if the revision needs no write', async () => {
+  const rig = new Rig({ source: sourceOf({ '/key': '1' }) }).template('a', '$/key');
+  rig.service.status = 'is stopped';
+  await rig.start(resource('a', { service: SPEC }));
+  const { files, warnings } = await rig.wait(await rig.put({ '/key': '1' }), 1_000);
+  expect(files).toEqual([]);
+  expect(warnings).toEqual([expect.stringContaining('it was stopped')]);
 });
