@@ -11,7 +11,7 @@ interface Command {
   readonly kind: 'check' | 'verify' | 'reload';
   readonly program: Program | undefined;
   /** Does the work at one instant, and returns whether it has succeeded. */
-  perform(): boolean;
+  readonly perform: () => boolean;
 }
 
 /** Runs the commands of the simulated conf.d, and the check of nginx's recipe. */

@@ -3,7 +3,7 @@ import { describeViolation } from '../report.js';
 import { runRendererSeed } from './run.js';
 
 // A few seeds for `npm test`. ../simulator.test.ts runs many more, and plants bugs.
-const SEEDS = Array.from({ length: 20 }, (_, at) => at + 1);
+const SEEDS = Array.from({ length: 12 }, (_, at) => at + 1);
 
 test.each(SEEDS)('the renderer violates no invariant with seed %i', async (seed) => {
   const result = await runRendererSeed(seed);
