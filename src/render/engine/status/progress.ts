@@ -62,7 +62,16 @@ export class Progress {
       if (swappedAtMs !== undefined) this.#milestones.onWritten();
       if (dirty?.range === undefined) continue;
       const failure = reason === undefined ? reloadFailure : withCause(reason, reloadFailure);
-      this.#outcomes.record({ dest, range: dirty.range, revision, swappedAtMs, endedAtMs, reason: failure });
+      // The render may have read a later change that the previous one didn't depend on.
+      const to = Math.max(dirty.range.to, file.renderer.dependencies?.newest ?? 0);
+      this.#outcomes.record({
+        dest,
+        range: { ...dirty.range, to },
+        revision,
+        swappedAtMs,
+        endedAtMs,
+        reason: failure,
+      });
     }
   }
 

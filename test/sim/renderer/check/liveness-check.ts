@@ -114,14 +114,19 @@ export class LivenessCheck {
 
   /** A clean restart changes and reloads nothing, and removes what earlier processes have staged. */
   async #restart(): Promise<void> {
-    const { host, totals, violations, disk, clock } = this.#world;
+    const { host, totals, violations, disk, clock, destinations, keys } = this.#world;
     const work = () => (totals['files written'] ?? 0) + (totals.reloads ?? 0);
     const before = work();
+    // A start may remove the files of deleted items that the previous process has lost track of.
+    const hasLeftovers = destinations.some(
+      ({ key, text }) => text !== undefined && keys.value(key) === undefined,
+    );
     await host.restart(10_000);
     await sleep(clock, CHANGE_MS);
     await this.#converge('a restart changes nothing', CHANGE_MS);
     const daemon = await this.#daemon();
-    if (work() > before) violations.add('a restart changes nothing', 'a file was written or reloaded');
+    if (work() > before && !hasLeftovers)
+      violations.add('a restart changes nothing', 'a file was written or reloaded');
     for (const { dest } of daemon.renderer.status().resources) {
       const staged = disk.list(dirname(dest)).filter((name) => name.startsWith(`.${basename(dest)}.`));
       if (staged.length > 0) violations.add('staged files are removed', staged.join(' '));

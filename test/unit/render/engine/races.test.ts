@@ -122,3 +122,12 @@ it('a wait warns of a stopped service even if the revision needs no write', asyn
   expect(files).toEqual([]);
   expect(warnings).toEqual([expect.stringContaining('it was stopped')]);
 });
+
+it('a wait reports the failure of a file that has only just begun to read its key', async () => {
+  const rig = new Rig({ source: sourceOf({ '/second': '1' }) }).template('a', '$/first $/second');
+  rig.onRun = () => 1;
+  await rig.start(resource('a', { checkCmd: 'check' }));
+  rig.source.put({ '/first': '1' });
+  const { problems } = await rig.wait(await rig.put({ '/second': '2' }), 1_000);
+  expect(problems).toMatchObject([{ dest: '/out/a' }]);
+});
