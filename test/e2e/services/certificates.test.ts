@@ -93,6 +93,38 @@ const FILES = { crt: 'site.crt', key: 'site.crt.key' } as const;
 
 for (const proxy of [NGINX, HAPROXY]) {
   describe.skipIf(peer(proxy.name) === undefined)(`certificates of ${proxy.name}`, () => {
+    test.each([
+      ['crt', 'key'],
+      ['key', 'crt'],
+    ] as const)('a renewal is served if its %s is put before its %s', async (earlier, later) => {
+      const { port, first, load, put, untilState, untilUpToDate, untilServed } = await startSite(proxy);
+      const renewed = await issueKeyPair();
+      await put({ [`/tls/${earlier}`]: renewed[earlier] });
+      await untilState(FILES[earlier], 'failed');
+      expect(await servedSerial(port)).toBe(first.serial);
+
+      await put({ [`/tls/${later}`]: renewed[later] });
+      await untilServed(renewed.serial);
+      await untilUpToDate();
+      expect((await load.stop()).failures).toEqual([]);
+    });
+
+    test('a new site with its certificate and key in one transaction passes at the first try', async () => {
+      const { daemon, load, put, files, untilServed } = await startSite(proxy);
+      const port = await claimPort();
+      const { crt, key, serial } = await issueKeyPair();
+      await put({ [`/sites/${port}/crt`]: crt, [`/sites/${port}/key`]: key });
+      expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0, stderr: '' });
+      await untilServed(serial, port);
+      const applied = { state: 'up_to_date', failures: 0 };
+      expect(await files()).toMatchObject({
+        [proxy.file]: applied,
+        [`${port}.crt`]: applied,
+        [`${port}.crt.key`]: applied,
+      });
+      expect((await load.stop()).failures).toEqual([]);
+    });
+
     test('a broken certificate doesn’t delay a change of the main file', async () => {
       const { directory, port, first, daemon, load, put, files, untilState } = await startSite(proxy);
       await put({ '/tls/crt': (await issueKeyPair()).crt });
@@ -108,6 +140,30 @@ for (const proxy of [NGINX, HAPROXY]) {
       });
       expect(await servedSerial(port)).toBe(first.serial);
       expect((await load.stop()).failures).toEqual([]);
+    });
+
+    test('a broken main file doesn’t delay a renewal', async () => {
+      const { load, put, files, untilState, untilServed } = await startSite(proxy);
+      await put({ '/web/more': 'nonsense;' });
+      await untilState(proxy.file, 'failed');
+      const { crt, key, serial } = await issueKeyPair();
+      await put({ '/tls/crt': crt, '/tls/key': key });
+      await untilServed(serial);
+      expect(await files()).toMatchObject({ [FILES.crt]: { failures: 0 }, [FILES.key]: { failures: 0 } });
+      expect((await load.stop()).failures).toEqual([]);
+    });
+
+    test('a certificate names its instance by config alone', async () => {
+      const { daemon, put, untilUpToDate, untilServed } = await startSite(
+        proxy,
+        (directory) => `{ name = "${proxy.name}", config = "${directory}/${proxy.file}" }`,
+      );
+      const { crt, key, serial } = await issueKeyPair();
+      await put({ '/tls/crt': crt, '/tls/key': key });
+      await untilServed(serial);
+      await untilUpToDate();
+      const { stdout } = await daemon.confetctl('render', 'status');
+      expect(stdout.match(/^up to date .*site\.crt.* loaded by \w+$/gm) ?? stdout).toHaveLength(2);
     });
   });
 }
