@@ -116,6 +116,7 @@ export function afterSuccess(known: Retries, { changes, isRetry }: Attempt, at: 
     dests,
     at,
   );
+  if (remaining.suspects.size === 0) return remaining;
   // The suspects may have lacked what has just been applied.
   const next = reconsider(remaining, at);
   return isRetry ? schedule(next, 'now', at) : next;
