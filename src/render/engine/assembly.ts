@@ -22,7 +22,7 @@ import type { Redactions } from './sensitive/redactions.js';
 import { Sensitivity } from './sensitive/sensitivity.js';
 import { Reporter, type ReporterDeps } from './status/reporter.js';
 
-/** Maximum number of commands that run at the same time. */
+/** Maximum number of commands of each kind that run at the same time. No reload waits for other groups' checks. */
 const MAX_COMMANDS = 64;
 
 export interface AssemblySettings extends Pick<ReporterDeps, 'onEvent' | 'onActivity'> {
@@ -66,7 +66,7 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
   const { skipsUnavailable } = options;
 
   const sensitivity = new Sensitivity(deps.isWorldReadable, settings.redactions);
-  const reporter = new Reporter({ clock, log, sensitivity, options, onEvent, onActivity });
+  const reporter = new Reporter({ clock, log, sensitivity, mode, options, onEvent, onActivity });
 
   const directory = new StateDirectory(files, stateDirectory, log);
   const records = new Records({ directory, clock, log });
@@ -75,11 +75,13 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
   const backups = new Backups(files, stateDirectory);
   const writer = new FileWriter({ files, backups, random, log });
 
-  const limit = pLimit(MAX_COMMANDS);
-  const run: RunCommand = (...command) => limit(() => deps.run(...command));
-  const commandDeps = { run, clock, log, sensitivity, reporter, skipsUnavailable, stopping };
-  const checker = new Checker(commandDeps);
-  const activator = new Activator({ ...commandDeps, services, stopped });
+  const limited = (): RunCommand => {
+    const limit = pLimit(MAX_COMMANDS);
+    return (...command) => limit(() => deps.run(...command));
+  };
+  const commandDeps = { clock, log, sensitivity, reporter, skipsUnavailable, stopping };
+  const checker = new Checker({ ...commandDeps, runCheck: limited(), runVerify: limited() });
+  const activator = new Activator({ ...commandDeps, run: limited(), services, stopped });
   const hasStateDirectory = stateDirectory !== undefined;
   const evaluator = new Evaluator({
     files,

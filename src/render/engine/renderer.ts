@@ -128,7 +128,7 @@ export class Renderer {
       covers,
       snapshot: () => this.#currentKeys(),
       beforeReconcile: (group) => this.#refreshDefinitions(group),
-      onReconciled: (outcomes) => this.#onReconciled(outcomes),
+      onReconciled: (outcomes, reloaded) => this.#onReconciled(outcomes, reloaded),
     });
     this.#saved = new SavedConfiguration(directory, settings.templates, log);
     this.#loader = new Loader({
@@ -277,8 +277,8 @@ export class Renderer {
 
   /**
    * Accepts the source for a destination, or for all if `dest` is '', even if it is behind the revision that the file
-   * was made from, has none of its keys, or has lost all of its leased ones. For one destination, it also gives up a
-   * rollback that can't be written. Returns the destinations that a guard had protected. Fails with `not_found`.
+   * was made from, has none of its keys, or has lost all of its leased ones. For one destination, it also tries the
+   * new files again if their rollback can't be written. Returns the destinations that a guard had protected. Fails with `not_found`.
    */
   async accept(dest: string): Promise<readonly string[]> {
     const retaining = this.#retention.dests;
@@ -292,7 +292,7 @@ export class Renderer {
         await file.record.load();
         file.guard.accept();
         file.renderer.clearStamp();
-        if (dest !== '') group.wake(true);
+        if (dest !== '') group.accept(file);
       });
     });
     this.#retention.accept(dest === '' ? retaining : new Set(guarded));
@@ -408,12 +408,13 @@ export class Renderer {
       this.#after('templates', QUIET_PERIOD_MS, () => void this.#loadChangedTemplates());
   }
 
-  #onReconciled(outcomes: readonly FileOutcome[]): void {
+  #onReconciled(outcomes: readonly FileOutcome[], reloaded: readonly string[]): void {
     this.#progress.onReconciled(outcomes);
     // Files that lose their expired keys after a render need another one, which callers wait for as well.
     const changed = this.#retention.review(outcomes.map(({ file }) => file.dest));
     this.#controller.markDirty(this.#filesAt(changed), { range: this.#now() });
-    for (const { file } of outcomes) if (file.isPruned) this.#loader.prune(file.dest, () => file.isPruned);
+    for (const file of new Set([...outcomes.map((outcome) => outcome.file), ...this.#filesAt(reloaded)]))
+      if (file.isPruned) this.#loader.prune(file.dest, () => file.isPruned);
     this.#schedulePoll();
     this.#progress.update();
   }

@@ -227,7 +227,7 @@ const FIELDS: Readonly<Record<string, (resource: Resource) => unknown>> = {
   in_place: ({ inPlace }) => inPlace,
   wait: ({ wait }) => wait,
   debounce: ({ wait }) => wait,
-  min_reload_interval: ({ minReloadIntervalMs }) => ({ ms: minReloadIntervalMs }),
+  min_reload_interval: ({ minReloadIntervalMs }) => minReloadIntervalMs,
   reload_splay: ({ reloadSplayMs }) => ({ ms: reloadSplayMs }),
   rollout: ({ rollout }) => rollout,
   on_drift: ({ onDrift }) => onDrift,

@@ -21,7 +21,8 @@ import { aboutDestination, diagnostics, firstPosition } from './diagnostics.js';
 import { lastLines, missingProgram, redactOutput } from './output.js';
 
 export interface CheckerDeps {
-  readonly run: RunCommand;
+  readonly runCheck: RunCommand;
+  readonly runVerify: RunCommand;
   readonly clock: Clock;
   readonly log: Log;
   readonly sensitivity: Sensitivity;
@@ -134,11 +135,16 @@ export class Checker {
     files: readonly ManagedFile[],
     subject: Omit<CommandSubject, 'dests'>,
   ): Promise<[CommandResult, CommandRecord]> {
-    const { run, clock, log, sensitivity, reporter, stopping: signal } = this.#deps;
+    const { runCheck, runVerify, clock, log, sensitivity, reporter, stopping: signal } = this.#deps;
     const resources = files.map(({ resource }) => resource);
     const dests = resources.map(({ dest }) => dest);
     const result = await reporter.track(kind, files, () =>
-      runForFiles(run, command, { ...subject, dests }, { timeoutMs, signal }),
+      runForFiles(
+        kind === 'check' ? runCheck : runVerify,
+        command,
+        { ...subject, dests },
+        { timeoutMs, signal },
+      ),
     );
     const { ok, exit, durationMs } = result;
     // A staged file no longer exists when somebody reads this.

@@ -2,6 +2,7 @@ import { Mutex, messageOf } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
 import type { Mirror } from '../../backends/index.js';
 import { formatProblem, type Generation } from '../../confdir/index.js';
+import type { Journals } from '../disk/journal.js';
 import type { KeysChanged, Range } from '../keys/changes.js';
 import type { RenderEvent } from '../status/events.js';
 import { type ConfigError, errorsOf } from './config-errors.js';
@@ -14,6 +15,7 @@ export interface LoaderDeps {
   readonly definitions: Definitions;
   readonly expansion: Expansion;
   readonly templates: Templates;
+  readonly journals: Pick<Journals, 'deleteUnclaimed'>;
   /** Undefined without a state directory. */
   readonly saved: SavedConfiguration | undefined;
   readonly mirror: Pick<Mirror, 'revision'>;
@@ -90,7 +92,7 @@ export class Loader {
   /** Those of `dests` that conf.d and the keys no longer ask for. Empty as long as conf.d or any items are unknown. */
   undeclared(dests: ReadonlySet<string>): ReadonlySet<string> {
     const { definitions, expansion } = this.#deps;
-    if (dests.size === 0 || !this.isCurrent || !expansion.isComplete) return new Set();
+    if (dests.size === 0 || !this.#isComplete) return new Set();
     return new Set(
       [...dests].filter((dest) => definitions.get(dest) === undefined && !expansion.isOrphan(dest)),
     );
@@ -144,11 +146,18 @@ export class Loader {
     });
   }
 
+  /** Whether all files are known. */
+  get #isComplete(): boolean {
+    return this.isCurrent && this.#deps.expansion.isComplete;
+  }
+
   #run<T>(task: () => Promise<T>): Promise<T> {
     this.#tasks++;
     return this.#mutex.run(async () => {
       try {
-        return await task();
+        const result = await task();
+        if (this.#isComplete && this.#confdErrors.length === 0) await this.#deps.journals.deleteUnclaimed();
+        return result;
       } finally {
         this.#tasks--;
         this.#deps.onLoaded();

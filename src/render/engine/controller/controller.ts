@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { backoffMs } from '../../../lib/index.js';
+import { sleep } from '../../../lib/io/index.js';
 import type { DefinitionUpdate } from '../config/definitions.js';
 import { RETRY_BACKOFF } from '../core/batch.js';
 import { stateOf } from '../core/status.js';
@@ -19,7 +20,7 @@ export interface ControllerDeps extends Omit<ReloadGroupDeps, 'index'> {
   /** Brings the definitions of a group's files up to date before they are evaluated. Must not reject. */
   readonly beforeReconcile?: (group: ReloadGroup) => Promise<void>;
   /** Must not throw. */
-  readonly onReconciled: (outcomes: readonly FileOutcome[]) => void;
+  readonly onReconciled: (outcomes: readonly FileOutcome[], reloaded: readonly string[]) => void;
 }
 
 /** A group that asks for this many reconciles in a row without a delay gets one, so that it can't occupy the thread. */
@@ -43,6 +44,8 @@ export class Controller {
   /** New definitions, or undefined for a removal, that wait until the group of their file is idle. */
   readonly #redefinitions = new Map<ReloadGroup, Map<ManagedFile, Definition | undefined>>();
   readonly #running = new Map<ReloadGroup, Promise<void>>();
+  /** Groups between the start of a reconcile and the conclusion of its results. */
+  readonly #busy = new Set<ReloadGroup>();
   /** Groups that wait for a slice of their backlog, and the loop that hands those out. */
   readonly #backlogged = new Set<ReloadGroup>();
   #draining: Promise<void> | undefined;
@@ -176,7 +179,7 @@ export class Controller {
 
   /** Applies the redefinitions of a group, if it is idle. */
   #redefine(group: ReloadGroup, isBulk = false): void {
-    const redefinitions = group.isIdle ? this.#redefinitions.get(group) : undefined;
+    const redefinitions = group.isIdle && !this.#busy.has(group) ? this.#redefinitions.get(group) : undefined;
     if (redefinitions === undefined) return;
     this.#redefinitions.delete(group);
     for (const [file, definition] of redefinitions) {
@@ -210,21 +213,30 @@ export class Controller {
   }
 
   async #run(group: ReloadGroup): Promise<void> {
-    const { beforeReconcile, stopping } = this.#deps;
+    const { clock, mode, beforeReconcile, stopping } = this.#deps;
     // Everything that becomes dirty in the same turn joins the reconcile.
     await Promise.resolve();
     await beforeReconcile?.(group);
-    const isDue = group.hasWork && !stopping.aborted;
-    // A stalled group only finishes its journal, so its files keep their retries.
-    for (const file of isDue && group.isIdle ? group.candidates : []) this.#timers.delete(file);
-    const report = isDue ? await group.reconcile() : undefined;
+    const report = group.hasWork && !stopping.aborted ? await this.#reconcile(group) : undefined;
     const outcomes = report === undefined ? [] : this.#conclude(group, report);
+    this.#busy.delete(group);
+    if (mode !== 'daemon' && report?.wakeAtMs !== undefined && report.files.some(isSplayed)) {
+      await sleep(clock, report.wakeAtMs - clock.monotonicMs(), stopping);
+      group.wake();
+    }
     this.#running.delete(group);
     this.#redefine(group);
     // Small changes don't starve the backlog.
     if (group.hasBacklog && group.hasWork) group.admit(SLICE);
     this.#start(group);
-    this.#deps.onReconciled(outcomes);
+    this.#deps.onReconciled(outcomes, report?.reloads.flatMap(({ dests }) => dests) ?? []);
+  }
+
+  #reconcile(group: ReloadGroup): Promise<GroupReport> {
+    // A stalled group only finishes its journal, so its files keep their retries.
+    if (group.isIdle) for (const file of group.candidates) this.#timers.delete(file);
+    this.#busy.add(group);
+    return group.reconcile();
   }
 
   /** Lets in a slice of the backlogs in each turn of the event loop, so that keys and requests are served in between. */
@@ -278,7 +290,12 @@ export class Controller {
       if (one.dirty !== undefined) file.release(result.type === 'deferred');
       this.files.updatePending(file);
       if (result.type !== 'deferred') return this.#concludeFile(one, beganAtMs, jitter);
-      if (one.dirty !== undefined) file.setPending(result.reason, one.isUsable);
+      // A failure stays in sight while only its retry waits.
+      const isRetry =
+        stateOf(file.reason) === 'Failed' &&
+        one.dirty?.trigger !== 'change' &&
+        one.dirty?.trigger !== 'configuration';
+      if (one.dirty !== undefined && !isRetry) file.setPending(result.reason, one.isUsable);
       return [];
     });
     reporter.onReconciled(group, report, outcomes);
@@ -362,4 +379,11 @@ export class Controller {
       ? undefined
       : backoffMs(failures, RETRY_BACKOFF, { float: () => jitter });
   }
+}
+
+/** The splay is the only delay of a one-shot run. */
+function isSplayed({ result }: FileReport): boolean {
+  return (
+    result.type === 'deferred' && result.reason.code === 'RateLimited' && result.reason.limit === 'splay'
+  );
 }

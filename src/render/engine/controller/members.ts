@@ -75,7 +75,7 @@ export class Members {
     if (siblings?.size === 0) this.#byResource.delete(name);
   }
 
-  /** Must be called after the record of a file has changed. */
+  /** Must be called after the record of a file has changed. Drops a due reload that nothing could run. */
   refresh(file: ManagedFile, wallMs: number): void {
     const { record, resource } = file;
     if (reloaderOf(resource) === undefined) record.update({ dueReload: undefined });

@@ -1,5 +1,5 @@
 import { assert } from '../../../lib/index.js';
-import { type Clock, sleep, unlessAborted } from '../../../lib/io/index.js';
+import { type Clock, unlessAborted } from '../../../lib/io/index.js';
 import { describeExit } from '../../../lib/subprocess/index.js';
 import type { Rollout } from '../../confdir/index.js';
 import type { Activated, ActivationRequest, Activator, Reloader } from '../commands/activator.js';
@@ -48,7 +48,7 @@ export interface ReconcileDeps {
 /** The states that have an effect, apart from Planning, which needs the dirty files of the group. */
 export type Effect = Exclude<State, { is: 'Idle' | 'Stalled' | 'Planning' }>;
 
-/** Runs the effects of one reconcile. It decides nothing: `core/step.ts` chooses each from the event of the last. */
+/** Runs the effects of one reconcile. `core/step.ts` chooses each from the event with which the last has ended. */
 export class Reconcile {
   readonly #key: string;
   readonly #members: Members;
@@ -104,7 +104,7 @@ export class Reconcile {
       case 'Preparing':
         return this.#unlessStopping(() => this.#prepare(state.work));
       case 'Admitting':
-        return this.#unlessStopping(() => this.#admit(state.work, state.splayMs));
+        return this.#unlessStopping(() => this.#admit(state.work));
       case 'Staging':
         return this.#unlessStopping(() => this.#stage(state.work));
       case 'Journaling':
@@ -138,7 +138,13 @@ export class Reconcile {
     const dests = new Set(this.#slot.dests);
     const [reload] = this.reloads;
     const warning = reload && activationWarning(reload.reloader, reload.result);
-    const own = results.filter(({ dest }) => dests.has(dest));
+    // A change that has failed halts the rollout even if it is about to be tried with other files. This host may go on.
+    const own = results
+      .filter(({ dest }) => dests.has(dest))
+      .map((result): Result => {
+        const suspect = retries.isJointDue ? retries.suspects.get(result.dest) : undefined;
+        return suspect === undefined ? result : { dest: result.dest, type: 'failed', reason: suspect.reason };
+      });
     void slots?.release(
       this.#slot.rollout,
       slotFailure(own, warning?.code === 'Unverified' ? warning : undefined),
@@ -209,9 +215,8 @@ export class Reconcile {
     return { type: 'Prepared', needsReload: method === 'reload', pressure };
   }
 
-  async #admit(work: Work, splayMs: number): Promise<Event> {
+  async #admit(work: Work): Promise<Event> {
     const { clock, slots, evaluator, stopping } = this.#deps;
-    if (splayMs > 0) await sleep(clock, splayMs, stopping);
     const drafts = this.#draftsOf(work);
     const rollout = this.#rollout();
     const spec = rollout && this.#reloader(drafts).spec;
@@ -219,7 +224,7 @@ export class Reconcile {
     // A service that has no files yet can't be harmed by its first ones.
     const isInUse = (): boolean =>
       drafts.some(({ observed }) => observed.file !== undefined) || this.#members.hasApplied();
-    if (!rollout || !spec || !slots || !snapshot || stopping.aborted || !isInUse())
+    if (!rollout || !spec || !slots || !snapshot || !isInUse())
       return { type: 'Admitted', deadlineMs: Number.POSITIVE_INFINITY };
 
     const { resources } = this.#members;
@@ -248,7 +253,7 @@ export class Reconcile {
   }
 
   async #stage(work: Work): Promise<Event> {
-    const { sensitivity, options } = this.#deps;
+    const { pauses, sensitivity, options } = this.#deps;
     const failures = await failuresOf(this.#draftsOf(work), async (draft) => {
       const { file } = draft;
       const { dest, resource } = file;
@@ -257,6 +262,9 @@ export class Reconcile {
       // The last check says nothing about this version.
       if (isJoint) file.record.update({ check: undefined });
       await this.#transaction.stage(draft, !isJoint && !options.syncOnly);
+      // The check may have taken long.
+      const pause = pauses.reason(dest);
+      if (pause !== undefined) throw new ReasonError(pause);
       const conflict = this.#conflicts.get(dest);
       if (conflict === undefined) return;
       const detail = sensitivity.outputRedactor([resource])(conflict);

@@ -153,9 +153,14 @@ export class ReloadGroup {
     return this.#slice.size - before;
   }
 
-  /** Makes a reconcile due. With `isAccepted`, it gives up a rollback that has stalled. */
-  wake(isAccepted = false): void {
-    if (this.#wake !== 'accepted') this.#wake = isAccepted ? 'accepted' : 'yes';
+  /** Makes a reconcile due. */
+  wake(): void {
+    if (this.#wake === 'no') this.#wake = 'yes';
+  }
+
+  /** If the rollback of this file has stalled, the next reconcile tries to keep the new files instead. */
+  accept({ dest }: ManagedFile): void {
+    if (this.#transaction.entries.has(dest)) this.#wake = 'accepted';
   }
 
   /** Runs a task between two reconciles. */

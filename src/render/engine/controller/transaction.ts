@@ -1,3 +1,4 @@
+import pLimit, { type LimitFunction } from 'p-limit';
 import { messageOf } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
 import type { Checker } from '../commands/checker.js';
@@ -12,6 +13,9 @@ import type { Draft } from '../file/draft.js';
 import { type ManagedFile, reloaderOf } from '../file/managed-file.js';
 import type { RenderOptions } from '../options.js';
 import type { Reporter } from '../status/reporter.js';
+
+/** Checks of one group that run at the same time. Thousands of them must leave room for those of other groups. */
+const MAX_CHECKS = 16;
 
 export interface TransactionDeps {
   readonly files: Pick<RenderFiles, 'version'>;
@@ -34,6 +38,7 @@ export class Transaction {
   readonly #deps: TransactionDeps;
   readonly #group: string;
   readonly #staged = new Map<string, Staged>();
+  #limit: LimitFunction | undefined;
   #entries = new Map<string, JournalEntry>();
   /** Set while the journal may exist on disk. */
   #journal: Journal | undefined;
@@ -63,7 +68,9 @@ export class Transaction {
     const { content } = desired;
     if (content !== undefined) {
       const checked =
-        isChecked && resource.checkCmd !== undefined ? await this.#check(draft, content) : undefined;
+        isChecked && resource.checkCmd !== undefined
+          ? await this.#limited(() => this.#check(draft, content))
+          : undefined;
       this.#staged.set(dest, checked ?? (await writer.stage(resource, observed, content)));
     }
     if (observed.file === undefined) return;
@@ -152,6 +159,11 @@ export class Transaction {
     await allEnded(this.#journal.entries.map(({ dest }) => records.of(dest).save()));
     await journals.delete(this.#journal);
     this.#journal = undefined;
+  }
+
+  #limited<T>(check: () => Promise<T>): Promise<T> {
+    this.#limit ??= pLimit(MAX_CHECKS);
+    return this.#limit(check);
   }
 
   /** Returns the staged file if the check has seen that itself, and undefined if it has seen a copy. */

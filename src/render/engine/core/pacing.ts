@@ -49,7 +49,12 @@ export function reloadDelay(
     isAdaptive ? Math.min(allowedAtMs, nowMs + PRESSURE.pollMs) : allowedAtMs,
     loopEndsAtMs(loop, changes),
   );
-  return untilMs > nowMs ? { untilMs, reason: loop.warning ?? { code: 'RateLimited' } } : undefined;
+  return untilMs > nowMs
+    ? {
+        untilMs,
+        reason: loop.warning ?? { code: 'RateLimited', limit: isAdaptive ? 'oldWorkers' : undefined },
+      }
+    : undefined;
 }
 
 /** Reloads are free until old workers pile up. Then the interval grows steeply, so that their number levels off. */

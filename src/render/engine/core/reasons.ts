@@ -17,8 +17,8 @@ export type PendingReason =
   | { readonly code: 'Applying' }
   /** `wait`: its keys are still changing. */
   | { readonly code: 'Debouncing' }
-  /** `min_reload_interval` */
-  | { readonly code: 'RateLimited' }
+  /** Without a `limit`, that is `min_reload_interval` or its default. */
+  | { readonly code: 'RateLimited'; readonly limit?: 'splay' | 'oldWorkers' | undefined }
   | ReloadLoop
   /** `host` is set if another host runs it. */
   | { readonly code: 'HookRunning'; readonly host?: string | undefined }

@@ -12,6 +12,8 @@ export interface Group {
   /** The kind of batch that goes first in the next plan. */
   readonly first: BatchKind;
   readonly loop: LoopDetector;
+  /** When the waiting changes have served their `reload_splay`; undefined if none have begun to. */
+  readonly splayEndsAtMs: number | undefined;
   /** Consecutive failures to reload the files that are in place, and the time of the next attempt. */
   readonly reload: { readonly failures: number; readonly retryAtMs: number };
 }
@@ -31,8 +33,8 @@ export type State =
   | { readonly is: 'Planning'; readonly retry: readonly string[] }
   /** Ask the service what the changes mean for it. */
   | { readonly is: 'Preparing'; readonly work: Work }
-  /** Wait for the splay, and acquire a rollout slot. */
-  | { readonly is: 'Admitting'; readonly work: Work; readonly splayMs: number }
+  /** Acquire a rollout slot. */
+  | { readonly is: 'Admitting'; readonly work: Work }
   /** Write temporary files, check them, and back up the old ones. The slot expires at `deadlineMs`. */
   | { readonly is: 'Staging'; readonly work: Work; readonly deadlineMs: number }
   /** Make the journal durable. */
@@ -88,7 +90,7 @@ export interface Outcome {
 }
 
 export type Event =
-  /** A file is dirty, or the timer has fired. With `isAccepted`, an operator gives up a stalled rollback. */
+  /** A file is dirty, or the timer has fired. With `isAccepted`, an operator prefers the new files to a stalled rollback. */
   | { readonly type: 'Start'; readonly isAccepted: boolean }
   | {
       readonly type: 'Recovered';
@@ -115,7 +117,7 @@ export type Event =
   | { readonly type: 'Verified'; readonly failure: Reason | undefined }
   | { readonly type: 'Activated'; readonly activation: Activation }
   | { readonly type: 'Journaled' | 'RolledBack' | 'Recorded' }
-  /** confetd is stopping, and the effect was cancelled. */
+  /** The effect was given up, because confetd is stopping or because Planning has to start over with more files. */
   | { readonly type: 'Cancelled' }
   /** The effect has thrown. */
   | { readonly type: 'Error'; readonly reason: Reason };

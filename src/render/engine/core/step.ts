@@ -21,6 +21,7 @@ import { countReload, detectLoop, endReload, NO_LOOP, reloadDelay } from './paci
 import { blockedBy, plan } from './plan.js';
 import type { Reason } from './reasons.js';
 import type { Activation, Event, Group, State, Unfinished, Work } from './state.js';
+import { stateOf } from './status.js';
 import type { Failure, Moment } from './types.js';
 import { type Change, destsOf, type Result } from './types.js';
 
@@ -38,7 +39,14 @@ export function newGroup(hasJournal: boolean): Group {
   const state: State = hasJournal
     ? { is: 'Stalled', outcome: NO_OUTCOME, cause: APPLYING, retry: { is: 'Recovering', failures: 0 } }
     : { is: 'Idle', outcome: NO_OUTCOME };
-  return { state, retries: NO_RETRIES, first: 'new', loop: NO_LOOP, reload: NO_BACKOFF };
+  return {
+    state,
+    retries: NO_RETRIES,
+    first: 'new',
+    loop: NO_LOOP,
+    splayEndsAtMs: undefined,
+    reload: NO_BACKOFF,
+  };
 }
 
 /** Returns the group after an event. Fails with an assertion if its state doesn't expect that event. */
@@ -68,9 +76,7 @@ function transition(group: Group, state: State, event: Event, at: Moment): Group
       return type === 'Prepared' ? onPrepared(group, state.work, event, at) : undefined;
     case 'Admitting':
       if (type === 'Denied') return onDenied(group, state.work, event, at);
-      return type === 'Admitted'
-        ? enter(group, { is: 'Staging', work: state.work, deadlineMs: event.deadlineMs })
-        : undefined;
+      return type === 'Admitted' ? stage(group, state.work, event.deadlineMs) : undefined;
     case 'Staging':
       return type === 'Staged' ? onStaged(group, state, event.failures, at) : undefined;
     case 'Journaling':
@@ -101,16 +107,25 @@ function onPlanned(group: Group, { retry: due }: In<'Planning'>, event: On<'Plan
   const reload = isForced || !isReloadDue ? NO_BACKOFF : group.reload;
   const next = { ...group, retries, reload, loop: detectLoop(group.loop, batch.changes, policy) };
   const work = { ...batch, policy, isReloadDue, isNotified: false };
-  if (work.changes.length === 0) return reloadIfDue(next, work, at);
+  if (work.changes.length === 0) return reloadIfDue({ ...next, splayEndsAtMs: undefined }, work, at);
   if (policy.reloads) return enter(next, { is: 'Preparing', work });
-  return enter(next, { is: 'Staging', work, deadlineMs: Number.POSITIVE_INFINITY });
+  return stage(next, work, Number.POSITIVE_INFINITY);
 }
 
 function onPrepared(group: Group, work: Work, { needsReload, pressure }: On<'Prepared'>, at: Moment): Group {
-  if (!needsReload && !work.isReloadDue) return enter(group, { is: 'Admitting', work, splayMs: 0 });
+  if (!needsReload && !work.isReloadDue) return enter(group, { is: 'Admitting', work });
   const delay = reloadDelay(work.changes, work.policy, pressure, group.loop, at.nowMs);
   if (delay !== undefined) return record(group, defer(work, delay.reason, delay.untilMs));
-  return enter(group, { is: 'Admitting', work, splayMs: at.random * work.policy.splayMs });
+  const { splayEndsAtMs = at.nowMs + at.random * work.policy.splayMs } = group;
+  const next = { ...group, splayEndsAtMs };
+  if (splayEndsAtMs > at.nowMs)
+    return record(next, defer(work, { code: 'RateLimited', limit: 'splay' }, splayEndsAtMs));
+  return enter(next, { is: 'Admitting', work });
+}
+
+/** From here on the batch counts as tried, whatever becomes of it. */
+function stage(group: Group, work: Work, deadlineMs: number): Group {
+  return { ...group, first: work.next, splayEndsAtMs: undefined, state: { is: 'Staging', work, deadlineMs } };
 }
 
 function onDenied(group: Group, work: Work, { reason, retryInMs }: On<'Denied'>, at: Moment): Group {
@@ -141,7 +156,7 @@ function onStaged(
     // Only a main file that changes alone is checked. It may need a file that has failed, or that comes next.
     const isSuspect = change.hasJointCheck && reason.code === 'CheckFailed' && before.changes.length === 1;
     if (isSuspect) [next, work] = blame(group, before, { reason, blame: 'content' }, at);
-    else results.push({ dest, type: 'failed', reason });
+    else results.push({ dest, type: stateOf(reason) === 'Failed' ? 'failed' : 'skipped', reason });
   }
   work = { ...work, results: [...work.results, ...results] };
 
@@ -230,7 +245,7 @@ function blame(group: Group, work: Work, failure: Failure, at: Moment): [Group, 
   const retries = afterFailure(group.retries, attemptOf(work), failure, at);
   // Callers that wait for the change get the result of the joint attempt.
   if (retries.isJointDue) return [{ ...group, retries, first: 'retry' }, defer(work, APPLYING, at.nowMs)];
-  const first = group.retries.isJointDue ? 'retry' : work.next;
+  const first = group.retries.isJointDue ? 'retry' : group.first;
   const concluded = conclude(work, ({ dest }) => ({
     dest,
     type: 'suspect',
@@ -243,7 +258,7 @@ function blame(group: Group, work: Work, failure: Failure, at: Moment): [Group, 
 /** Concludes the changes of a batch that has succeeded. */
 function commit(group: Group, work: Work, at: Moment): [Group, Work] {
   const retries = afterSuccess(group.retries, attemptOf(work), at);
-  return [{ ...group, retries, first: work.next }, conclude(work, ({ dest }) => ({ dest, type: 'written' }))];
+  return [{ ...group, retries }, conclude(work, ({ dest }) => ({ dest, type: 'written' }))];
 }
 
 // Reloads
@@ -323,8 +338,7 @@ function onRecovered(group: Group, { policy, changes, isComplete, isExhausted }:
 }
 
 function onRestart(group: Group, retry: Unfinished, isAccepted: boolean): Group {
-  if (!isAccepted || retry.is !== 'RollingBack') return enter(group, retry);
-  return record(group, { ...retry.work, changes: [] });
+  return enter(group, isAccepted && retry.is === 'RollingBack' ? { is: 'Recovering', failures: 0 } : retry);
 }
 
 function onError(group: Group, state: State, reason: Reason, at: Moment): Group | undefined {

@@ -25,7 +25,7 @@ export interface JournalEntry extends Restorable {
   readonly before: Version | undefined;
   readonly after: Version;
   readonly item: Item | undefined;
-  /** See `Change` in core/plan.ts. */
+  /** See `Change` in core/types.ts. */
   readonly digest: string;
   readonly restoreOnFailure: boolean;
 }
@@ -100,6 +100,24 @@ export class Journals {
     const name = nameOf(group, EXTENSION);
     const journal = this.#left.get(name) ?? { group, entries: [] };
     return this.#left.delete(name) ? journal : undefined;
+  }
+
+  /**
+   * Deletes the journals of files that are no longer declared. Those files stay as they are, and must not be rolled back
+   * if they are declared again long afterwards. Never fails.
+   */
+  async deleteUnclaimed(): Promise<void> {
+    for (const [name, journal] of this.#left) {
+      const dests = journal?.entries.map(({ dest }) => dest) ?? [];
+      this.#left.delete(name);
+      for (const dest of dests) this.#groupByDest.delete(dest);
+      if (dests.length > 0)
+        this.#log.warn(
+          { dests },
+          'a change of these files was interrupted, but they are no longer declared: they stay as they are',
+        );
+      await this.#directory.remove(name).catch(() => undefined);
+    }
   }
 
   /** Fails with `data_dir`. The journal may exist even then. */

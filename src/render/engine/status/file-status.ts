@@ -96,10 +96,13 @@ export function changeWarnings(
   return warnings.filter((warning) => warning !== undefined);
 }
 
-function pendingReason(file: ManagedFile, { isDebouncing }: StatusInput): Reason | undefined {
+function pendingReason(file: ManagedFile, { isDebouncing, syncOnly }: StatusInput): Reason | undefined {
   const { reason, pendingRevision, history, record } = file;
   if (reason !== undefined && reason.code !== 'Applying') return reason;
-  if ((reason ?? pendingRevision ?? history.running ?? record.value.dueReload) === undefined)
+  if (
+    (reason ?? pendingRevision ?? history.running ?? (syncOnly ? undefined : record.value.dueReload)) ===
+    undefined
+  )
     return undefined;
   return { code: isDebouncing ? 'Debouncing' : 'Applying' };
 }

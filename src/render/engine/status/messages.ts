@@ -12,7 +12,9 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
     case 'Debouncing':
       return 'waits until its keys are quiet (wait)';
     case 'RateLimited':
-      return 'waits for min_reload_interval';
+      if (reason.limit === 'oldWorkers')
+        return 'waits, because earlier reloads have left many old workers behind';
+      return `waits for ${reason.limit === 'splay' ? 'reload_splay' : 'min_reload_interval'}`;
     case 'ReloadLoop': {
       const reload = reason.service === undefined ? 'reload_cmd' : `the reload of ${reason.service}`;
       return `${reload} seems to trigger itself, and is slowed down: each time it runs, ${reason.keys.join(', ')} changes, which the file is made from`;

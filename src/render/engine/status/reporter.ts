@@ -7,7 +7,7 @@ import { numberOfLines } from '../file/count-lines.js';
 import type { Draft } from '../file/draft.js';
 import type { CommandKind } from '../file/history.js';
 import type { ManagedFile, Subject } from '../file/managed-file.js';
-import type { RenderOptions } from '../options.js';
+import type { Mode, RenderOptions } from '../options.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import { unifiedDiff } from './diff.js';
 import type { Activity, RenderEvent, ServiceSummary } from './events.js';
@@ -20,6 +20,7 @@ export interface ReporterDeps {
   readonly clock: Clock;
   readonly log: Log;
   readonly sensitivity: Pick<Sensitivity, 'isSensitive'>;
+  readonly mode: Mode;
   readonly options: Pick<RenderOptions, 'diffs' | 'diffContext' | 'skipsUnavailable'>;
   /** Neither may throw. */
   readonly onEvent?: ((event: RenderEvent) => void) | undefined;
@@ -165,7 +166,9 @@ export class Reporter {
     }
     const message = describeReason(reason, dest);
     const because = file.history.because(dirty);
-    if (state === 'Failed') {
+    // The errors of a one-shot run are its result.
+    if (this.#deps.mode !== 'daemon') log.error({ dest, resource }, message);
+    else if (state === 'Failed') {
       // Every change that doesn't reach the file is logged, even if the last one failed for the same reason.
       const level = isNew || dirty.cause !== undefined ? 'error' : 'debug';
       log[level]({ dest, resource, revision, because, retryInMs: rounded(retryInMs) }, message);
@@ -177,11 +180,11 @@ export class Reporter {
   }
 
   #reportReload(group: ReportedGroup, reload: ReloadReport, isRetry: boolean): void {
-    const { clock, log, options } = this.#deps;
+    const { clock, log, mode, options } = this.#deps;
     const { reloader: command, isService, dests, durationMs, result, failure } = reload;
     const [dest = ''] = dests;
     const file = group.members.get(dest);
-    const retryAtMs = failure && file && group.retryAtMs(file);
+    const retryAtMs = mode === 'daemon' ? failure && file && group.retryAtMs(file) : undefined;
     const retryInMs = retryAtMs === undefined ? undefined : retryAtMs - clock.monotonicMs();
     const service = isService ? summaryOf(reload) : undefined;
     const { reason: outcome, output } = result;
@@ -198,15 +201,18 @@ export class Reporter {
     });
 
     const ms = Math.round(durationMs);
+    const success = mode === 'daemon' ? 'info' : 'debug';
     const isKnown = isRetry && isDeepStrictEqual(this.#reloadFailures.get(group), failure);
     this.#reloadFailures.set(group, failure);
     const warning = activationWarning(command, result);
-    if (failure !== undefined) {
+    if (failure !== undefined && mode !== 'daemon')
+      log.error({ command, dests }, describeReason(failure, dest));
+    else if (failure !== undefined) {
       const level = isKnown ? 'debug' : failure.code === 'ReloadInterrupted' ? 'warn' : 'error';
       log[level]({ command, dests, ms, retryInMs: rounded(retryInMs) }, describeReason(failure, dest));
-    } else if (!isService) log.info({ command, dests, ms }, 'reloaded');
+    } else if (!isService) log[success]({ command, dests, ms }, 'reloaded');
     else if (warning === undefined)
-      log.info({ service: command, dests, ms }, `${command} uses the files: ${outcome}`);
+      log[success]({ service: command, dests, ms }, `${command} uses the files: ${outcome}`);
     // The services of the samples aren't expected to be running.
     else if (!options.skipsUnavailable)
       log.warn({ service: command, dests, status: result.status }, describeReason(warning, dest));

@@ -75,17 +75,6 @@ describe('the main file of a service', () => {
   });
 });
 
-it('a new item and the file that refers to it are applied together', async () => {
-  const rig = new Rig({ source: sourceOf({ '/s/a': '1' }) }).template('x', '*/s/*').template('site', '#NAME');
-  const forEach = { glob: '/s/*', root: '/s', subtrees: ['/s/{{name}}'], prune: true };
-  await rig.start(
-    resource('x', WEB),
-    resource('site', { ...WEB, dest: '/out/{{name}}', subtrees: ['/s'], forEach }),
-  );
-  await rig.put({ '/s/b': '2' });
-  expect(rig.service.applied).toEqual(['change a=a x=1', 'change a=a b=b x=1,2']);
-});
-
 describe('a broken file delays no other', () => {
   it('if both are made from the same key', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
@@ -106,6 +95,19 @@ describe('a broken file delays no other', () => {
       await rig.advance(100);
     }
     expect(rig.service.running).toEqual({ x: '1', y: '29' });
+  });
+
+  it('if it keeps changing while its check runs', async () => {
+    const rig = await started({}, { checkCmd: 'check {{.dest}}' });
+    await rig.put({ '/b': 'bad' });
+    let checks = 0;
+    rig.onRun = (command) => {
+      if (command !== 'check /out/x') return 0;
+      if (++checks < 20 && rig.out('y') === '1') rig.source.put({ '/a': `broken ${checks}` });
+      return 1;
+    };
+    await rig.put({ '/a': 'broken', '/b': '2' });
+    expect([rig.out('y'), checks]).toEqual(['2', 2]);
   });
 
   it('if its swap fails', async () => {
@@ -139,11 +141,24 @@ describe('a rollback that cannot be written', () => {
     expect(rig.service.running).toEqual({ x: '1', y: '2' });
   });
 
-  it('is given up when an operator accepts the file', async () => {
+  it('is replaced by another attempt when an operator accepts the file', async () => {
     const rig = await stalled();
     rig.service.refuses = () => false;
     await rig.renderer.accept('/out/x');
     await rig.renderer.idle();
     expect([rig.service.running, rig.status('x').state]).toEqual([{ x: 'bad', y: '1' }, 'in_sync']);
   });
+});
+
+it('a stalled rollback that an operator overrules still loads no file that fails its verification', async () => {
+  const rig = await started({}, { verifyCmd: 'verify' });
+  rig.onRun = () => {
+    rig.files.fail = (step, path) =>
+      step === 'create' && path.startsWith('/out/.x') ? systemError('ENOSPC', path) : undefined;
+    return 1;
+  };
+  await rig.put({ '/a': '2' });
+  await rig.renderer.accept('/out/x');
+  await rig.renderer.idle();
+  expect([rig.service.running, rig.status('x').state]).toEqual([{ x: '1', y: '1' }, 'failed']);
 });

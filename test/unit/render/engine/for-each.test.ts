@@ -165,6 +165,15 @@ describe('for_each', () => {
     }
   });
 
+  it('forgets a removed file when its reload succeeds at last', async () => {
+    const rig = await rigOf({ '/sites/a': '1', '/sites/b': '1', '/port': '80' });
+    rig.onRun = () => 1;
+    await rig.put({ '/sites/b': null });
+    rig.onRun = () => 0;
+    await rig.advance(1_000);
+    expect(rig.statuses()).toHaveLength(1);
+  });
+
   it('removes nothing below min_entries items, with prune = false, or of a source that is behind', async () => {
     const keys = { '/sites/a': '1', '/sites/b': '1', '/port': '80' };
     for (const declared of [sites({ minEntries: 2 }), sites({}, { prune: false })]) {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { renderOnce } from '../../../../src/render/engine/onetime.js';
 import { systemError } from './memory-files.js';
 import { Rig, resource, sourceOf } from './rig.js';
 
@@ -82,6 +83,39 @@ describe('reload_splay', () => {
     }
     expect(new Set(delays).size).toBe(3);
     expect(Math.max(...delays)).toBeLessThanOrEqual(10_010);
+  });
+
+  it.each<[string, (rig: Rig) => Promise<unknown>]>([
+    ['undone', (rig) => rig.put({ '/a': '1' })],
+    ['paused', (rig) => rig.renderer.pause('/out/x', 0)],
+  ])('writes no change that is %s meanwhile', async (_what, intervene) => {
+    const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
+    rig.files.put('/out/x', '1');
+    await rig.start(resource('x', { reloadCmd: 'reload', reloadSplayMs: 10_000 }));
+    await rig.put({ '/a': '2' });
+    expect(rig.status('x').waiting).toBe('waits for reload_splay');
+    await intervene(rig);
+    await rig.advance(10_000);
+    expect([rig.out('x'), rig.commands]).toEqual(['1', []]);
+  });
+
+  it('delays a one-shot run too', async () => {
+    const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
+    const settings = {
+      templates: '/c/templates',
+      stateDirectory: undefined,
+      signal: new AbortController().signal,
+    };
+    const run = renderOnce(
+      [resource('x', { reloadCmd: 'reload', reloadSplayMs: 10_000 })],
+      rig.source,
+      rig.deps,
+      settings,
+    );
+    while (rig.clock.timers === 0) await rig.clock.yield();
+    expect(rig.out('x')).toBeUndefined();
+    rig.clock.advance(10_000);
+    expect([(await run).ok, rig.commands]).toEqual([true, ['reload']]);
   });
 
   it('delays no shutdown, and leaves the file to the next start', async () => {

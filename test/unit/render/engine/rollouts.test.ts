@@ -284,3 +284,26 @@ it('says which keys the files are made from, and since when it knows their chang
   await rig.renderer.idle();
   expect(slots.asked.at(-1)).toMatchObject({ hasKeyChange: false });
 });
+
+it('a change that fails halts the rollout, even though it is then tried with a file that has failed before', async () => {
+  const slots = new FakeSlots();
+  const rig = await started(slots);
+  await rig.put({ '/a': 'bad' });
+  rig.service.during = () => {
+    slots.answer = WAIT;
+  };
+  await rig.put({ '/b': 'bad too' });
+  expect(slots.ended.slice(1)).toEqual([expect.stringContaining('/out/y: web refused')]);
+});
+
+it('the renderer is ready although a file waits for its slot', async () => {
+  const slots = new FakeSlots();
+  const { source, service, files } = await started(slots);
+  slots.answer = WAIT;
+  const again = await started(slots, {
+    source: sourceOf({ '/a': '2', '/b': '1' }, source.revision + 1),
+    service,
+    files: files.reboot('all'),
+  });
+  expect(again.events.map(({ type }) => type)).toContain('ready');
+});

@@ -329,7 +329,6 @@ describe('a new template that finds none of its keys, although the previous one 
 
     rig = new Rig({ source: rig.source, files });
     rig.onRun = killedAtVerify;
-    await rig.adopt(verified);
     await rig.template('x', '*/typo/*').start(verified);
     expect(rig.status('x').state).toBe('held');
 

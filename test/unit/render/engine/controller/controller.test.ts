@@ -63,3 +63,29 @@ it('a group that hangs delays neither a new conf.d nor other groups, and gets it
   await rig.renderer.idle();
   expect(rig.out('x')).toBe('new 2');
 });
+
+it('a file that is removed from conf.d while its reconcile ends is gone afterwards', async () => {
+  const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
+  const y = resource('y', { groupName: 'g', checkCmd: 'check' });
+  await rig.start(resource('x', { groupName: 'g' }), y);
+  rig.onRun = () => 1;
+  const remove = rig.files.remove.bind(rig.files);
+  rig.files.remove = async (path) => {
+    if (path.startsWith('/out/.x')) await rig.adopt(y);
+    return remove(path);
+  };
+  await rig.put({ '/a': '2' });
+  rig.onRun = () => 0;
+  const { timedOut } = await rig.wait(await rig.put({ '/a': '3' }), 0);
+  expect([timedOut, rig.out('x'), rig.out('y')]).toEqual([false, '1', '3']);
+});
+
+it('the checks of one group delay neither the check nor the reload of another', async () => {
+  const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
+  rig.onRun = (command) => (command === 'hangs' ? new Promise(() => {}) : 0);
+  const many = Array.from({ length: 200 }, (_, at) =>
+    resource(`${at}`, { srcPath: '/c/templates/x.hbs', checkCmd: 'hangs', reloadCmd: 'other' }),
+  );
+  void rig.start(...many, resource('x', { checkCmd: 'check', reloadCmd: 'reload' }));
+  await expect.poll(() => rig.commands).toContain('reload');
+});

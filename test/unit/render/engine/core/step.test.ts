@@ -40,7 +40,7 @@ const simple = (
   is: 'Preparing' | 'Journaling' | 'Swapping' | 'Verifying' | 'Activating',
   more?: Partial<Work>,
 ): State => ({ is, work: work(more) });
-const admitting = (more?: Partial<Work>): State => ({ is: 'Admitting', work: work(more), splayMs: 0 });
+const admitting = (more?: Partial<Work>): State => ({ is: 'Admitting', work: work(more) });
 const staging = (more?: Partial<Work>, deadlineMs = NOW): State => ({
   is: 'Staging',
   work: work(more),
@@ -139,6 +139,12 @@ const TRANSITIONS: readonly (readonly [string, State, Event, string])[] = [
     simple('Preparing', { policy: JUST_RELOADED, changes: [a], isReloadDue: true }),
     prepared(false),
     'Recording() a=deferred:RateLimited +600ms',
+  ],
+  [
+    'a splay',
+    simple('Preparing', { policy: { ...POLICY, splayMs: 50 }, changes: [a] }),
+    prepared(true),
+    'Recording() a=deferred:RateLimited +50ms',
   ],
   ['an exception', simple('Preparing', { changes: [a] }), ERROR, 'Recording() a=failed:WriteFailed'],
   ['a shutdown', simple('Preparing', { changes: [a] }), CANCELLED, 'Recording() a=deferred:Applying'],
@@ -307,7 +313,7 @@ const TRANSITIONS: readonly (readonly [string, State, Event, string])[] = [
   ['a mount that hangs', RECOVERING, ERROR, 'Stalled() +1000ms'],
 
   ['a retry', stalled(rollingBack(CONTENT)), START, 'RollingBack(a,b)'],
-  ['an operator who gives a rollback up', stalled(rollingBack(CONTENT)), ACCEPT, 'Recording()'],
+  ['an operator who prefers the new files', stalled(rollingBack(CONTENT)), ACCEPT, 'Recovering()'],
   ['an operator, who cannot skip the recovery', stalled(RECOVERING), ACCEPT, 'Recovering()'],
 ];
 

@@ -52,6 +52,11 @@ describe('a journal that an earlier process has left, even without keys,', () =>
     expect([rig.out('x'), rig.commands]).toEqual(['old\nline', ['other']]);
   });
 
+  it('is deleted if its files are no longer declared', async () => {
+    const rig = await startWithoutKeys(await killed(resource('x', SETTINGS)));
+    expect([rig.out('x'), rig.commands]).toEqual(['new', []]);
+  });
+
   it('keeps the files and reloads once if it is damaged', async () => {
     const files = await killed(resource('x', SETTINGS));
     for (const path of journals(files)) files.put(path, files.text(path)?.slice(0, -1) ?? '');
