@@ -76,12 +76,12 @@ export class SimulatedFiles implements RenderFiles {
     return this.#query('compare', from, to, () => true);
   }
 
-  /** Like the real one, it takes any error but a timeout for a missing file. */
+  /** Like the real one, it fails only with a timeout. */
   version(path: string): Promise<string> {
     const version = () => String(this.#disk.inode(path)?.version ?? 'missing');
     return this.#query('stat', path, dirname(path), version).catch((error: unknown) => {
       if (systemCode(error) === 'ETIMEDOUT') throw error;
-      return 'missing';
+      return 'unknown';
     });
   }
 

@@ -79,8 +79,6 @@ export class Evaluator {
       const draft = await this.#compare(file, dirty, lookups, desired, observed);
       if (draft !== undefined) {
         file.drift.version = undefined;
-        // If a resync has found the difference, nothing else shows that the file is no longer up to date.
-        if (file.reason === undefined) file.setPending();
         return { draft };
       }
       if (observed.file === undefined || !resource.absent)

@@ -284,6 +284,8 @@ export class ReloadGroup {
       const result = 'draft' in evaluated ? undefined : evaluated.result;
       file.onEvaluated(result && 'reason' in result ? result.reason : undefined);
       index.endEvaluation(file);
+      // The reconcile may take long, and if a resync has found the difference, nothing else shows it until then.
+      if (result?.type !== 'unchanged' && file.reason === undefined) file.setPending();
       // The source may have caught up meanwhile.
       if (file.awaitsRevision && currentKeys() !== snapshot) this.enqueue(file, false);
       if ('draft' in evaluated) return evaluated.draft;
@@ -363,7 +365,7 @@ export class ReloadGroup {
       const { dest } = file;
       const reason: Reason = by === undefined || own.has(dest) ? cause : { code: 'GroupBlocked', by, cause };
       if (!taken.dirty.has(file)) taken.dirty.set(file, file.take());
-      file.onEvaluated(undefined);
+      file.onSkipped();
       results.set(file, { dest, type: 'skipped', reason });
       this.#stalled.add(file);
     }

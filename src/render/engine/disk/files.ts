@@ -78,7 +78,7 @@ export interface RenderFiles {
   remove(path: string): Promise<void>;
   /** Names in a directory; empty if it is missing. */
   list(directory: string): Promise<readonly string[]>;
-  /** A text that changes whenever the file may have changed; 'missing' if there is no file. */
+  /** A text that changes whenever the file may have changed; 'missing' if there is no file, 'unknown' after any other error. */
   version(path: string): Promise<string>;
   /** Creates a directory and its missing parents durably. An existing one is not an error. */
   makeDirectory(directory: string, mode: number): Promise<void>;

@@ -260,8 +260,9 @@ export class NodeRenderFiles implements RenderFiles {
       // Any link may be followed here: the result only decides whether the file is read again.
       const { dev, ino, size, mtimeNs, ctimeNs } = statSync(path, { bigint: true });
       return `${dev}:${ino}:${size}:${mtimeNs}:${ctimeNs}`;
-    } catch {
-      return 'missing';
+    } catch (error) {
+      const code = systemCode(error);
+      return code === 'ENOENT' || code === 'ENOTDIR' ? 'missing' : 'unknown';
     }
   }
 

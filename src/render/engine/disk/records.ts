@@ -8,6 +8,8 @@ import { nameOf, type StateDirectory } from './state-directory.js';
 
 const FORMAT = 2;
 const EXTENSION = '.json';
+/** A record's file is younger than the time in it by as long as the write took. More than this means that it is a copy. */
+const SAVE_MS = 500;
 /** Number of records that are read in one turn of the event loop. */
 const SLICE = 256;
 
@@ -103,7 +105,9 @@ export class StoredRecord {
   /** Whether a copy of the record was put back that had been saved before the last change of the destination. */
   async isOldCopy({ changedAtMs }: FileNow): Promise<boolean> {
     const file = await this.#deps.directory.read(this.#name);
-    return file !== undefined && (this.#saved?.atMs ?? 0) < changedAtMs && changedAtMs < file.changedAtMs;
+    const savedAtMs = this.#saved?.atMs ?? 0;
+    const isCopy = file !== undefined && file.changedAtMs > savedAtMs + SAVE_MS;
+    return isCopy && savedAtMs < changedAtMs && changedAtMs < file.changedAtMs;
   }
 
   get #name(): string {

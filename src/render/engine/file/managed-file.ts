@@ -53,6 +53,8 @@ export class ManagedFile {
   #taken: Dirty | undefined;
   /** Which keys may change the result of the last evaluation. Until one ends, all that the resource can see may. */
   #dependsOn: 'lookups' | 'subtrees' | 'revision' = 'subtrees';
+  /** Its keys or its template have changed since the last render, so the next one may look up other keys. */
+  #hasStaleLookups = false;
   readonly #warnings = new Map<Subject, Warning>();
 
   constructor(definition: Definition, record: StoredRecord, deps: FileRendererDeps & KeyGuardDeps) {
@@ -206,8 +208,19 @@ export class ManagedFile {
   /** `reason` is what has ended the evaluation, if anything has. */
   onEvaluated(reason: Reason | undefined): void {
     const code = reason?.code;
+    if (code === 'Paused') {
+      this.onSkipped();
+      return;
+    }
+    this.#hasStaleLookups = false;
     if (code === 'SourceBehind' || code === 'SourceChanged') this.#dependsOn = 'revision';
     else this.#dependsOn = code === 'TooFewKeys' || code === 'KeysMissing' ? 'subtrees' : 'lookups';
+  }
+
+  /** Takes the place of an evaluation, if the template hasn't been run. */
+  onSkipped(): void {
+    this.#hasStaleLookups ||= this.#taken?.cause !== undefined || this.#taken?.trigger === 'configuration';
+    this.#dependsOn = this.#hasStaleLookups ? 'subtrees' : 'lookups';
   }
 
   /** Ends a reconcile. If it has deferred the file, what it had taken is left to the next one. */

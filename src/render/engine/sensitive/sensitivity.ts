@@ -106,7 +106,7 @@ function declaredAs({ sensitive, mode }: Resource): boolean | undefined {
 function groupsOf({ name, item, dest, service, groupName, reloadCmd }: Resource): readonly string[] {
   return [
     `resource ${item?.of ?? name}`,
-    // Files with different settings for one service have different IDs.
+    // Two instances that share a PID file or a unit are one program.
     ...(service === undefined ? [] : [`service ${service.pidFile ?? service.unit ?? service.id}`]),
     ...(groupName === undefined ? [] : [`group ${groupName}`]),
     ...(reloadCmd === undefined

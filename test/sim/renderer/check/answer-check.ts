@@ -1,5 +1,9 @@
 import { dirname } from 'node:path';
-import type { RenderWaitResponse, ResourceStatus } from '../../../../src/proto/generated/render.js';
+import type {
+  RenderStatusResponse,
+  RenderWaitResponse,
+  ResourceStatus,
+} from '../../../../src/proto/generated/render.js';
 import { type ReasonName, reasonName, stateName } from '../../../../src/proto/render-status.js';
 import { SHARED_KEY } from '../content.js';
 import type { Daemon } from '../host.js';
@@ -40,7 +44,8 @@ export class AnswerCheck {
       await renderer.checkDrift();
       await renderer.checkHealth();
     });
-    const { resources, sourceRevision } = renderer.status();
+    const response = renderer.status();
+    const { resources, sourceRevision } = response;
     this.#world.count('statuses');
     for (const status of resources) {
       const file = this.#world.file(status.dest);
@@ -49,12 +54,23 @@ export class AnswerCheck {
       // The file of a deleted item stays if it isn't confetd's own.
       if (file.isForeign && file.revisionsOf(undefined).includes(sourceRevision)) continue;
       if (!file.isMoving && file.movedAtMs < askedAtMs)
-        this.#checkUpToDate(file, status, sourceRevision, askedAtMs);
+        this.#checkUpToDate(file, status, response, askedAtMs);
     }
     return resources;
   }
 
-  #checkUpToDate(file: ManagedFile, status: ResourceStatus, revision: number, askedAtMs: number): void {
+  #checkUpToDate(
+    file: ManagedFile,
+    status: ResourceStatus,
+    all: RenderStatusResponse,
+    askedAtMs: number,
+  ): void {
+    const revision = all.sourceRevision;
+    const isChanging = (program: string): boolean =>
+      all.resources.some(
+        (other) =>
+          codeOf(other) === 'Applying' && this.#world.file(other.dest).treatment?.program.name === program,
+      );
     const { violations } = this.#world;
     const { dest, text, loaded, treatment } = file;
     const appliedRevision = status.status?.appliedRevision ?? 0;
@@ -68,6 +84,8 @@ export class AnswerCheck {
     if (stateSinceMs >= askedAtMs) return;
     // During a reload, a service that is down may just be restarting.
     if (state !== 'running' && this.#world.checks.reloads.hasReloadedSince(program, askedAtMs)) return;
+    // Between a reload that has failed and that of the rollback, the file that is rolled back is pending.
+    if (state !== 'running' && isChanging(name)) return;
     if (state !== 'running') violations.add('an up-to-date file is loaded', `${dest}: ${name} is ${state}`);
     else if (loaded !== text)
       violations.add('an up-to-date file is loaded', `${dest} is ${text}, but ${name} has ${loaded}`);

@@ -131,3 +131,32 @@ it('a wait reports the failure of a file that has only just begun to read its ke
   const { problems } = await rig.wait(await rig.put({ '/second': '2' }), 1_000);
   expect(problems).toMatchObject([{ dest: '/out/a' }]);
 });
+
+describe('what is said about a file', () => {
+  it('is not that a change has arrived, if the file is paused and its next render would read the key', async () => {
+    const rig = await new Rig({ source: sourceOf({ '/b': '1' }) })
+      .template('x', '$/a $/b')
+      .start(resource('x'));
+    await rig.renderer.pause('/out/x', 0);
+    await rig.put({ '/a': '1' });
+    await rig.put({ '/b': '2' });
+    const { problems } = await rig.renderer.wait(rig.renderer.status().sourceRevision, 0);
+    expect(problems.map(({ dest }) => dest)).toEqual(['/out/x']);
+  });
+
+  it('is not that it is up to date, while the reconcile that has found an edit is still running', async () => {
+    const shared = { reloadCmd: 'reload', onDrift: 'report' } as const;
+    const rig = await new Rig({ source: sourceOf({ '/a': '1' }) })
+      .template('x', '$/a')
+      .template('y', '$/a')
+      .start(resource('x', shared), resource('y', { ...shared, onDrift: 'repair' }));
+    const states: string[] = [];
+    rig.onRun = () => {
+      states.push(rig.status('x').state);
+      return 0;
+    };
+    for (const name of ['x', 'y']) rig.files.put(`/out/${name}`, 'edited');
+    await rig.renderer.resync();
+    expect(states).toEqual(['pending']);
+  });
+});

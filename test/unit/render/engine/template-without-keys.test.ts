@@ -329,7 +329,11 @@ describe('a new template that finds none of its keys, although the previous one 
 
     rig = new Rig({ source: rig.source, files });
     rig.onRun = killedAtVerify;
-    await rig.template('x', '*/typo/*').start(verified);
+    await rig.renderer.start();
+    await rig.adopt(verified);
+    await rig.template('x', '*/typo/*').adopt(verified);
+    rig.source.tell();
+    await rig.renderer.idle();
     expect(rig.status('x').state).toBe('held');
 
     rig = new Rig({ source: rig.source, files });

@@ -51,7 +51,7 @@ it.each<[string, Partial<PlanInput>, string]>([
     at(),
   );
   const others = results.map(({ dest, type }) => `${dest}=${type}`).join(' ');
-  expect(`${changes.map(({ dest }) => dest)} | ${others} | then ${next}`).toBe(expected);
+  expect(`${changes.map(({ dest }) => dest).join()} | ${others} | then ${next}`).toBe(expected);
 });
 
 it.each<[string, Partial<PlanInput>]>([

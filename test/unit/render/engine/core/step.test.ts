@@ -100,7 +100,7 @@ function summary({ state }: Group): string {
   const dueAtMs =
     'work' in state ? state.work.resumeAtMs : 'outcome' in state ? state.outcome.wakeAtMs : undefined;
   return [
-    `${state.is}(${state.is === 'RollingBack' ? state.dests : changes.map(({ dest }) => dest)})`,
+    `${state.is}(${(state.is === 'RollingBack' ? state.dests : changes.map(({ dest }) => dest)).join()})`,
     ...results.map(
       (result) => `${result.dest}=${result.type}${'reason' in result ? `:${result.reason.code}` : ''}`,
     ),
