@@ -1,7 +1,7 @@
 // The names of states and reasons, which confetctl, the hosts' reports, the metrics and the web page have in common.
 
 import { TRIGGER_TEXT } from '../lib/text/index.js';
-import { Reason_Code, RenderPass_Trigger, type Status, Status_State } from './generated/render.js';
+import { Reason_Code, RenderReconcile_Trigger, type Status, Status_State } from './generated/render.js';
 
 /** The states of a file or a hook as JSON and the labels of metrics spell them, the most severe first. */
 export const STATES = ['failed', 'blocked', 'paused', 'pending', 'up_to_date'] as const;
@@ -43,7 +43,7 @@ export function reasonNames(): readonly ReasonName[] {
 }
 
 /** Describes the event that made the renderer render a file, such as `keys changed`. */
-export function describeTrigger(trigger: RenderPass_Trigger): string {
+export function describeTrigger(trigger: RenderReconcile_Trigger): string {
   const texts: Readonly<Record<string, string>> = TRIGGER_TEXT;
-  return texts[RenderPass_Trigger[trigger]?.toLowerCase() ?? ''] ?? 'unknown cause';
+  return texts[RenderReconcile_Trigger[trigger]?.toLowerCase() ?? ''] ?? 'unknown cause';
 }

@@ -5,7 +5,7 @@ export const TRIGGER_TEXT = {
   keys: 'the keys were reloaded',
   configuration: 'the resource or its template changed',
   retry: 'tried again',
-  resync: 'reconciled',
+  resync: 'resync',
   pause: 'paused',
   resume: 'resumed',
   accept: 'the source was accepted',

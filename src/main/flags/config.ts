@@ -169,7 +169,7 @@ export function confdirOptions(flags: DaemonFlags): LoadOptions {
   };
 }
 
-/** The flags that affect each pass of the renderer, in which it renders, checks and replaces files. */
+/** The flags that affect each reconcile, in which the renderer renders, checks and replaces files. */
 export function renderOptions(flags: DaemonFlags) {
   return {
     skipsUnavailable: flags.demo,

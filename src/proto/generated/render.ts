@@ -247,12 +247,12 @@ export interface RenderWhyResponse {
   cause:
     | RenderCause
     | undefined;
-  /** The pass that took them up. */
+  /** The reconcile that took them up. */
   caused:
-    | RenderPass
+    | RenderReconcile
     | undefined;
-  /** The last passes, the newest first. */
-  passes: RenderPass[];
+  /** The last reconciles, the newest first. */
+  reconciles: RenderReconcile[];
   verify:
     | CommandStatus
     | undefined;
@@ -353,17 +353,17 @@ export interface Author {
   isInternal: boolean;
 }
 
-export interface RenderPass {
+export interface RenderReconcile {
   /** When it ended, in Unix milliseconds, and how long it took, commands of its lane included. */
   at: number;
   durationMs: number;
   /** Of the keys it was rendered from; 0: it wasn't rendered. */
   revision: number;
-  /** Passes in a row that found the same, of which this is the last. */
+  /** Reconciles in a row that found the same, of which this is the last. */
   times: number;
   /** The newest of the changes that caused it; absent: none did. */
   cause: ChangedKey | undefined;
-  startedBy: RenderPass_Trigger;
+  startedBy: RenderReconcile_Trigger;
   /** The state in which it left the file, and why; PENDING if confetd stopped meanwhile. */
   state: Status_State;
   problem:
@@ -373,7 +373,7 @@ export interface RenderPass {
   written: boolean;
 }
 
-export enum RenderPass_Trigger {
+export enum RenderReconcile_Trigger {
   UNSPECIFIED = 0,
   /** CHANGE - Keys that the file depends on have changed. */
   CHANGE = 1,
@@ -523,9 +523,9 @@ export interface ResourceStatus {
   reloads: number;
   failedReloads: number;
   swappedAt: number;
-  /** Passes that failed since the start. */
+  /** Reconciles that failed since the start. */
   failures: number;
-  /** When a pass last left the file as the keys say, in Unix milliseconds; 0: none has. */
+  /** When a reconcile last left the file as the keys say, in Unix milliseconds; 0: none has. */
   succeededAt: number;
   /** All the time that its template has run, lookups included. */
   renderMs: number;
@@ -1524,7 +1524,7 @@ function createBaseRenderWhyResponse(): RenderWhyResponse {
     newest: undefined,
     cause: undefined,
     caused: undefined,
-    passes: [],
+    reconciles: [],
     verify: undefined,
     hasRevisions: false,
     diff: "",
@@ -1575,10 +1575,10 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
       RenderCause.encode(message.cause, writer.uint32(106).fork()).join();
     }
     if (message.caused !== undefined) {
-      RenderPass.encode(message.caused, writer.uint32(114).fork()).join();
+      RenderReconcile.encode(message.caused, writer.uint32(114).fork()).join();
     }
-    for (const v of message.passes) {
-      RenderPass.encode(v!, writer.uint32(122).fork()).join();
+    for (const v of message.reconciles) {
+      RenderReconcile.encode(v!, writer.uint32(122).fork()).join();
     }
     if (message.verify !== undefined) {
       CommandStatus.encode(message.verify, writer.uint32(130).fork()).join();
@@ -1692,13 +1692,13 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
           case 14: {
             if (tag !== 114) throw wrongWireType(tag);
 
-            message.caused = RenderPass.decode(reader, reader.uint32());
+            message.caused = RenderReconcile.decode(reader, reader.uint32());
             continue;
           }
           case 15: {
             if (tag !== 122) throw wrongWireType(tag);
 
-            message.passes.push(RenderPass.decode(reader, reader.uint32()));
+            message.reconciles.push(RenderReconcile.decode(reader, reader.uint32()));
             continue;
           }
           case 16: {
@@ -1774,9 +1774,9 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
       ? RenderCause.fromPartial(object.cause)
       : undefined;
     message.caused = (object.caused !== undefined && object.caused !== null)
-      ? RenderPass.fromPartial(object.caused)
+      ? RenderReconcile.fromPartial(object.caused)
       : undefined;
-    message.passes = object.passes?.map((e) => RenderPass.fromPartial(e)) || [];
+    message.reconciles = object.reconciles?.map((e) => RenderReconcile.fromPartial(e)) || [];
     message.verify = (object.verify !== undefined && object.verify !== null)
       ? CommandStatus.fromPartial(object.verify)
       : undefined;
@@ -2561,7 +2561,7 @@ export const Author: MessageFns<Author> = {
   },
 };
 
-function createBaseRenderPass(): RenderPass {
+function createBaseRenderReconcile(): RenderReconcile {
   return {
     at: 0,
     durationMs: 0,
@@ -2575,8 +2575,8 @@ function createBaseRenderPass(): RenderPass {
   };
 }
 
-export const RenderPass: MessageFns<RenderPass> = {
-  encode(message: RenderPass, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const RenderReconcile: MessageFns<RenderReconcile> = {
+  encode(message: RenderReconcile, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.at !== 0) {
       writer.uint32(8).int64(message.at);
     }
@@ -2607,7 +2607,7 @@ export const RenderPass: MessageFns<RenderPass> = {
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): RenderPass {
+  decode(input: BinaryReader | Uint8Array, length?: number): RenderReconcile {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = reader.depth;
     if (previousRecursionDepth >= 100) {
@@ -2616,7 +2616,7 @@ export const RenderPass: MessageFns<RenderPass> = {
     reader.depth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseRenderPass();
+      const message = createBaseRenderReconcile();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -2684,11 +2684,11 @@ export const RenderPass: MessageFns<RenderPass> = {
     }
   },
 
-  create<I extends Exact<DeepPartial<RenderPass>, I>>(base?: I): RenderPass {
-    return RenderPass.fromPartial(base ?? ({} as any));
+  create<I extends Exact<DeepPartial<RenderReconcile>, I>>(base?: I): RenderReconcile {
+    return RenderReconcile.fromPartial(base ?? ({} as any));
   },
-  fromPartial<I extends Exact<DeepPartial<RenderPass>, I>>(object: I): RenderPass {
-    const message = createBaseRenderPass();
+  fromPartial<I extends Exact<DeepPartial<RenderReconcile>, I>>(object: I): RenderReconcile {
+    const message = createBaseRenderReconcile();
     message.at = object.at ?? 0;
     message.durationMs = object.durationMs ?? 0;
     message.revision = object.revision ?? 0;

@@ -89,7 +89,7 @@ function registerResourceMetrics(registry: Registry, poller: StatusPoller): void
   );
   gauge(
     'last_success_timestamp_seconds',
-    'Time when a pass last left the file up to date; 0 if not since the start.',
+    'Time when a reconcile last left the file up to date; 0 if not since the start.',
     ({ succeededAt }) => succeededAt / 1000,
   );
   gauge(
@@ -118,7 +118,7 @@ function registerResourceMetrics(registry: Registry, poller: StatusPoller): void
   );
   counter(
     'failures',
-    'Number of passes that failed because of a template, a command or the disk.',
+    'Number of reconciles that failed because of a template, a command or the disk.',
     ({ failures }) => failures,
   );
   counter('swaps', 'Number of times that the file was replaced.', ({ swaps }) => swaps);

@@ -4,8 +4,8 @@ import {
   type PreviewedFile as PreviewedFileMessage,
   type Reason,
   Reason_Code,
-  type RenderPass,
   type RenderPreviewResponse,
+  type RenderReconcile,
   type RenderStatusResponse,
   type RenderWhyResponse,
   type Status,
@@ -102,7 +102,7 @@ export function toChangedKey({
 }
 
 /** One entry of a file's history: an attempt to bring the file up to date, and its outcome. */
-export type FileHistoryEntry = GatewayJson<RenderPass>;
+export type FileHistoryEntry = GatewayJson<RenderReconcile>;
 
 /** The state, dependencies, last diff and history of a file, as `confetctl render why` shows them. */
 export type FileDetails = GatewayJson<RenderWhyResponse>;
@@ -130,11 +130,11 @@ export async function runFileAction(
   action: FileAction,
   allFiles = false,
 ): Promise<FileHistoryEntry | undefined> {
-  const [previous] = (await fetchFileDetails(dest, 0)).passes ?? [];
+  const [previous] = (await fetchFileDetails(dest, 0)).reconciles ?? [];
   await call(`/render/${action}`, { dest: allFiles ? '' : dest });
   for (let poll = 1; poll <= MAX_POLLS; poll++) {
-    const { passes = [], status } = await fetchFileDetails(dest, 0);
-    const [latest] = passes;
+    const { reconciles = [], status } = await fetchFileDetails(dest, 0);
+    const [latest] = reconciles;
     if (latest !== undefined && latest.at !== previous?.at && status?.status?.reason?.code !== 'APPLYING')
       return latest;
     await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));

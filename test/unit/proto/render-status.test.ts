@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Reason_Code, RenderPass_Trigger, Status_State } from '../../../src/proto/generated/render.js';
+import { Reason_Code, RenderReconcile_Trigger, Status_State } from '../../../src/proto/generated/render.js';
 import { describeTrigger, reasonName, STATES, stateName } from '../../../src/proto/render-status.js';
 
 const values = <Value>(names: Record<string, Value | string>) =>
@@ -21,5 +21,5 @@ test('a state or a code of a newer version is never taken for a known one', () =
 });
 
 test('every trigger has a description', () => {
-  expect(values(RenderPass_Trigger).map(describeTrigger)).not.toContain(describeTrigger(Number('99')));
+  expect(values(RenderReconcile_Trigger).map(describeTrigger)).not.toContain(describeTrigger(Number('99')));
 });

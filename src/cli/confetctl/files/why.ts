@@ -4,8 +4,8 @@ import { type GoJson, oneLine, plural, printableLine } from '../../../lib/text/i
 import {
   type CommandStatus,
   type RenderCause,
-  type RenderPass,
-  RenderPass_Trigger,
+  type RenderReconcile,
+  RenderReconcile_Trigger,
   RenderService,
   type RenderWhyResponse,
   type ServiceStatus,
@@ -26,7 +26,7 @@ export const renderWhy = command({
   synopsis: '[flags] FILE',
   description:
     'FILE is the path of a file, or the name of its resource. Shows the keys, globs and directories that its template\n' +
-    'read in its last render, and what else it read; the changes that caused that render; and what the last passes did.',
+    'read in its last render, and what else it read; the changes that caused that render; and what the last reconciles did.',
   flags: {
     limit: flag.integer('maximum number of entries in each list', { default: 20, min: 0, max: 10_000 }),
     reveal: flag.boolean(
@@ -89,19 +89,19 @@ function overviewLines(response: RenderWhyResponse, nowMs: number): string[] {
 }
 
 /**
- * Describes the last changes, the pass (one reconciliation of the file: render, check, install, reload) that they
- * caused, its result, and later passes.
+ * Describes the last changes, the reconcile (render, check, swap, reload) that they
+ * caused, its result, and later reconciles.
  */
 function historyLines(response: RenderWhyResponse, nowMs: number): string[] {
-  const { status, cause, caused, newest, passes } = response;
+  const { status, cause, caused, newest, reconciles } = response;
   const lines: string[] = [];
   const shownError = status?.status?.reason?.message ?? '';
   const attempts = attemptsByRevision(response, nowMs);
-  const revision = (caused ?? passes[0])?.revision ?? 0;
+  const revision = (caused ?? reconciles[0])?.revision ?? 0;
   if (cause !== undefined) {
     lines.push(`last change: revision ${cause.revision}, ${formatTimeAndAge(cause.at, nowMs)}`);
     lines.push(...changedKeyLines(cause));
-    if (caused !== undefined) lines.push(field('then', describePass(caused, shownError, nowMs)));
+    if (caused !== undefined) lines.push(field('then', describeReconcile(caused, shownError, nowMs)));
   } else {
     lines.push('no change has caused a render since the renderer started');
     if (newest !== undefined && newest.revision > 0)
@@ -112,8 +112,8 @@ function historyLines(response: RenderWhyResponse, nowMs: number): string[] {
   for (const [earlier, attemptLines] of [...attempts].sort(([a], [b]) => b - a))
     if (earlier !== revision)
       lines.push(`before that${earlier === 0 ? '' : `, at revision ${earlier}`}:`, ...attemptLines);
-  if (passes.length > 0) lines.push('last passes, the newest first:');
-  for (const pass of passes) lines.push(`  ${describePass(pass, shownError, nowMs)}`);
+  if (reconciles.length > 0) lines.push('last reconciles, the newest first:');
+  for (const reconcile of reconciles) lines.push(`  ${describeReconcile(reconcile, shownError, nowMs)}`);
   return lines;
 }
 
@@ -197,17 +197,17 @@ function changedKeyLines({ count, keys }: RenderCause): string[] {
 }
 
 /**
- * Describes a pass, such as `written at revision 7, 3m2s ago, took 1.7 ms (keys changed)`. Its reason is omitted if it
+ * Describes a reconcile, such as `written at revision 7, 3m2s ago, took 1.7 ms (keys changed)`. Its reason is omitted if it
  * equals `shownError`, which the overview already shows.
  */
-function describePass(pass: RenderPass, shownError: string, nowMs: number): string {
-  const at = pass.revision === 0 ? '' : ` at revision ${pass.revision}`;
-  const times = pass.times > 1 ? `, ${pass.times} times` : '';
-  const message = pass.problem?.message ?? '';
+function describeReconcile(reconcile: RenderReconcile, shownError: string, nowMs: number): string {
+  const at = reconcile.revision === 0 ? '' : ` at revision ${reconcile.revision}`;
+  const times = reconcile.times > 1 ? `, ${reconcile.times} times` : '';
+  const message = reconcile.problem?.message ?? '';
   const reason = message === '' || message === shownError ? '' : `: ${oneLine(message)}`;
-  const trigger = describeTrigger(pass.startedBy);
-  const state = stateName(pass);
-  return `${pass.written && state === 'up_to_date' ? 'written' : stateText(state)}${at}, ${formatAge(pass.at, nowMs)} ago, took ${formatTook(pass.durationMs)} (${trigger}${times})${reason}`;
+  const trigger = describeTrigger(reconcile.startedBy);
+  const state = stateName(reconcile);
+  return `${reconcile.written && state === 'up_to_date' ? 'written' : stateText(state)}${at}, ${formatAge(reconcile.at, nowMs)} ago, took ${formatTook(reconcile.durationMs)} (${trigger}${times})${reason}`;
 }
 
 function dependencyLines(response: RenderWhyResponse): string[] {
@@ -287,8 +287,8 @@ function whyJson(response: RenderWhyResponse): string {
               changed_at: timeJson(change.changedAt),
             })),
           },
-    caused: caused === undefined ? null : passJson(caused),
-    passes: response.passes.map(passJson),
+    caused: caused === undefined ? null : reconcileJson(caused),
+    reconciles: response.reconciles.map(reconcileJson),
     check: commandJson(status?.check),
     verify: commandJson(response.verify),
     reload: commandJson(status?.reload),
@@ -306,13 +306,13 @@ function listJson<T>(
   return { count: page?.count ?? 0, list: (page?.list ?? []).map(json) };
 }
 
-function passJson(pass: RenderPass): GoJson {
+function reconcileJson(reconcile: RenderReconcile): GoJson {
   return {
-    at: timeJson(pass.at),
-    trigger: enumJson(RenderPass_Trigger, pass.startedBy),
-    state: stateName(pass),
-    reason: reasonJson(pass.problem),
-    ...snakeCase(pass, 'written', 'durationMs', 'revision', 'times'),
+    at: timeJson(reconcile.at),
+    trigger: enumJson(RenderReconcile_Trigger, reconcile.startedBy),
+    state: stateName(reconcile),
+    reason: reasonJson(reconcile.problem),
+    ...snakeCase(reconcile, 'written', 'durationMs', 'revision', 'times'),
   };
 }
 

@@ -36,7 +36,7 @@ export function encodeService({ name, at, revision, restored, ...latest }: Servi
 export function encodeHistoryEntry(
   { reason, trigger, ...entry }: HistoryEntry,
   dest: string,
-): api.RenderPass {
+): api.RenderReconcile {
   return {
     ...entry,
     startedBy: TRIGGERS[trigger],
@@ -61,15 +61,15 @@ const STEPS: Readonly<Record<ServiceStep['type'], api.ServiceStep_Kind>> = {
   health: api.ServiceStep_Kind.HEALTH,
 };
 
-const TRIGGERS: Readonly<Record<Trigger, api.RenderPass_Trigger>> = {
-  change: api.RenderPass_Trigger.CHANGE,
-  start: api.RenderPass_Trigger.START,
-  keys: api.RenderPass_Trigger.KEYS,
-  configuration: api.RenderPass_Trigger.CONFIGURATION,
-  retry: api.RenderPass_Trigger.RETRY,
-  resync: api.RenderPass_Trigger.RESYNC,
-  pause: api.RenderPass_Trigger.PAUSE,
-  resume: api.RenderPass_Trigger.RESUME,
-  accept: api.RenderPass_Trigger.ACCEPT,
-  group: api.RenderPass_Trigger.GROUP,
+const TRIGGERS: Readonly<Record<Trigger, api.RenderReconcile_Trigger>> = {
+  change: api.RenderReconcile_Trigger.CHANGE,
+  start: api.RenderReconcile_Trigger.START,
+  keys: api.RenderReconcile_Trigger.KEYS,
+  configuration: api.RenderReconcile_Trigger.CONFIGURATION,
+  retry: api.RenderReconcile_Trigger.RETRY,
+  resync: api.RenderReconcile_Trigger.RESYNC,
+  pause: api.RenderReconcile_Trigger.PAUSE,
+  resume: api.RenderReconcile_Trigger.RESUME,
+  accept: api.RenderReconcile_Trigger.ACCEPT,
+  group: api.RenderReconcile_Trigger.GROUP,
 };

@@ -57,7 +57,7 @@ export async function why(
     others: othersOf(file, budget, env),
     cause: history.cause,
     caused: caused && encodeHistoryEntry(caused, resource.dest),
-    passes: entries.map((entry) => encodeHistoryEntry(entry, resource.dest)),
+    reconciles: entries.map((entry) => encodeHistoryEntry(entry, resource.dest)),
     verify: verify && encodeCommand(verify),
     diff: lastDiff(file),
     diffIsPrivate: history.isPrivate,

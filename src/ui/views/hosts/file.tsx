@@ -165,7 +165,7 @@ function LocalFile({ view, dest }: HostFileProps) {
       {details !== undefined && (
         <aside>
           <FileDependencies details={details} />
-          <FileHistory name={name} list={details.passes ?? []} />
+          <FileHistory name={name} list={details.reconciles ?? []} />
         </aside>
       )}
     </div>
@@ -210,7 +210,7 @@ function FileState({ name, dest, details, waiting, refresh }: FileStateProps) {
   }
   const { badge, reason, cause } = problem;
   const serviceOutput = service?.output ?? '';
-  const [last] = details?.passes ?? [];
+  const [last] = details?.reconciles ?? [];
   return (
     <section>
       <h2>
@@ -238,10 +238,10 @@ function FileState({ name, dest, details, waiting, refresh }: FileStateProps) {
 }
 
 function LastChange({ details }: { readonly details: FileDetails }) {
-  const { diff = '', diff_is_private: isDiffPrivate, sensitive, subtrees, status, passes = [] } = details;
+  const { diff = '', diff_is_private: isDiffPrivate, sensitive, subtrees, status, reconciles = [] } = details;
   const isUnapplied = isProblem(toState(status?.status));
   const title = isUnapplied ? 'Unapplied change' : 'Last change';
-  const written = passes.find((pass) => pass.written && toState(pass) === 'up_to_date');
+  const written = reconciles.find((reconcile) => reconcile.written && toState(reconcile) === 'up_to_date');
   return (
     <section>
       <h2>

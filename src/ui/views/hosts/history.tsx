@@ -1,4 +1,4 @@
-import { RenderPass_Trigger } from '../../../proto/generated/render.js';
+import { RenderReconcile_Trigger } from '../../../proto/generated/render.js';
 import { describeTrigger, stateText } from '../../../proto/index.js';
 import { toEnum, toNumber } from '../../api/gateway.js';
 import { type FileHistoryEntry, toChangedKey, toState } from '../../api/render.js';
@@ -46,7 +46,7 @@ function HistoryEntry({ entry }: { readonly entry: FileHistoryEntry }) {
       </small>
       <small class="trigger">
         {cause === undefined ? (
-          describeTrigger(toEnum(RenderPass_Trigger, trigger))
+          describeTrigger(toEnum(RenderReconcile_Trigger, trigger))
         ) : (
           <ChangeAttribution cause={{ ...cause, author: cause.changedBy }} />
         )}

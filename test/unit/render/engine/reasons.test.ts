@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import {
   Reason_Code as Code,
   Exit_Type,
-  RenderPass_Trigger,
+  RenderReconcile_Trigger,
   ServiceStatus_Result,
   Status_State as State,
 } from '../../../../src/proto/generated/render.js';
@@ -58,7 +58,7 @@ describe('the status, the last pass and a caller who waits get the same reason',
     ]);
     const { caused } = await rig.renderer.why('/out/x', '', 0);
     expect(caused).toMatchObject({
-      startedBy: RenderPass_Trigger.CHANGE,
+      startedBy: RenderReconcile_Trigger.CHANGE,
       state,
       problem: reason,
       written: false,

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { RenderWhyResponse } from '../../../../src/proto/generated/render.js';
 import {
   Status_State as State,
-  RenderPass_Trigger as Trigger,
+  RenderReconcile_Trigger as Trigger,
 } from '../../../../src/proto/generated/render.js';
 import { type Lookup, MissingLookups } from '../../../../src/render/template/lookups.js';
 import type { RenderContext } from '../../../../src/render/template/types.js';
@@ -138,7 +138,9 @@ describe('what caused the last render', () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     const answer = await ask(rig);
     expect(answer.cause).toBeUndefined();
-    expect(answer.passes).toMatchObject([{ startedBy: Trigger.START, written: true, revision: 1, times: 1 }]);
+    expect(answer.reconciles).toMatchObject([
+      { startedBy: Trigger.START, written: true, revision: 1, times: 1 },
+    ]);
   });
 
   it('a put or a delete of a key that it reads, with revision and time; not one that it does not read', async () => {
@@ -177,7 +179,7 @@ describe('what caused the last render', () => {
     expect(await ask(rig)).toMatchObject({
       diff: expect.stringContaining('@@ -7,4 +7,4 @@\n same\n same\n same\n-1\n+2\n'),
       diffIsPrivate: false,
-      passes: [{ cause: { key: '/a', revision: 2 } }, { startedBy: Trigger.START, cause: undefined }],
+      reconciles: [{ cause: { key: '/a', revision: 2 } }, { startedBy: Trigger.START, cause: undefined }],
     });
     rig.onRun = () => 1;
     await rig.put({ '/a': '3' });
@@ -210,10 +212,10 @@ describe('what caused the last render', () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     await rig.put({ '/a': '2' });
     for (let times = 0; times < 20; times++) await rig.renderer.resync();
-    const { cause, caused, passes } = await ask(rig);
+    const { cause, caused, reconciles } = await ask(rig);
     expect(cause?.revision).toBe(2);
     expect(caused).toMatchObject({ written: true });
-    expect(passes.map(({ startedBy, times }) => [startedBy, times])).toEqual([
+    expect(reconciles.map(({ startedBy, times }) => [startedBy, times])).toEqual([
       [Trigger.RESYNC, 20],
       [Trigger.CHANGE, 1],
       [Trigger.START, 1],
@@ -245,11 +247,11 @@ describe('what caused the last render', () => {
     });
   });
 
-  it('names a pause as the cause of the pass that it makes', async () => {
+  it('names a pause as the cause of the reconcile that it makes', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     await rig.renderer.pause('/out/x', 0);
     await rig.renderer.idle();
-    expect((await ask(rig)).passes[0]).toMatchObject({ startedBy: Trigger.PAUSE, state: State.PAUSED });
+    expect((await ask(rig)).reconciles[0]).toMatchObject({ startedBy: Trigger.PAUSE, state: State.PAUSED });
   });
 
   it('a changed template, a resumption, and an acceptance are told apart', async () => {
@@ -263,10 +265,10 @@ describe('what caused the last render', () => {
     await rig.renderer.idle();
     await rig.renderer.accept('/out/x');
     await rig.renderer.idle();
-    const { passes } = await ask(rig);
-    expect(passes[0]).toMatchObject({ startedBy: Trigger.ACCEPT });
-    expect(passes[1]).toMatchObject({ startedBy: Trigger.RESUME });
-    expect(passes.some(({ startedBy, written }) => startedBy === Trigger.CONFIGURATION && written)).toBe(
+    const { reconciles } = await ask(rig);
+    expect(reconciles[0]).toMatchObject({ startedBy: Trigger.ACCEPT });
+    expect(reconciles[1]).toMatchObject({ startedBy: Trigger.RESUME });
+    expect(reconciles.some(({ startedBy, written }) => startedBy === Trigger.CONFIGURATION && written)).toBe(
       true,
     );
   });

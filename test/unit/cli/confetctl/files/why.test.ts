@@ -2,7 +2,7 @@ import type { sendUnaryData } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
 import {
   ChangedKey,
-  RenderPass,
+  RenderReconcile,
   RenderService,
   type RenderWhyRequest,
   RenderWhyResponse,
@@ -117,7 +117,7 @@ describe('render why', () => {
       service,
       lines: { added: 2, removed: 0, revision: 7 },
     });
-    const caused = RenderPass.fromPartial({
+    const caused = RenderReconcile.fromPartial({
       at: NOW,
       durationMs: 1,
       revision: 7,
