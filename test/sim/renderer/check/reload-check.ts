@@ -18,6 +18,8 @@ export class ReloadCheck {
   readonly #reunited = new Set<string>();
   /** The reload of a paused file stays due, even if the program loads it with another one. */
   #mayHavePauses = false;
+  /** Services that have rejected their last reload. They may have loaded the files all the same. */
+  readonly #rejections = new Map<string, 'rejected' | 'restored'>();
   readonly #endedAtMs = new Map<Program, number>();
 
   constructor(world: World) {
@@ -28,6 +30,7 @@ export class ReloadCheck {
   begin(program: Program): (ok: boolean) => void {
     if (this.#reloading.has(program)) this.#world.violations.add('one reload at a time', program.name);
     this.#reloading.add(program);
+    this.#rejections.delete(program.name);
     if (this.#excused.delete(program)) this.#makingUp.add(program);
     return (ok) => {
       this.#reloading.delete(program);
@@ -66,13 +69,30 @@ export class ReloadCheck {
     }
   }
 
+  /** A service has been notified, and has rejected its files. */
+  onRejected({ name }: Program): void {
+    this.#rejections.set(name, 'rejected');
+  }
+
   /** `isDrift`: somebody else has changed the file, or confetd is repairing that. */
   onWrite(file: ManagedFile, isDrift: boolean, isRollback: boolean): void {
     const name = file.treatment?.program.name;
     if (file.mayLackReloads) file.load(file.text);
     // confetd can't know that somebody has started the program on a file that it then rolls back.
     if (this.#seen.delete(file) && isRollback) file.load(file.text);
-    if (isDrift && name !== undefined) this.excuse(this.#world.program(name));
+    if (name === undefined) return;
+    if (isDrift) this.excuse(this.#world.program(name));
+    else this.#checkRollback(name, isRollback);
+  }
+
+  #checkRollback(name: string, isRollback: boolean): void {
+    const { destinations, violations } = this.#world;
+    const state = this.#rejections.get(name);
+    if (state === undefined) return;
+    if (this.#mayHavePauses || destinations.some(({ isMoving }) => isMoving)) this.#rejections.delete(name);
+    else if (isRollback) this.#rejections.set(name, 'restored');
+    else if (state === 'restored')
+      violations.add('a rollback is reloaded', `${name} gets the next change first`);
   }
 
   /** The program has been started by hand. */
@@ -84,6 +104,7 @@ export class ReloadCheck {
   onStart(): void {
     this.#reloading.clear();
     this.#reunited.clear();
+    this.#rejections.clear();
     this.excuseAll();
   }
 
