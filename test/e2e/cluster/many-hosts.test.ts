@@ -53,7 +53,8 @@ test(`${HOSTS} hosts with ${FILES} files each: status reports add less than 5 % 
   };
   const counted: RegistrationStore = {
     read: (key) => request(store.read(key)),
-    grant: (lease, ttl) => request(store.grant(lease, ttl)),
+    // The hosts renew in virtual time, which is much slower than the store's.
+    grant: (lease) => request(store.grant(lease, 3_600)),
     renew: (lease) => request(store.renew(lease)),
     revoke: (lease) => request(store.revoke(lease)),
     put: (key, value, lease, modRevision) => {

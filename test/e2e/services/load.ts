@@ -4,6 +4,8 @@ const TICK_MS = 10;
 const TIMEOUT_MS = 10_000;
 /** More open requests mean that this process can't keep up, or that the server isn't responding. */
 const MAX_OPEN = 2_000;
+/** If this process falls behind further, it skips requests. All of them at once would exceed nginx's 512 connections. */
+const MAX_BACKLOG_SECONDS = 1;
 
 export interface LoadResult {
   readonly requests: number;
@@ -32,11 +34,13 @@ export class Load {
   constructor(port: number, perSecond: number, options: LoadOptions = {}) {
     this.#port = port;
     this.#options = options;
+    let skipped = 0;
     const start = performance.now();
     this.#timer = setInterval(
       () => {
         const due = ((performance.now() - start) / 1000) * perSecond;
-        while (this.#requests < due) {
+        skipped = Math.max(skipped, due - this.#requests - perSecond * MAX_BACKLOG_SECONDS);
+        while (this.#requests + skipped < due) {
           this.#requests++;
           if (this.#open.size < MAX_OPEN) this.send();
           else this.#fail('not sent: too many open requests');

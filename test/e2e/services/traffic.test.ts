@@ -290,7 +290,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('three hosts with nginx and HAProxy 
         ).toHaveLength(await countServers());
       for (const member of cluster.members)
         expect(
-          (await statusOf(member)).match(/^up to date .* loaded by (?:nginx|haproxy)$/gm),
+          (await statusOf(member)).match(/^up to date \S+\s+rev \d+, loaded by (?:nginx|haproxy)$/gm),
           member.name,
         ).toHaveLength(6);
       for (const name of directories.keys()) {
