@@ -149,6 +149,8 @@ describe.skipIf(!canMount)('a destination on a remote mount', () => {
     declare('remote', 'mnt/remote.conf');
     const daemon = startDaemon();
     await contains('export/remote.conf', 'none');
+    // A process can't be killed while it waits for a request that the server has already taken, such as the last sync.
+    await expectStatus('mnt/remote.conf', { state: 'up_to_date' });
     server.signal('SIGSTOP');
     await put('/remote', '1');
     await expectHanging('mnt/remote.conf');
