@@ -71,7 +71,8 @@ export class SimulatedService implements Service {
       if (status !== 'rejected' && !signal.aborted)
         for (const file of this.#filesOf(change)) file.isUnproven = status !== 'active';
       end(status === 'active');
-      if (status === 'rejected' && notified) checks.reloads.onRejected(this.#program);
+      if (status === 'rejected' && notified && change.purpose === 'change')
+        checks.reloads.onRejected(this.#program);
       const step = { type, ok: status !== 'rejected', text: reason, durationMs: 1 } as const;
       return { ...outcome, output: '', steps: notified ? [step] : [] };
     });

@@ -89,8 +89,9 @@ export class ReloadCheck {
     const { destinations, violations } = this.#world;
     const state = this.#rejections.get(name);
     if (state === undefined) return;
-    if (this.#mayHavePauses || destinations.some(({ isMoving }) => isMoving)) this.#rejections.delete(name);
-    else if (isRollback) this.#rejections.set(name, 'restored');
+    this.#rejections.delete(name);
+    if (this.#mayHavePauses || destinations.some(({ isMoving }) => isMoving)) return;
+    if (isRollback) this.#rejections.set(name, 'restored');
     else if (state === 'restored')
       violations.add('a rollback is reloaded', `${name} gets the next change first`);
   }
