@@ -132,7 +132,7 @@ export class Templates {
     const read = new Map<string, string | undefined>();
     for (const [path, { template, versions }] of [...this.#kept]) {
       if (this.#copies.get(path)?.template === template) continue;
-      // Files are read synchronously, so renders must get a turn in between.
+      // Files are read synchronously, so renders must be able to run in between.
       await clock.yield();
       const texts = await readTexts(template.files, this.#deps.files, read);
       // If a file has changed since, it isn't what the template was compiled from. The change will be compiled, and

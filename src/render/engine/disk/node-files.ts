@@ -318,9 +318,9 @@ function setMode(file: number, { mode }: Pick<Attributes, 'mode'>): void {
 }
 
 /** Returns undefined on ENOENT. */
-function ifThere<T>(look: () => T): T | undefined {
+function ifThere<T>(operation: () => T): T | undefined {
   try {
-    return look();
+    return operation();
   } catch (error) {
     if (systemCode(error) === 'ENOENT') return undefined;
     throw error;

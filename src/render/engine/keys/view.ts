@@ -72,7 +72,7 @@ export class MirrorView implements KeyView {
     if (glob.literal !== '' && !glob.literal.startsWith('/')) this.#lookups.relative.add(pattern);
     const from = this.#prefix.length;
     const beginning = this.#prefix + glob.literal;
-    // Usually, the pattern is for keys in one directory, and then one look tells whether all of them are visible.
+    // Usually, the pattern is for keys in one directory, and then one check tells whether all of them are visible.
     const seesAll = this.#sees(beginning.slice(0, beginning.lastIndexOf('/')));
     const found: Pair[] = [];
     for (const pair of this.#mirror.withPrefix(beginning)) {
