@@ -38,3 +38,7 @@ test.each(pages)('%s: every link points to an existing file and heading', (page)
   }
   expect(broken).toEqual([]);
 });
+
+test('no page has the markers of a merge conflict', () => {
+  expect(pages.filter((page) => /^(<{7}|>{7}) /m.test(readFileSync(page, 'utf8')))).toEqual([]);
+});

@@ -44,7 +44,8 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: members', { timeout: LA
       await lan.run(host, upgrade.block('upgrade'));
       const checked = await lan.run(host, upgrade.block('after each host'));
       expect(checked.match(/is healthy/g)).toHaveLength(3);
-      expect(checked).toMatch(/^up to date +\/etc\/app\.conf/m);
+      // The writer never pauses, so the status may find a change on its way to the file.
+      expect(checked).toMatch(/^(up to date|pending) +\/etc\/app\.conf/m);
     }
     await lan.run('b', 'touch /home/done');
     const last = (await writer).trim();

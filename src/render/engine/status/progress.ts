@@ -19,6 +19,7 @@ import { Outcomes } from './outcomes.js';
 import { encodeProblems, type Problem } from './problems.js';
 import type { Reporter } from './reporter.js';
 import type { FileOutcome, Schedule } from './reports.js';
+import { crashOf } from './service-reasons.js';
 
 export interface ProgressDeps {
   readonly clock: Clock;
@@ -136,14 +137,21 @@ export class Progress {
       dest: '',
       warning: { code: 'ConfigIgnored', detail: message },
     });
+    const files = [...this.#deps.controller.files];
+    const failed = new Set(problems.map(({ dest }) => dest));
+    const crashes = files
+      .filter(({ dest }) => concerned.has(dest) && !failed.has(dest))
+      .flatMap((file) => this.#crashOf(file));
     const notices = [
       ...loader.errors.filter((error) => !mayRead(error, key)).map(invalid),
       ...loader.warnings.filter((warning) => mayRead(warning, key)).map(ignored),
-      ...[...this.#deps.controller.files].flatMap((file) =>
-        this.#noticesOf(file, key, concerned.has(file.dest)),
-      ),
+      ...files.flatMap((file) => this.#noticesOf(file, key, concerned.has(file.dest))),
     ];
-    const failures = [...problems, ...loader.errors.filter((error) => mayRead(error, key)).map(invalid)];
+    const failures = [
+      ...problems,
+      ...crashes,
+      ...loader.errors.filter((error) => mayRead(error, key)).map(invalid),
+    ];
     return { ...progress, hooks: [], ...encodeProblems(failures, notices) };
   }
 
@@ -167,6 +175,14 @@ export class Progress {
       controller.files.oldestPendingRevision,
     );
     return Math.min(loader.isEmpty ? Number.POSITIVE_INFINITY : received, pending - 1);
+  }
+
+  /** A change hasn't succeeded while its service is down: one that was stopped at the time may never have loaded it. */
+  #crashOf(file: ManagedFile): readonly Problem[] {
+    const { dest, service } = file.resource;
+    const { health } = this.#deps.controller.scheduleOf(file);
+    const reason = health && service && crashOf(service.name, health);
+    return reason === undefined ? [] : [{ dest, reason }];
   }
 
   #noticesOf(file: ManagedFile, key: string, isConcerned: boolean): readonly Problem[] {

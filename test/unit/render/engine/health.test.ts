@@ -31,6 +31,16 @@ it.each([
   expect((await statusWhen(rig, 'running'))?.warnings).toMatchObject(warnings);
 });
 
+it('a wait fails if the service was stopped at the change, and has crashed since', async () => {
+  const rig = await started();
+  rig.service.status = 'is stopped';
+  const revision = await rig.put({ '/a': '2' });
+  await statusWhen(rig, 'crashed');
+  const { problems, notices } = await rig.renderer.wait(revision, 1);
+  expect(problems).toMatchObject([{ dest: '/out/x', reason: { code: Code.SERVICE_CRASHED } }]);
+  expect(notices).not.toContainEqual(expect.objectContaining({ dest: '/out/x' }));
+});
+
 it('a crash is reported once within seconds, without anybody asking', async () => {
   const rig = await started();
   rig.service.reportedHealth = { status: 'crashed', reason: 'it has exited' };
