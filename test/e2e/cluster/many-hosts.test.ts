@@ -164,7 +164,7 @@ test(`when one of ${HOSTS} hosts rejects a change, at most ${PARALLEL} others ap
       await eventually(
         async () => {
           await rig.advance(2_000);
-          expect(rig.status('web').state).toMatch(/^(in_sync|failed|held)$/);
+          expect(rig.status('web').state).toMatch(/^(up_to_date|failed|blocked)$/);
         },
         { timeoutMs: 60_000 },
       );

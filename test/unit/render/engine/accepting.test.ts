@@ -5,8 +5,8 @@ import { wiped } from './wiped.js';
 describe('accepting the source', () => {
   const both = [resource('x'), resource('y')];
 
-  /** `x` is held for want of keys, `y` since its source is another cluster; `z` is in sync. */
-  async function held(options: ConstructorParameters<typeof Rig>[0] = {}): Promise<Rig> {
+  /** `x` is blocked for want of keys, `y` since its source is another cluster; `z` is up to date. */
+  async function blocked(options: ConstructorParameters<typeof Rig>[0] = {}): Promise<Rig> {
     const before = new Rig({ source: sourceOf({ '/y': '1' }) }).template('y', '*/y').template('z', '@rev');
     await before.start(resource('y'));
     await before.renderer.shutdown();
@@ -17,7 +17,7 @@ describe('accepting the source', () => {
   }
 
   it('releases one file, or all', async () => {
-    const rig = await held();
+    const rig = await blocked();
     expect([rig.out('x'), rig.out('y')]).toEqual(['servers: 10.0.0.1', '1']);
     expect(await rig.renderer.accept('/out/x')).toEqual(['/out/x']);
     // Whoever asks next doesn't see the old state.
@@ -57,13 +57,13 @@ describe('accepting the source', () => {
     expect(again.out('x')).toBe('servers: ');
   });
 
-  it('from the start on releases all, and what becomes of the source later is held again', async () => {
-    const rig = await held({ options: { acceptSource: true } });
+  it('from the start on releases all, and what becomes of the source later is blocked again', async () => {
+    const rig = await blocked({ options: { acceptSource: true } });
     expect([rig.out('x'), rig.out('y')]).toEqual(['servers: ', '']);
     await rig.put({ '/y': '3' });
     rig.source.origin = 'c3';
     rig.source.keys.clear();
-    rig.source.tell();
+    rig.source.sendSnapshot();
     await rig.renderer.idle();
     expect(rig.out('y')).toBe('3');
     expect(rig.status('y').lastError).toContain('the keys of another cluster, c2, and this one is c3');

@@ -41,7 +41,7 @@ describe('answers', () => {
     expect(await waiting).toMatchObject({ timedOut: true });
   });
 
-  it('waits for the reload too, and tells what failed', async () => {
+  it('waits for the reload too, and reports what failed', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a $/b');
     rig.onRun = () => 3;
     await rig.start(resource('x', { reloadCmd: 'reload' }), resource('y'));
@@ -56,7 +56,7 @@ describe('answers', () => {
     });
   });
 
-  it('tells once that everything has been tried, and sums up a restart', async () => {
+  it('reports once that everything has been tried, and sums up a restart', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }, 12) }).template('x', '$/a').template('y', '$/a');
     await rig.start(resource('x'), resource('y'));
     expect(rig.events.filter(({ type }) => type === 'ready')).toEqual([

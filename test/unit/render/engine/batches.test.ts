@@ -24,7 +24,7 @@ describe.each<[string, Partial<Resource>]>([
     const waiting = rig.wait(rig.source.put({ [second]: '2' }), 1_000);
     expect(await waiting).toMatchObject({ errors: [], timedOut: false });
     expect(rig.service.running).toEqual({ x: '2', y: '2' });
-    expect(rig.statuses().map(({ state }) => state)).toEqual(['in_sync', 'in_sync']);
+    expect(rig.statuses().map(({ state }) => state)).toEqual(['up_to_date', 'up_to_date']);
   });
 
   it('are applied if confetd restarts in between', async () => {
@@ -79,7 +79,7 @@ describe('a broken file delays no other', () => {
   it('if both are made from the same key', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
     await rig.start(...pair());
-    await rig.template('x', 'bad $/a').adopt(...pair());
+    await rig.template('x', 'bad $/a').configure(...pair());
     await rig.renderer.idle();
     for (const value of ['2', '3', '4']) {
       await rig.put({ '/a': value });
@@ -135,7 +135,7 @@ describe('a rollback that cannot be written', () => {
   it('blocks the other files of its group, says why, and releases them when it is done', async () => {
     const rig = await stalled();
     const { errors } = await rig.wait(await rig.put({ '/b': '2' }), 1);
-    expect(errors).toEqual([expect.stringMatching(/^\/out\/y: held: its group waits for \/out\/x/)]);
+    expect(errors).toEqual([expect.stringMatching(/^\/out\/y: blocked: its group waits for \/out\/x/)]);
     rig.files.fail = () => undefined;
     await rig.advance(60_000);
     expect(rig.service.running).toEqual({ x: '1', y: '2' });
@@ -146,7 +146,7 @@ describe('a rollback that cannot be written', () => {
     rig.service.refuses = () => false;
     await rig.renderer.accept('/out/x');
     await rig.renderer.idle();
-    expect([rig.service.running, rig.status('x').state]).toEqual([{ x: 'bad', y: '1' }, 'in_sync']);
+    expect([rig.service.running, rig.status('x').state]).toEqual([{ x: 'bad', y: '1' }, 'up_to_date']);
   });
 });
 

@@ -92,7 +92,7 @@ describe('a value that isn’t UTF-8', () => {
     );
   });
 
-  it('has no place in a file that is to be JSON: the place is told, and the file stays', async () => {
+  it('has no place in a file that is to be JSON: the position is reported, and the file stays', async () => {
     expect(await fileOf('tmpl', '{"a":\n "{{getv "/latin1"}}"}', { outputFormat: 'json' })).toBe(
       't.tmpl: line 2, column 6 of the text for /out/t is not json (output_format): not UTF-8',
     );

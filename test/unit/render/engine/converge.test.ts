@@ -75,8 +75,8 @@ it('whatever happens in between: once nothing fails any more, every file is the 
       for (const key of ['/a', '/b']) rig.source.keys.set(key, '0');
       rig.source.revision = 1;
       await rig.renderer.start();
-      await rig.adopt(...all);
-      rig.source.tell();
+      await rig.configure(...all);
+      rig.source.sendSnapshot();
       for (const one of steps) {
         switch (one.do) {
           case 'put':
@@ -100,16 +100,16 @@ it('whatever happens in between: once nothing fails any more, every file is the 
             rig.clock.advance(one.ms);
             break;
           case 'snapshot':
-            rig.source.tell();
+            rig.source.sendSnapshot();
             break;
           case 'adopt':
-            void rig.adopt(...all.filter(({ name }) => name !== one.without));
+            void rig.configure(...all.filter(({ name }) => name !== one.without));
         }
       }
       broken.clear();
-      await rig.adopt(...all);
-      rig.source.tell();
-      // As a store does after each snapshot. Until then, a file that was edited while it wasn't declared is held.
+      await rig.configure(...all);
+      rig.source.sendSnapshot();
+      // As a store does after each snapshot. Until then, a file that was edited while it wasn't declared is blocked.
       rig.source.confirm();
       rig.source.put({ '/a': 'end', '/b': 'end' });
       // Longer than any retry, wait and reconcile.
@@ -123,7 +123,7 @@ it('whatever happens in between: once nothing fails any more, every file is the 
       expect([rig.out('x'), rig.out('y'), rig.out('z')]).toEqual(files);
       const resources = rig.statuses();
       expect(resources.map(({ state, pending }) => [state, pending])).toEqual(
-        resources.map(() => ['in_sync', '']),
+        resources.map(() => ['up_to_date', '']),
       );
       expect(seen.get('reload xy')?.slice(0, 2)).toEqual(files.slice(0, 2));
       expect(seen.get('reload z')?.[2]).toBe(files[2]);

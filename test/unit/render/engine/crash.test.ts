@@ -84,7 +84,7 @@ describe.each(SURVIVORS)('when %s', (_name, survivors) => {
     });
   });
 
-  it('at any step of a swap that verify refuses: the previous file was restored in the end, and was never reloaded away', async () => {
+  it('at any step of a swap that verify rejects: the previous file was restored in the end, and was never reloaded away', async () => {
     const more = { verifyCmd: 'verify', reloadCmd: 'reload' };
     for (let step = 0; ; step++) {
       const { files, source, reloads } = await prepared(more, true);

@@ -80,7 +80,7 @@ describe('destinations', () => {
     rig.files.put('/out/x', 'old', 0o640);
     await rig.start(resource('x', { onDrift: 'report' }));
     expect(rig.files.mode('/out/x')).toBe(0o640);
-    await rig.adopt(resource('x', { onDrift: 'report', mode: 0o600 }));
+    await rig.configure(resource('x', { onDrift: 'report', mode: 0o600 }));
     await rig.renderer.idle();
     expect(rig.files.mode('/out/x')).toBe(0o600);
     expect(rig.log).toContain('/out/x has mode 0640 should be 0600');
@@ -156,7 +156,7 @@ describe('destinations', () => {
     expect(rig.files.paths('/stage')).toEqual(['/stage/.x-00000000.0123456789abcdef']);
   });
 
-  it('in_place overwrites the file that is there, also to take it back, and makes one that is missing', async () => {
+  it('in_place overwrites the file that is there, also to roll it back, and makes one that is missing', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
     rig.files.put('/out/x', 'old');
     const inode = rig.files.inode('/out/x');

@@ -83,7 +83,7 @@ describe('a file whose leased keys have all expired within one TTL', () => {
       if (when === 'stopped') {
         await rig.renderer.shutdown();
         rig = await new Rig({ source: rig.source, files: rig.files }).start(resource('y'));
-      } else await rig.adopt(resource('y'));
+      } else await rig.configure(resource('y'));
       await rig.renderer.shutdown();
       expect(rig.files.text('/state/retained-keys')).toBe('[]');
     },

@@ -27,7 +27,7 @@ describe.each<[string, Partial<Resource>, string, RegExp]>([
     rig.files.fail = () => undefined;
     await rig.advance(600_000);
     expect(rig.out('x')).toBe('2');
-    expect(rig.status('x')).toMatchObject({ state: 'in_sync', lastError: '' });
+    expect(rig.status('x')).toMatchObject({ state: 'up_to_date', lastError: '' });
   }
 
   it('runs neither verify_cmd nor reload_cmd, and is applied when the disk works again', async () => {

@@ -105,7 +105,7 @@ describe('for_each', () => {
     expect(rig.statuses()).toEqual([]);
   });
 
-  it('also knows a file as its own that a crash has cut off', async () => {
+  it('also knows a file as its own that a crash has interrupted', async () => {
     for (let step = 0; ; step++) {
       const rig = new Rig({ source: sourceOf({ '/port': '80', '/sites/a': '1' }) }).template('web', '#ITEM');
       rig.files.crashAt = step;
@@ -194,12 +194,12 @@ describe('for_each', () => {
     const behind = new Rig({ source: sourceOf({ '/port': '80' }, 5), files: rig.files.reboot('all') });
     await behind.start(sites());
     expect(files(behind)).toEqual(['a.conf', 'b.conf']);
-    expect(behind.statuses()).toMatchObject([{ state: 'held' }, { state: 'held' }]);
+    expect(behind.statuses()).toMatchObject([{ state: 'blocked' }, { state: 'blocked' }]);
   });
 
   it('leaves the files of a resource that is no longer declared', async () => {
     const rig = await rigOf({ '/sites/a': '1', '/port': '80' });
-    await rig.adopt();
+    await rig.configure();
     await rig.renderer.idle();
     expect(files(rig)).toEqual(['a.conf']);
   });
@@ -210,10 +210,10 @@ describe('for_each', () => {
     rig.template('plain', 'plain');
     const plain = resource('plain', { dest: '/out/b.conf' });
     rig.source.put({ '/sites/b': null });
-    await rig.adopt(sites(), plain);
+    await rig.configure(sites(), plain);
     await rig.renderer.idle();
     expect(rig.out('b.conf')).toBe('plain');
-    await rig.adopt(sites());
+    await rig.configure(sites());
     await rig.renderer.idle();
     await rig.put({ '/sites/c': '1' });
     expect(files(rig)).toEqual(['b.conf', 'c.conf']);
@@ -243,7 +243,7 @@ describe('for_each', () => {
 
   it('says what is wrong with its glob, and leaves its files', async () => {
     const rig = await rigOf({ '/sites/a': '1', '/port': '80' });
-    await rig.adopt(sites({}, { glob: '/sites/[' }));
+    await rig.configure(sites({}, { glob: '/sites/[' }));
     await rig.renderer.idle();
     expect(rig.renderer.status().configErrors[0]).toContain('for_each = "/sites/["');
     expect(files(rig)).toEqual(['a.conf']);
@@ -283,7 +283,7 @@ describe('a key whose name is not allowed', () => {
       { glob: '/my apps/*/*', root: '/my apps' },
     );
     const rig = await rigOf({ '/my apps/a;b/x': '1', '/my apps/a/x': '1', '/port': '80' }, declared);
-    expect(rig.statuses()).toMatchObject([{ dest: '/out/my apps/a/x', state: 'in_sync' }]);
+    expect(rig.statuses()).toMatchObject([{ dest: '/out/my apps/a/x', state: 'up_to_date' }]);
     expect(warnings(rig)).toEqual([expect.stringContaining('"/my apps/a;b/x": rename it')]);
   });
 
@@ -310,12 +310,12 @@ describe('a key whose name is not allowed', () => {
   it('keeps the file that it got under other settings', async () => {
     const name = 'x'.repeat(220);
     const rig = await rigOf({ [`/sites/${name}`]: '1', '/sites/a': '1', '/port': '80' });
-    await rig.adopt(sites({ dest: '/out/{{name}}.configuration' }));
+    await rig.configure(sites({ dest: '/out/{{name}}.configuration' }));
     await rig.renderer.idle();
     expect(files(rig)).toEqual(['a.configuration', `${name}.conf`]);
   });
 
-  it('holds back no item, and gets eleven warnings, if there are more of them than items may be', async () => {
+  it('blocks no item, and gets eleven warnings, if there are more of them than items may be', async () => {
     const bad = Array.from({ length: 20_000 }, (_, at) => [`/sites/-${at}`, '1']);
     const rig = await rigOf({ ...Object.fromEntries(bad), '/sites/a': '1', '/port': '80' });
     await rig.put({ '/sites/b': '1' });

@@ -10,28 +10,28 @@ describe('generations', () => {
       .start(resource('x'), resource('y'));
     expect([rig.out('x'), rig.out('y')]).toEqual(['1', '']);
     rig.template('x', '');
-    await rig.adopt(resource('x'), resource('y'));
+    await rig.configure(resource('x'), resource('y'));
     await rig.put({ '/a': '2' });
     expect(rig.renderer.status().configErrors).toEqual([
       expect.stringMatching(/^\/c\/templates\/x.hbs: .*empty/),
     ]);
     expect(rig.out('x')).toBe('2');
     rig.template('x', 'new $/a');
-    await rig.adopt(resource('x'), resource('y'));
+    await rig.configure(resource('x'), resource('y'));
     await rig.renderer.idle();
     expect(rig.renderer.status().configErrors).toEqual([]);
     expect(rig.out('x')).toBe('new 2');
   });
 
-  it('keeps the last good version of a template in force, and says what is wrong with the new one', async () => {
+  it('keeps the last good version of a template in use, and says what is wrong with the new one', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     rig.template('x', 'BROKEN');
-    await rig.adopt(resource('x'));
+    await rig.configure(resource('x'));
     expect(rig.renderer.status().configErrors).toEqual(['/c/templates/x.hbs:1:1: broken']);
     await rig.put({ '/a': '2' });
     expect(rig.out('x')).toBe('2');
     rig.template('x', 'new $/a');
-    await rig.adopt(resource('x'));
+    await rig.configure(resource('x'));
     await rig.renderer.idle();
     expect(rig.out('x')).toBe('new 2');
     expect(rig.renderer.status().configErrors).toEqual([]);
@@ -42,14 +42,14 @@ describe('generations', () => {
     await rig.start(resource('x'), resource('y'));
     const before = rig.engine.compiled;
     rig.template('y', 'y $/a');
-    await rig.adopt(resource('x'), resource('y'));
+    await rig.configure(resource('x'), resource('y'));
     await rig.renderer.idle();
     expect(rig.engine.compiled).toBe(before + 1);
     expect(rig.status('x').renders).toBe(1);
     expect(rig.out('y')).toBe('y 1');
   });
 
-  it('does not call a file in sync while its new template or resource is being checked', async () => {
+  it('does not call a file up to date while its new template or resource is being checked', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     await rig.start(resource('x', { checkCmd: 'check' }));
     let end = (_exitCode: number): void => {};
@@ -62,7 +62,7 @@ describe('generations', () => {
       };
     });
     rig.template('x', 'new $/a');
-    await rig.adopt(resource('x', { checkCmd: 'check' }));
+    await rig.configure(resource('x', { checkCmd: 'check' }));
     await checking;
     expect(rig.status('x').state).toBe('pending');
     end(1);
@@ -73,12 +73,14 @@ describe('generations', () => {
   it('leaves the file of a removed resource and says so; a renamed one keeps its state', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
     await rig.start(resource('x'), resource('y', { reloadCmd: 'reload' }));
-    await rig.adopt(resource('z', { dest: '/out/y', srcPath: '/c/templates/y.hbs', reloadCmd: 'reload' }));
+    await rig.configure(
+      resource('z', { dest: '/out/y', srcPath: '/c/templates/y.hbs', reloadCmd: 'reload' }),
+    );
     await rig.renderer.idle();
     expect(rig.out('x')).toBe('1');
     expect(rig.events).toContainEqual({ type: 'removed', resource: 'x', dest: '/out/x' });
     expect(rig.commands).toEqual(['reload']);
-    expect(rig.status('z')).toMatchObject({ state: 'in_sync', swaps: 1 });
+    expect(rig.status('z')).toMatchObject({ state: 'up_to_date', swaps: 1 });
     await rig.put({ '/a': '2' });
     expect(rig.out('x')).toBe('1');
     expect(rig.out('y')).toBe('2');
@@ -89,11 +91,11 @@ describe('generations', () => {
       .template('x', '$/a')
       .template('y', '$/b');
     await rig.start(resource('x', { subtrees: ['/a'] }));
-    await rig.adopt(resource('x', { subtrees: ['/a'] }), resource('y', { subtrees: ['/b'] }));
+    await rig.configure(resource('x', { subtrees: ['/a'] }), resource('y', { subtrees: ['/b'] }));
     await rig.renderer.idle();
     expect(rig.source.followed).toEqual([['/a'], ['/a', '/b']]);
     expect(rig.out('y')).toBeUndefined();
-    rig.source.tell();
+    rig.source.sendSnapshot();
     await rig.renderer.idle();
     expect(rig.out('y')).toBe('1');
     await rig.put({ '/b': '2' });

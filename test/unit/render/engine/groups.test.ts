@@ -30,7 +30,7 @@ describe('a group', () => {
     await rig.put({ '/a': null, '/b': '2' });
     expect(both(rig)).toEqual(['1', '1']);
     expect(rig.status('x').lastError).toContain('key does not exist: /a');
-    expect(rig.status('y')).toMatchObject({ state: 'held' });
+    expect(rig.status('y')).toMatchObject({ state: 'blocked' });
     expect(rig.status('y').lastError).toMatch(/^its group waits for \/out\/x: .*key does not exist/);
     expect(rig.files.paths('/out')).toEqual(['/out/x', '/out/y']);
     await rig.put({ '/b': '3' });
@@ -39,7 +39,7 @@ describe('a group', () => {
     await rig.put({ '/a': '2' });
     expect(both(rig)).toEqual(['2', '3']);
     expect(rig.commands).toEqual(['verify', 'reload', 'verify', 'reload']);
-    expect(rig.status('y')).toMatchObject({ state: 'in_sync', lastError: '' });
+    expect(rig.status('y')).toMatchObject({ state: 'up_to_date', lastError: '' });
   });
 
   it('swaps none where one member’s check fails', async () => {
@@ -145,7 +145,7 @@ describe('a file that conf.d moves to another reload command', () => {
     rig.source.put({ '/a': '2', '/b': '2' });
     await turns(5);
     expect([...running.keys()].sort()).toEqual(['reload 1', 'reload 2']);
-    const adopted = rig.adopt(
+    const adopted = rig.configure(
       resource('x', { reloadCmd: 'reload 2' }),
       resource('y', { reloadCmd: 'reload 2' }),
     );
@@ -205,7 +205,7 @@ describe.each(SURVIVORS)('a group when %s', (_name, survivors) => {
         // The source is away: what the service would start with is one of the two states.
         const lonely = start(survived, source);
         await lonely.renderer.start();
-        await lonely.adopt(...pair());
+        await lonely.configure(...pair());
         await lonely.renderer.idle();
         expect(['old old', `${value} ${value}`], `after step ${step}`).toContain(both(lonely).join(' '));
         await lonely.renderer.shutdown();

@@ -31,7 +31,7 @@ describe('output_format', () => {
     ['xml', '<a b=1/>', /is not xml/],
   ];
 
-  it.each(good)('takes good %s: %j', async (outputFormat, text) => {
+  it.each(good)('accepts valid %s: %j', async (outputFormat, text) => {
     const rig = new Rig({ source: sourceOf({ '/a': text }) }).template('x', '$/a');
     await rig.start(resource('x', { outputFormat }));
     expect(rig.out('x')).toBe(text);
@@ -55,7 +55,7 @@ describe('refuse_empty', () => {
     await rig.put({ '/a': ' \n\t' });
     expect([rig.out('x'), rig.out('y')]).toEqual(['1', ' \n\t']);
     expect(rig.status('x')).toMatchObject({
-      state: 'held',
+      state: 'blocked',
       lastError: 'the text is empty (refuse_empty): /out/x is left as it is',
     });
     await rig.put({ '/a': '0' });
@@ -77,7 +77,7 @@ describe('an owner that does not exist', () => {
     return rig;
   }
 
-  it('is a warning, told once: the file is rendered and keeps the owner that it has', async () => {
+  it('is a warning, reported once: the file is rendered and keeps the owner that it has', async () => {
     const rig = await rigOf(false).start(
       resource('x', { owner: 'nginx', group: 'web', reloadCmd: 'reload' }),
     );
@@ -87,8 +87,8 @@ describe('an owner that does not exist', () => {
     await rig.renderer.resync();
     expect(rig.log.filter((line) => line.includes('nginx'))).toEqual([keeps]);
     expect(rig.events.filter(({ type }) => type === 'warning')).toHaveLength(1);
-    expect(rig.status('x')).toMatchObject({ state: 'in_sync', warning: keeps });
-    await rig.adopt(resource('x', { reloadCmd: 'reload' }));
+    expect(rig.status('x')).toMatchObject({ state: 'up_to_date', warning: keeps });
+    await rig.configure(resource('x', { reloadCmd: 'reload' }));
     await rig.renderer.idle();
     expect(rig.status('x').warning).toBe('');
   });

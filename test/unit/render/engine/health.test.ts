@@ -56,7 +56,7 @@ it('a retry starts a service that has crashed', async () => {
   await statusWhen(rig, 'crashed');
   expect(rig.renderer.retry('')).toEqual(['/out/x', '/out/y']);
   await rig.renderer.idle();
-  expect([rig.service.reloads, rig.status('x').state]).toEqual([2, 'in_sync']);
+  expect([rig.service.reloads, rig.status('x').state]).toEqual([2, 'up_to_date']);
 });
 
 it('a service that does not answer delays the status by a second at most', async () => {

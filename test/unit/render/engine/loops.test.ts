@@ -44,13 +44,13 @@ describe('a reload that triggers itself', () => {
     await pass(rig, 30_000);
     writes.key = undefined;
     await pass(rig, 60_000);
-    expect(rig.status('x')).toMatchObject({ state: 'in_sync', warning: '' });
+    expect(rig.status('x')).toMatchObject({ state: 'up_to_date', warning: '' });
     const before = at.length;
     await rig.put({ '/a': '2' });
     expect(at.length).toBe(before + 1);
   });
 
-  it('does not hold up what others change', async () => {
+  it('does not delay what others change', async () => {
     const { rig, at } = rigOf();
     await rig.start(resource('x', more));
     await pass(rig, 200_000);

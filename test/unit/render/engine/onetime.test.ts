@@ -63,7 +63,7 @@ describe('a one-shot run', () => {
     expect(saved(rig)).toEqual([]);
   });
 
-  it('runs no command with sync-only, and keeps a refused stage where asked to', async () => {
+  it('runs no command with sync-only, and keeps a staged file whose check has failed where asked to', async () => {
     const rig = new Rig().template('x', '$/a');
     rig.source.keys.set('/a', '1');
     rig.onRun = () => 1;

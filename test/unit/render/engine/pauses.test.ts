@@ -14,7 +14,7 @@ describe('a paused destination', () => {
     await rig.renderer.pause('/out/x', 0);
     await rig.put({ '/a': '2' });
     expect(both(rig)).toEqual(['1', '2']);
-    expect(rig.status('x')).toMatchObject({ state: 'held' });
+    expect(rig.status('x')).toMatchObject({ state: 'paused' });
     expect(rig.status('x').lastError).toBe('paused: confetctl render resume /out/x ends it');
     rig.files.put('/out/x', 'by hand');
     await rig.renderer.resync();
@@ -25,7 +25,7 @@ describe('a paused destination', () => {
     expect(rig.commands).toEqual(['reload x', 'reload x']);
   });
 
-  it('tells when it is resumed without a change, so that reports of the host follow', async () => {
+  it('emits an event when it is resumed without a change, so that reports of the host follow', async () => {
     const rig = await rigOf();
     await rig.renderer.pause('/out/x', 0);
     await rig.renderer.idle();
@@ -65,7 +65,7 @@ describe('a paused destination', () => {
     expect(third.out('x')).toBe('4');
   });
 
-  it('is not reloaded either, and owes it', async () => {
+  it('is not reloaded either, and its reload stays due', async () => {
     const rig = await rigOf();
     rig.onRun = () => 1;
     await rig.put({ '/a': '2' });
@@ -77,7 +77,7 @@ describe('a paused destination', () => {
     await rig.renderer.resume('');
     await rig.renderer.idle();
     expect(rig.commands.length).toBe(before + 1);
-    expect(rig.status('x')).toMatchObject({ state: 'in_sync', pending: '' });
+    expect(rig.status('x')).toMatchObject({ state: 'up_to_date', pending: '' });
   });
 
   it('must exist, and must be paused to be resumed', async () => {

@@ -50,10 +50,10 @@ describe('a for_each', () => {
     await rig.renderer.start();
     const list = rig.files.list.bind(rig.files);
     rig.files.list = (directory) => Promise.reject(systemError('EIO', directory));
-    await expect(rig.adopt(sites())).rejects.toThrow('EIO');
+    await expect(rig.configure(sites())).rejects.toThrow('EIO');
     rig.files.list = list;
-    await rig.adopt(sites());
-    rig.source.tell();
+    await rig.configure(sites());
+    rig.source.sendSnapshot();
     await rig.renderer.idle();
     expect(rig.files.paths('/out')).toEqual(['/out/a.conf']);
   });
@@ -111,7 +111,7 @@ it('a file of a [[group]] recovers by itself after its record could not be saved
   expect(rig.status('a').state).toBe('failed');
   rig.files.fail = () => undefined;
   for (let step = 0; step < 1_000; step++) await rig.advance(2);
-  expect(rig.status('a').state).toBe('in_sync');
+  expect(rig.status('a').state).toBe('up_to_date');
 });
 
 it('a wait warns of a stopped service even if the revision needs no write', async () => {

@@ -136,7 +136,7 @@ class RandomHistory {
       const key = this.#one(NAMES);
       if (this.#pick(3) === 0) {
         this.#moved = !this.#moved;
-        void this.#rig.adopt(...this.#resources());
+        void this.#rig.configure(...this.#resources());
       }
       this.#source.put({ [`/${key}`]: `busy ${this.#prng.uint32() % 1000}` });
     }
@@ -217,7 +217,7 @@ class RandomHistory {
       default:
         if (this.#pick(3) > 0) {
           this.#waits = !this.#waits;
-          await this.#ended(rig.adopt(...this.#resources()));
+          await this.#ended(rig.configure(...this.#resources()));
           return 'change conf.d';
         }
         await this.#ended(rig.renderer.shutdown(0));
@@ -261,8 +261,8 @@ class RandomHistory {
     this.#failing.clear();
     // Hand-edited files are replaced again.
     this.#waits = false;
-    await this.#ended(this.#rig.adopt(...this.#resources()));
-    // Contents that the service has refused aren't tried again by themselves.
+    await this.#ended(this.#rig.configure(...this.#resources()));
+    // Contents that the service has rejected aren't tried again by themselves.
     for (const name of NAMES)
       if (!this.#source.keys.has(`/${name}`) || this.#service !== undefined)
         this.#source.put({ [`/${name}`]: 'back' });

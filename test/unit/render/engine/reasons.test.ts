@@ -22,7 +22,7 @@ async function withFailingCommands(settings: Partial<Resource>): Promise<Rig> {
 
 const EXIT_3 = { exit: { type: Exit_Type.EXITED, code: 3 }, output: 'no' };
 
-describe('the status, the last pass and a caller who waits get the same reason', () => {
+describe('the status, the last reconcile and a caller who waits get the same reason', () => {
   it.each<[string, Partial<Resource>, string | null, State, object]>([
     ['check_cmd', { checkCmd: 'check' }, '2', State.FAILED, { code: Code.CHECK_FAILED, ...EXIT_3 }],
     [

@@ -24,7 +24,7 @@ describe('check, verify and reload', () => {
     expect(rig.status('x')).toMatchObject({ state: 'pending', running: { kind, durationMs: 5_000 } });
     end(0);
     await started;
-    expect(rig.status('x')).toMatchObject({ state: 'in_sync', pending: '' });
+    expect(rig.status('x')).toMatchObject({ state: 'up_to_date', pending: '' });
   });
 
   it('checks the staged file, and leaves the destination alone where that fails, until it passes', async () => {
@@ -82,7 +82,7 @@ describe('check, verify and reload', () => {
     const next = new Rig({ source: sourceOf({ '/a': '1' }), files: rig.files });
     next.onRun = () => new Promise(() => {});
     await next.renderer.start();
-    await next.adopt(declared);
+    await next.configure(declared);
     expect(next.status('x').lastError).toBe('reload failed: exit 1: no such pid');
   });
 
@@ -95,7 +95,7 @@ describe('check, verify and reload', () => {
     await rig.put({ '/a': '2' });
     expect(rig.out('x')).toBe('2');
     expect(rig.status('x')).toMatchObject({
-      state: 'in_sync',
+      state: 'up_to_date',
       lastError: '',
       warning: 'check skipped: nginx is not installed',
       check: { ok: true, outcome: 'skipped: nginx is not installed' },
@@ -144,12 +144,12 @@ describe('check, verify and reload', () => {
       return 0;
     };
     await rig.renderer.start();
-    await rig.adopt(
+    await rig.configure(
       resource('slow', { checkCmd: 'slow check', reloadCmd: 'reload slow' }),
       resource('x', { reloadCmd: 'reload' }),
       resource('y', { reloadCmd: 'reload' }),
     );
-    rig.source.tell();
+    rig.source.sendSnapshot();
     for (let turn = 0; turn < 20; turn++) await rig.clock.yield();
     expect(atReload).toEqual([['x 1', 'y 1']]);
     expect(rig.out('slow')).toBeUndefined();
@@ -173,8 +173,8 @@ describe('check, verify and reload', () => {
       );
     };
     await rig.renderer.start();
-    await rig.adopt(resource('x', { reloadCmd: 'reload' }));
-    rig.source.tell();
+    await rig.configure(resource('x', { reloadCmd: 'reload' }));
+    rig.source.sendSnapshot();
     while (finish.length < 1) await rig.clock.yield();
     for (const at of [2, 3, 4]) rig.source.put({ '/a': String(at) });
     for (let turn = 0; turn < 10; turn++) await rig.clock.yield();
@@ -187,7 +187,7 @@ describe('check, verify and reload', () => {
     expect(rig.files.seen.get('/out/x')).toEqual(new Set(['1', '4']));
   });
 
-  it('owes a failed reload until it succeeds, also across a restart', async () => {
+  it('keeps a failed reload due until it succeeds, also across a restart', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.onRun = () => 1;
     await rig.start(resource('x', { reloadCmd: 'reload' }));
@@ -204,7 +204,7 @@ describe('check, verify and reload', () => {
     await again.start(resource('x', { reloadCmd: 'reload' }));
     expect(again.commands).toEqual(['reload']);
     expect(again.status('x')).toMatchObject({
-      state: 'in_sync',
+      state: 'up_to_date',
       pending: '',
       swaps: 0,
       reload: { ok: true },
@@ -215,7 +215,7 @@ describe('check, verify and reload', () => {
     expect(third.commands).toEqual([]);
   });
 
-  it('brings all former files of the reload group back where verify fails, and does not reload', async () => {
+  it('brings all previous files of the reload group back where verify fails, and does not reload', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': 'good' }) }).template('x', 'x $/a').template('y', 'y $/a');
     const verified: unknown[] = [];
     rig.onRun = (command) => {
@@ -236,14 +236,14 @@ describe('check, verify and reload', () => {
     expect(rig.commands).toEqual(['verify', 'reload', 'verify', 'verify', 'reload']);
   });
 
-  it('removes a file again that verify refused and that was not there before', async () => {
+  it('removes a file again that verify rejected and that was not there before', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.onRun = () => 1;
     await rig.start(resource('x', { verifyCmd: 'verify' }));
     expect(rig.files.paths('/out')).toEqual([]);
   });
 
-  it('tells commands the file, the destination and the revision', async () => {
+  it('passes commands the file, the destination and the revision', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }, 9) }).template('x', '$/a');
     await rig.start(resource('x', { checkCmd: ['c', '{{.src}}', '{{.dest}}'], reloadCmd: 'r {{dest}}' }));
     const [check, reload] = rig.ran;
@@ -274,15 +274,15 @@ describe('check, verify and reload', () => {
 });
 
 describe('shutting down', () => {
-  it('starts no pass, ends checks, and leaves no stage', async () => {
+  it('starts no reconcile, ends checks, and leaves no stage', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.onRun = (_command, { signal }) =>
       new Promise((resolve) => {
         signal?.addEventListener('abort', () => resolve(1));
       });
     await rig.renderer.start();
-    await rig.adopt(resource('x', { checkCmd: 'check', reloadCmd: 'reload' }));
-    rig.source.tell();
+    await rig.configure(resource('x', { checkCmd: 'check', reloadCmd: 'reload' }));
+    rig.source.sendSnapshot();
     while (rig.ran.length < 1) await rig.clock.yield();
     await rig.renderer.shutdown();
     rig.source.put({ '/a': '2' });
@@ -292,15 +292,15 @@ describe('shutting down', () => {
     expect(rig.clock.timers).toBe(0);
   });
 
-  it('gives a running reload its time, then ends it and owes it', async () => {
+  it('gives a running reload its time, then ends it, and it stays due', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.onRun = (_command, { signal }) =>
       new Promise((resolve) => {
         signal?.addEventListener('abort', () => resolve(1));
       });
     await rig.renderer.start();
-    await rig.adopt(resource('x', { reloadCmd: 'reload' }));
-    rig.source.tell();
+    await rig.configure(resource('x', { reloadCmd: 'reload' }));
+    rig.source.sendSnapshot();
     while (rig.ran.length < 1) await rig.clock.yield();
     let ended = false;
     const down = rig.renderer.shutdown(10_000).then(() => {

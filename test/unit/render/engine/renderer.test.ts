@@ -67,10 +67,10 @@ describe('what is rendered when', () => {
     });
     await rig.put({ '/a': '1' });
     expect(rig.out('x')).toBe('a 1');
-    expect(rig.status('x')).toMatchObject({ state: 'in_sync', lastError: '' });
+    expect(rig.status('x')).toMatchObject({ state: 'up_to_date', lastError: '' });
   });
 
-  it('looks names up, holds the keys still meanwhile, and renders what changed meanwhile afterwards', async () => {
+  it('looks names up with the same keys, and renders what changed meanwhile afterwards', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) }).template('x', '$/a !host $/b');
     let answer = (): void => {};
     rig.resolve = () =>
@@ -78,8 +78,8 @@ describe('what is rendered when', () => {
         answer = () => resolve(['10.0.0.1']);
       });
     await rig.renderer.start();
-    await rig.adopt(resource('x'));
-    rig.source.tell();
+    await rig.configure(resource('x'));
+    rig.source.sendSnapshot();
     await rig.clock.yield();
     rig.source.put({ '/a': '2', '/b': '2' });
     answer();
@@ -112,7 +112,7 @@ describe('what is rendered when', () => {
 });
 
 describe('what a supervised command waits for', () => {
-  it('is told once every file is there, and of each change in force after its reload', async () => {
+  it('is notified once every file is there, and of each applied change after its reload', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/b');
     const told = (): unknown[] =>
       rig.events.filter(({ type }) => type === 'complete' || type === 'applied' || type === 'reload');
@@ -128,10 +128,10 @@ describe('what a supervised command waits for', () => {
     expect(told().slice(4)).toEqual([{ type: 'applied', dests: ['/out/y'] }]);
   });
 
-  it('is told at once where nothing is to be rendered', async () => {
+  it('is notified at once where nothing is to be rendered', async () => {
     const rig = new Rig();
     await rig.renderer.start();
-    await rig.adopt();
+    await rig.configure();
     expect(rig.events.at(-1)).toMatchObject({ type: 'complete' });
   });
 });

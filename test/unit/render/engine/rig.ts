@@ -72,7 +72,7 @@ export class ManualClock implements Clock {
   }
 }
 
-/** A source that tells what the test tells it. */
+/** A source whose snapshots and changes come from the test. */
 export class ManualSource implements Source {
   readonly name = 'manual';
   origin = 'c1';
@@ -113,7 +113,7 @@ export class ManualSource implements Source {
     };
   }
 
-  tell(): void {
+  sendSnapshot(): void {
     for (const listener of this.#listeners) listener.snapshot(this.snapshotNow());
   }
 
@@ -289,16 +289,16 @@ export class Rig {
     return this;
   }
 
-  /** The resources in force, rendered at what the source has. */
+  /** Starts the renderer with these resources, and waits for their first reconcile. */
   async start(...resources: readonly Resource[]): Promise<this> {
     await this.renderer.start();
-    await this.adopt(...resources);
-    this.source.tell();
+    await this.configure(...resources);
+    this.source.sendSnapshot();
     await this.renderer.idle();
     return this;
   }
 
-  adopt(...resources: readonly Resource[]): Promise<void> {
+  configure(...resources: readonly Resource[]): Promise<void> {
     return this.renderer.setGeneration({ resources, hooks: [], registers: [], problems: [] });
   }
 

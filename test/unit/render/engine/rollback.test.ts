@@ -6,7 +6,7 @@ import { Rig, resource, sourceOf } from './rig.js';
 const ROLLBACK = { reloadCmd: 'reload', rollbackOnReloadFailure: true };
 
 describe('rollback_on_reload_failure', () => {
-  it('puts the former file back and reloads that, and goes on when the cause is gone', async () => {
+  it('puts the previous file back and reloads that, and goes on when the cause is gone', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     const reloaded: (string | undefined)[] = [];
     let works = false;
@@ -25,11 +25,11 @@ describe('rollback_on_reload_failure', () => {
     works = true;
     await rig.advance(1000);
     expect(rig.out('x')).toBe('2');
-    expect(rig.status('x')).toMatchObject({ state: 'in_sync', pending: '' });
+    expect(rig.status('x')).toMatchObject({ state: 'up_to_date', pending: '' });
     expect(rig.files.paths('/state')).toHaveLength(1);
   });
 
-  it('owes the reload of the former file until it succeeds', async () => {
+  it('keeps the reload of the previous file due until it succeeds', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     await rig.start(resource('x', ROLLBACK));
     rig.onRun = () => 1;
@@ -69,8 +69,8 @@ describe('reload_splay', () => {
       const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
       for (let turn = 0; turn < turns; turn++) rig.deps.random.float();
       await rig.renderer.start();
-      await rig.adopt(resource('x', { reloadCmd: 'reload', reloadSplayMs: 10_000 }));
-      rig.source.tell();
+      await rig.configure(resource('x', { reloadCmd: 'reload', reloadSplayMs: 10_000 }));
+      rig.source.sendSnapshot();
       while (rig.clock.timers === 0) await rig.clock.yield();
       expect(rig.out('x')).toBeUndefined();
       const from = rig.clock.monotonicMs();
@@ -121,8 +121,8 @@ describe('reload_splay', () => {
   it('delays no shutdown, and leaves the file to the next start', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     await rig.renderer.start();
-    await rig.adopt(resource('x', { reloadCmd: 'reload', reloadSplayMs: 3_600_000 }));
-    rig.source.tell();
+    await rig.configure(resource('x', { reloadCmd: 'reload', reloadSplayMs: 3_600_000 }));
+    rig.source.sendSnapshot();
     while (rig.clock.timers === 0) await rig.clock.yield();
     await rig.renderer.shutdown();
     expect([rig.out('x'), rig.commands]).toEqual([undefined, []]);
@@ -147,7 +147,7 @@ describe('backup', () => {
     expect(rig.files.paths('/state/backup/out')).toEqual([...paths.slice(0, 2), '/state/backup/out/x.orig']);
   });
 
-  it('is not worn out by swaps that verify takes back again and again', async () => {
+  it('is not worn out by swaps that verify rolls back again and again', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': 'good' }) }).template('x', '$/a');
     rig.files.put('/out/x', 'original');
     rig.onRun = () => (rig.out('x') === 'bad' ? 1 : 0);

@@ -52,7 +52,7 @@ it('a change that is undone while its host waits leaves no warning', async () =>
   expect(rig.status('x').waiting).toBe('waits until m1 has changed');
   expect(rig.out('x')).toBe('1');
   await rig.put({ '/a': '1' });
-  expect(rig.status('x')).toMatchObject({ state: 'in_sync', waiting: '', warning: '' });
+  expect(rig.status('x')).toMatchObject({ state: 'up_to_date', waiting: '', warning: '' });
 });
 
 it('an unverified change stays in place, and halts the rollout', async () => {
@@ -68,7 +68,7 @@ it('an unverified change stays in place, and halts the rollout', async () => {
   expect(slots.ended.slice(1)).toEqual(['']);
 });
 
-it('a file that was held says that it waits for its turn, and no longer when it has it', async () => {
+it('a file that was blocked says that it waits for a slot, and no longer when it has it', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   slots.answer = {
@@ -112,7 +112,7 @@ it.each([
   expect(rig.events.filter(({ type }) => type.endsWith('settled')).at(-1)).toEqual({ type: 'unsettled' });
 });
 
-it('a file that was refused before doesn’t halt the rollout of another one', async () => {
+it('a file that was rejected before doesn’t halt the rollout of another one', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   await rig.put({ '/b': 'bad' });
@@ -123,7 +123,7 @@ it('a file that was refused before doesn’t halt the rollout of another one', a
   expect(slots.ended.slice(1)).toEqual(['']);
 });
 
-it('confetd ends during a turn: it remains this host’s turn, and the next start says how it has ended', async () => {
+it('confetd ends while it has a slot: it remains this host’s slot, and the next start says how it has ended', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   let begun = (): void => {};
@@ -146,7 +146,7 @@ it('confetd ends during a turn: it remains this host’s turn, and the next star
   expect(slots.ended).toEqual([expect.stringContaining('/out/x: ')]);
 });
 
-it('confetd ends during a turn, and the service refuses the file before there are keys again', async () => {
+it('confetd ends while it has a slot, and the service rejects the file before there are keys again', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   rig.files.fail = (step) => {
@@ -157,7 +157,7 @@ it('confetd ends during a turn, and the service refuses the file before there ar
   await rig.files.crashed;
   const again = new Rig({ service: rig.service, files: rig.files.reboot('all'), slots });
   await again.renderer.start();
-  await again.adopt(resource('x', WEB), resource('y', WEB));
+  await again.configure(resource('x', WEB), resource('y', WEB));
   await again.renderer.idle();
   expect(again.out('x')).toBe('1');
   expect(slots.ended).toEqual([expect.stringContaining('/out/x: ')]);
@@ -169,7 +169,7 @@ it('a further file of a service that is in use waits as well', async () => {
   expect(slots.asked).toEqual([]);
   slots.answer = WAIT;
   rig.template('z', '$/b');
-  await rig.adopt(resource('x', WEB), resource('y', WEB), resource('z', WEB));
+  await rig.configure(resource('x', WEB), resource('y', WEB), resource('z', WEB));
   await rig.renderer.idle();
   expect(rig.out('z')).toBeUndefined();
   slots.answer = GO;
@@ -192,7 +192,7 @@ it('confetd stops without an answer from the other hosts', async () => {
   expect(rig.out('x')).toBe('1');
 });
 
-it('a host that hung during its turn leaves its files as they are, and asks again', async () => {
+it('a host that hung while it had a slot leaves its files as they are, and asks again', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   const ask = slots.acquire.bind(slots);
@@ -254,7 +254,7 @@ it('a template that prints the revision prints that of the rollout', async () =>
   expect(slots.asked).toHaveLength(1);
 });
 
-it('a host that is told of a free turn asks for it immediately', async () => {
+it('a host that is notified of a free slot asks for it immediately', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   slots.answer = { ...WAIT, retryMs: 60_000 };
@@ -280,7 +280,7 @@ it('says which keys the files are made from, and since when it knows their chang
     hasKeyChange: true,
   });
   rig.template('x', 'new $/a');
-  await rig.adopt(resource('x', { ...WEB, mode: 0o600 }), resource('y', WEB));
+  await rig.configure(resource('x', { ...WEB, mode: 0o600 }), resource('y', WEB));
   await rig.renderer.idle();
   expect(slots.asked.at(-1)).toMatchObject({ hasKeyChange: false });
 });

@@ -48,7 +48,7 @@ describe.each(NIGHTLY ? SURVIVORS : SURVIVORS.slice(0, 2))('a service when %s', 
         const survived = files.reboot(survivors);
         const lonely = rigOf(survived, source, service);
         await lonely.renderer.start();
-        await lonely.adopt(...RESOURCES);
+        await lonely.configure(...RESOURCES);
         await lonely.renderer.idle();
         expect(['old old', `${value} ${value}`], `after step ${step}`).toContain(both(lonely));
         await lonely.renderer.shutdown();
@@ -58,7 +58,7 @@ describe.each(NIGHTLY ? SURVIVORS : SURVIVORS.slice(0, 2))('a service when %s', 
         expect(both(rig), `after step ${step}`).toBe(`${end} ${end}`);
         expect(service.running, `after step ${step}`).toEqual({ x: end, y: end });
         expect(rig.status('x'), `after step ${step}`).toMatchObject({
-          state: later === end ? 'in_sync' : 'failed',
+          state: later === end ? 'up_to_date' : 'failed',
           // Either file could be the reason, so both are tried again, one after the other.
           pending: later === end ? '' : expect.stringMatching(/^retry in \d+s$/),
         });

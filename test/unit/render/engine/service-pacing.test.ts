@@ -34,7 +34,7 @@ describe('changes that come sooner than min_reload_interval after a reload', () 
     expect(cause).toMatchObject({ count: 2, keys: [{ key: '/a' }, { key: '/a' }] });
   });
 
-  it('wait after a restart as well, but not in a run that has no later pass', async () => {
+  it('wait after a restart as well, but not in a run that has no later reconcile', async () => {
     const rig = await started();
     await rig.renderer.shutdown();
     rig.source.put({ '/a': '2' });

@@ -8,16 +8,16 @@ import { both, pair, started, WEB } from './service-pair.js';
 import { SPEC } from './simulated-service.js';
 
 describe('a service', () => {
-  it('takes all files of a pass at once, and is then in use', async () => {
+  it('takes all files of a reconcile at once, and is then in use', async () => {
     const rig = await started();
     await rig.put({ '/a': '2', '/b': '2' });
     expect(rig.service.applied).toEqual(['change x=1 y=1', 'change x=2 y=2']);
-    expect(rig.status('x')).toMatchObject({ state: 'in_sync', pending: '', lastError: '' });
+    expect(rig.status('x')).toMatchObject({ state: 'up_to_date', pending: '', lastError: '' });
     expect(rig.files.paths('/state')).toHaveLength(2);
     expect(rig.commands).toEqual([]);
   });
 
-  it('that refuses a change gets the previous files back, and says why', async () => {
+  it('that rejects a change gets the previous files back, and says why', async () => {
     const rig = await started();
     const revision = await rig.put({ '/a': 'bad', '/b': '2' });
     expect(both(rig)).toEqual(['1', '1']);
@@ -61,7 +61,7 @@ describe('a service', () => {
       service: { ...SPEC, probe: { http, tcp: undefined, command: undefined, timeoutMs: 1 } },
     });
     const rig = await started();
-    await rig.adopt(
+    await rig.configure(
       resource('x', probeOf('http://x')),
       resource('y', probeOf('http://y')),
       resource('z', WEB),
@@ -73,7 +73,7 @@ describe('a service', () => {
     expect(rig.service.spec.probe?.http).toBe('http://x');
   });
 
-  it('is not told to reload the previous files if it never heard of the new ones', async () => {
+  it('is not reloaded with the previous files if it was never notified of the new ones', async () => {
     const rig = await started();
     const { service } = rig;
     service.apply = async () => {
@@ -109,13 +109,13 @@ describe('an obstacle', () => {
     expect(both(rig)).toEqual([':80', '2']);
   });
 
-  it('holds the whole [[group]] of the file, but no other file once the group is removed', async () => {
+  it('blocks the whole [[group]] of the file, but no other file once the group is removed', async () => {
     const rig = await started({}, { groupName: 'g' });
     rig.service.obstacleIn = (content) => (content === ':80' ? 'port 80 belongs to apache2' : undefined);
     await rig.put({ '/a': ':80', '/b': '2' });
     expect(both(rig)).toEqual(['1', '1']);
-    expect(rig.status('y')).toMatchObject({ state: 'held' });
-    await rig.adopt(...pair());
+    expect(rig.status('y')).toMatchObject({ state: 'blocked' });
+    await rig.configure(...pair());
     await rig.renderer.idle();
     expect(both(rig)).toEqual(['1', '2']);
   });
@@ -130,7 +130,7 @@ describe('a service that is stopped, or shows nothing', () => {
     rig.service.status = status;
     await rig.put({ '/a': '2' });
     expect(rig.out('x')).toBe('2');
-    expect(rig.status('x')).toMatchObject({ state: 'in_sync', lastError: '' });
+    expect(rig.status('x')).toMatchObject({ state: 'up_to_date', lastError: '' });
     expect(rig.status('x').warning).toContain(reason);
     rig.service.status = 'runs';
     await rig.put({ '/a': '3' });
@@ -153,7 +153,7 @@ describe('a run that only renders once', () => {
     ];
   }
 
-  it('restores what the service refuses, and fails; it tries the same contents each time', async () => {
+  it('restores what the service rejects, and fails; it tries the same contents each time', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': 'bad', '/b': '1' }) });
     rig.template('x', '$/a').template('y', '$/b').files.put('/out/x', 'old');
     const why = 'web refused the new file, and the previous one was restored: no new workers';
@@ -185,7 +185,7 @@ describe('a run that only renders once', () => {
   });
 });
 
-describe('a reload of a service that the end of confetd cuts off', () => {
+describe('a reload of a service that the end of confetd interrupts', () => {
   it('is repeated at the next start; after that the previous files come back, and it waits for a change', async () => {
     let rig = await started();
     const { source, service } = rig;
@@ -233,7 +233,7 @@ describe('a service that was taking a file when confetd was killed', () => {
     const again = new Rig({ source, service, files: rig.files.reboot('all') });
     await again.renderer.start();
     service.during = () => void resumed.push(service.isResumed);
-    await again.adopt(...pair());
+    await again.configure(...pair());
     await again.renderer.idle();
     // What the service did before can't excuse the file: it may have read it before confetd was killed.
     expect(resumed).toEqual([true, false]);

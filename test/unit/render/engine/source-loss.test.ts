@@ -11,12 +11,12 @@ async function started(keys: Readonly<Record<string, string>>, template: string,
 async function lose(rig: Rig, ...keys: readonly string[]): Promise<void> {
   for (const key of keys) rig.source.keys.delete(key);
   rig.source.revision++;
-  rig.source.tell();
+  rig.source.sendSnapshot();
   await rig.renderer.idle();
 }
 
 describe('keys that are gone without a deletion', () => {
-  it('hold a file until each entry of keys that had keys has one again', async () => {
+  it('block a file until each entry of keys that had keys has one again', async () => {
     const rig = await started({ '/a/1': 'a', '/b/1': 'b' }, '*/a/* */b/* */c/*', {
       subtrees: ['/a', '/b', '/c'],
     });
@@ -28,7 +28,7 @@ describe('keys that are gone without a deletion', () => {
     expect(rig.out('x')).toBe('new new ');
   });
 
-  it('hold it although its entry of keys has others, until that is accepted', async () => {
+  it('block it although its entry of keys has others, until that is accepted', async () => {
     const rig = await started({ '/a/1': 'a', '/other': '' }, '*/a/*', { subtrees: [''] });
     await lose(rig, '/a/1');
     expect(rig.out('x')).toBe('a');
@@ -37,7 +37,7 @@ describe('keys that are gone without a deletion', () => {
     expect(rig.out('x')).toBe('');
   });
 
-  it('do not hold it if some are left, nor prevent a later deletion of the last one', async () => {
+  it('do not block it if some are left, nor prevent a later deletion of the last one', async () => {
     const rig = await started({ '/a/1': '1', '/a/2': '2' }, '*/a/*', { subtrees: ['/a'] });
     await lose(rig, '/a/1');
     expect(rig.out('x')).toBe('2');

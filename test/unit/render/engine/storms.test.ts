@@ -32,7 +32,7 @@ describe('a storm of puts', () => {
       expect(atReload.length).toBeLessThanOrEqual(12);
       expect(atReload).toEqual([...atReload].sort((a, b) => a - b));
       expect([atReload.at(-1), rig.out('x')]).toEqual([1000, '1000']);
-      expect(rig.status('x')).toMatchObject({ state: 'in_sync', appliedRevision: rig.source.revision });
+      expect(rig.status('x')).toMatchObject({ state: 'up_to_date', appliedRevision: rig.source.revision });
     },
   );
 
@@ -75,7 +75,7 @@ describe('debounce and batch-interval', () => {
     expect(defaultWait(9000, 5000)).toEqual({ minMs: 5000, maxMs: 5000, together: true });
   });
 
-  it('a batch takes what changed in its interval to one pass with one reload, however the changes lie', async () => {
+  it('a batch takes what changed in its interval to one reconcile with one reload, however the changes lie', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1', '/c': '1' }) });
     const wait = defaultWait(0, 5000);
     for (const name of ['a', 'b', 'c']) rig.template(name, `$/${name}`);
@@ -142,7 +142,7 @@ describe('min_reload_interval', () => {
       ['1', '1'],
       ['2', '2'],
     ]);
-    expect(rig.status('a').state).toBe('in_sync');
+    expect(rig.status('a').state).toBe('up_to_date');
     await rig.advance(60_000);
     expect(atReload).toHaveLength(2);
     await rig.put({ '/a': '3' });

@@ -8,20 +8,12 @@ import {
 } from '../../../../src/proto/generated/render.js';
 import { isProblem, stateName } from '../../../../src/proto/render-status.js';
 
-const STATES = {
-  up_to_date: 'in_sync',
-  pending: 'pending',
-  blocked: 'held',
-  paused: 'held',
-  failed: 'failed',
-};
-
 export function summarizeStatus(file: ResourceStatus, nowMs: number) {
   const { reason, warnings = [], appliedRevision = 0 } = file.status ?? {};
   const state = stateName(file.status);
   return {
     ...file,
-    state: STATES[state],
+    state,
     appliedRevision,
     lastError: isProblem(state) ? (reason?.message ?? '') : '',
     waiting: state === 'pending' ? (reason?.message ?? '') : '',
@@ -41,10 +33,14 @@ function nextSteps({ status, reloadDue }: ResourceStatus, nowMs: number): string
   return [...(reloadDue ? ['reload'] : []), ...(delay === '' ? [] : [`retry ${delay}`])].join(', ');
 }
 
+/** A failure needs no prefix. */
+const PREFIXES: Partial<Record<Status_State, string>> = {
+  [Status_State.BLOCKED]: 'blocked',
+  [Status_State.PAUSED]: 'paused',
+};
+
 export function summarizeWait(response: RenderWaitResponse) {
-  const line = ({ dest, state, reason }: RenderProblem): string => {
-    const isHeld = state === Status_State.BLOCKED || state === Status_State.PAUSED;
-    return `${dest === '' ? '' : `${dest}: `}${isHeld ? 'held: ' : ''}${reason?.message}`;
-  };
+  const line = ({ dest, state, reason }: RenderProblem): string =>
+    [dest, PREFIXES[state], reason?.message].filter(Boolean).join(': ');
   return { ...response, errors: response.problems.map(line), warnings: response.notices.map(line) };
 }

@@ -90,7 +90,7 @@ describe('a change of a template that no watcher has reported', () => {
       const rig = await withItem(false);
       await edit(rig, 'new $/p');
       await rig.put({ '/s/b': '1' });
-      rig.source.tell();
+      rig.source.sendSnapshot();
       await rig.renderer.idle();
       expect([rig.out('a'), rig.out('b')]).toEqual(['old 1', 'old 1']);
     });
@@ -100,7 +100,7 @@ describe('a change of a template that no watcher has reported', () => {
 describe('a template that has run into its timeout', () => {
   async function timedOut(): Promise<Rig> {
     const rig = await started();
-    await rig.template('x', '$/a @endless').adopt(resource('x'), resource('y'));
+    await rig.template('x', '$/a @endless').configure(resource('x'), resource('y'));
     await rig.renderer.idle();
     return rig;
   }
@@ -118,8 +118,8 @@ describe('a template that has run into its timeout', () => {
 
   it.each<[string, (rig: Rig) => unknown]>([
     ['a key that it reads changes', (rig) => rig.put({ '/a': '2' })],
-    ['all keys are loaded again', (rig) => rig.source.tell()],
-    ['its resource changes', (rig) => rig.adopt(resource('x', { renderTimeoutMs: 20_000 }))],
+    ['all keys are loaded again', (rig) => rig.source.sendSnapshot()],
+    ['its resource changes', (rig) => rig.configure(resource('x', { renderTimeoutMs: 20_000 }))],
     ['an operator retries it', (rig) => rig.renderer.retry('/out/x')],
     [
       'a key that it reads has changed during a pause',

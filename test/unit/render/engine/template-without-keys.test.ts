@@ -16,7 +16,7 @@ describe('a new template that finds none of its keys, although the previous one 
       .template('x', '*/s/*')
       .start(resource('x'));
     rig.template('x', '*/typo/*');
-    await rig.adopt(resource('x'));
+    await rig.configure(resource('x'));
     await rig.renderer.idle();
     return rig;
   }
@@ -25,7 +25,7 @@ describe('a new template that finds none of its keys, although the previous one 
     const rig = await mistyped();
     const lastError = expect.stringContaining('the new version of its template or resource finds none');
     expect(rig.out('x')).toBe('1');
-    expect(rig.status('x')).toMatchObject({ state: 'held', lastError });
+    expect(rig.status('x')).toMatchObject({ state: 'blocked', lastError });
     await rig.put({ '/s/b': '2' });
     expect(rig.out('x')).toBe('1');
     await rig.renderer.shutdown();
@@ -33,44 +33,44 @@ describe('a new template that finds none of its keys, although the previous one 
     const again = new Rig({ source: rig.source, files: rig.files.reboot('all') });
     await again.start(resource('x'));
     expect(again.out('x')).toBe('1');
-    expect(again.status('x')).toMatchObject({ state: 'held', lastError });
+    expect(again.status('x')).toMatchObject({ state: 'blocked', lastError });
     again.template('x', '*/s/*');
-    await again.adopt(resource('x'));
+    await again.configure(resource('x'));
     await again.renderer.idle();
     expect(again.out('x')).toBe('1,2');
     await again.put({ '/s/a': null, '/s/b': null });
     expect(again.out('x')).toBe('');
   });
 
-  it('leaves the file as it is if the template was cut off before it reads any key, until that is accepted', async () => {
+  it('leaves the file as it is if the template was truncated before it reads any key, until that is accepted', async () => {
     const rig = await new Rig({ source: sourceOf({ '/s/a': '1' }) })
       .template('x', '*/s/*')
       .start(resource('x'));
-    await rig.template('x', 'only the header').adopt(resource('x'));
+    await rig.template('x', 'only the header').configure(resource('x'));
     await rig.renderer.idle();
     expect(rig.out('x')).toBe('1');
     expect(rig.status('x')).toMatchObject({
-      state: 'held',
+      state: 'blocked',
       lastError: expect.stringContaining('reads no keys'),
     });
     await rig.renderer.accept('/out/x');
     await rig.renderer.idle();
     expect(rig.out('x')).toBe('only the header');
-    await rig.template('x', 'another header').adopt(resource('x'));
+    await rig.template('x', 'another header').configure(resource('x'));
     await rig.renderer.idle();
     expect(rig.out('x')).toBe('another header');
   });
 
-  it('leaves the file as it is after a restart, even if the disk was full when it was held', async () => {
+  it('leaves the file as it is after a restart, even if the disk was full when it was blocked', async () => {
     const rig = await new Rig({ source: sourceOf({ '/s/a': '1' }) })
       .template('x', '*/s/*')
       .start(resource('x'));
     rig.files.fail = (step, path) =>
       step === 'create' && path.startsWith('/state/') ? systemError('ENOSPC', path) : undefined;
     rig.template('x', '*/typo/*');
-    await rig.adopt(resource('x'));
+    await rig.configure(resource('x'));
     await rig.renderer.idle();
-    expect(rig.status('x').state).toBe('held');
+    expect(rig.status('x').state).toBe('blocked');
     expect(rig.log).toContainEqual(expect.stringMatching(/^can't save the state of \/out\/x: ENOSPC/));
     rig.files.fail = () => undefined;
     await rig.renderer.resync();
@@ -79,7 +79,7 @@ describe('a new template that finds none of its keys, although the previous one 
     const again = new Rig({ source: rig.source, files: rig.files.reboot('all') });
     await again.start(resource('x'));
     expect(again.out('x')).toBe('1');
-    expect(again.status('x').state).toBe('held');
+    expect(again.status('x').state).toBe('blocked');
   });
 
   it('leaves the file as it is if the template was changed while confetd was stopped', async () => {
@@ -97,7 +97,7 @@ describe('a new template that finds none of its keys, although the previous one 
     const next = new Rig({ source: rig.source, files: rig.files.reboot('all') }).template('x', '*/typo/*');
     await next.start(resource('x'));
     expect(next.out('x')).toBe('1');
-    expect(next.status('x').state).toBe('held');
+    expect(next.status('x').state).toBe('blocked');
   });
 
   it.each([{ subtrees: ['/typo'] }, { prefix: '/typo' }])(
@@ -110,7 +110,7 @@ describe('a new template that finds none of its keys, although the previous one 
       const next = new Rig({ source: rig.source, files: rig.files.reboot('all') });
       await next.start(resource('x', change));
       expect(next.out('x')).toBe('1');
-      expect(next.status('x').state).toBe('held');
+      expect(next.status('x').state).toBe('blocked');
     },
   );
 
@@ -119,17 +119,17 @@ describe('a new template that finds none of its keys, although the previous one 
     const rig = await new Rig({ source: sourceOf({ '/s/a': '1', '/name': 'n', '/never-read': 'x' }) })
       .template('x', '$/name */s/*')
       .start(resource('x', { subtrees }));
-    await rig.template('x', '$/name and */s/*').adopt(resource('x', { subtrees }));
+    await rig.template('x', '$/name and */s/*').configure(resource('x', { subtrees }));
     await rig.renderer.idle();
     expect(rig.out('x')).toBe('n and 1');
-    await rig.template('x', '$/name */typo/*').adopt(resource('x', { subtrees }));
+    await rig.template('x', '$/name */typo/*').configure(resource('x', { subtrees }));
     await rig.renderer.idle();
     await rig.renderer.shutdown();
 
     const again = await new Rig({ source: rig.source, files: rig.files }).start(resource('x', { subtrees }));
     expect(again.out('x')).toBe('n and 1');
     expect(again.status('x')).toMatchObject({
-      state: 'held',
+      state: 'blocked',
       lastError: expect.stringContaining('no longer reads /s:'),
     });
     await again.renderer.shutdown();
@@ -145,11 +145,11 @@ describe('a new template that finds none of its keys, although the previous one 
       const both = resource('x', { subtrees: ['/port', '/up'] });
       const rig = new Rig({ source: sourceOf({ '/up/a': 'A', '/port': '80' }) });
       await rig.template('x', '$/port */up/*').start(both);
-      await rig.template('x', `$/port ${typo}`).adopt(both);
+      await rig.template('x', `$/port ${typo}`).configure(both);
       await rig.renderer.idle();
       expect(rig.out('x')).toBe('80 A');
       expect(rig.status('x')).toMatchObject({
-        state: 'held',
+        state: 'blocked',
         lastError: expect.stringContaining(`no longer reads /up: it reads ${typo.slice(1)}, which lacks`),
       });
     },
@@ -159,7 +159,7 @@ describe('a new template that finds none of its keys, although the previous one 
     const both = resource('x', { subtrees: ['/port', '/up'], sensitive: true });
     const rig = new Rig({ source: sourceOf({ '/up/a': 'A', '/port': '80' }) });
     await rig.template('x', '$/port */up/*').start(both);
-    await rig.template('x', '$/port ?hunter2').adopt(both);
+    await rig.template('x', '$/port ?hunter2').configure(both);
     await rig.renderer.idle();
     expect(rig.status('x').lastError).toMatch(/it reads \[redacted .*lacks a leading slash/);
     expect(JSON.stringify([rig.renderer.status(), rig.lines, rig.events])).not.toContain('hunter2');
@@ -169,12 +169,12 @@ describe('a new template that finds none of its keys, although the previous one 
     const both = resource('x', { subtrees: ['/maintenance', '/s'] });
     const rig = new Rig({ source: sourceOf({ '/s/a': '1', '/maintenance': 'off' }) });
     await rig.template('x', '$/maintenance */s/*').start(both);
-    await rig.template('x', '*/s/*').adopt(both);
+    await rig.template('x', '*/s/*').configure(both);
     await rig.renderer.idle();
     await rig.put({ '/s/b': '2' });
     expect(rig.out('x')).toBe('1,2');
     expect(rig.status('x').warning).toContain('no longer reads /maintenance');
-    await rig.adopt(resource('x', { subtrees: ['/s'] }));
+    await rig.configure(resource('x', { subtrees: ['/s'] }));
     await rig.renderer.idle();
     expect(rig.status('x').warning).toBe('');
   });
@@ -192,7 +192,7 @@ describe('a new template that finds none of its keys, although the previous one 
       const rig = await withKeys('/name', '/typo');
       expect(rig.out('x')).toBe('n 1,2');
       expect(rig.status('x')).toMatchObject({
-        state: 'held',
+        state: 'blocked',
         lastError: expect.stringContaining('reads /s,'),
       });
       await rig.renderer.accept('/out/x');
@@ -214,13 +214,13 @@ describe('a new template that finds none of its keys, although the previous one 
     const end = await reload;
     rig.onRun = () => 0;
     rig.template('x', '*/typo/*');
-    const adopted = rig.adopt(resource('x', { reloadCmd: 'reload' }));
+    const adopted = rig.configure(resource('x', { reloadCmd: 'reload' }));
     rig.source.put({ '/s/c': '3' });
     end(0);
     await adopted;
     await rig.renderer.idle();
     expect(rig.out('x')).toBe('1,2');
-    expect(rig.status('x').state).toBe('held');
+    expect(rig.status('x').state).toBe('blocked');
   });
 
   it('leaves the file as it is if a key changes while the change of another file has to wait', async () => {
@@ -233,19 +233,19 @@ describe('a new template that finds none of its keys, although the previous one 
     rig.source.put({ '/y': '2' });
     const end = await reload;
     rig.template('x', '*/typo/*');
-    const adopted = rig.adopt(resource('x'), resource('y', { ...reloaded, mode: 0o600 }));
+    const adopted = rig.configure(resource('x'), resource('y', { ...reloaded, mode: 0o600 }));
     // By then the new template of x is in use, and the change of y waits for the reload.
     await rig.clock.yield();
     rig.source.put({ '/s/b': '2' });
     await rig.clock.yield();
     expect(rig.out('x')).toBe('1');
-    expect(rig.status('x').state).toBe('held');
+    expect(rig.status('x').state).toBe('blocked');
     rig.onRun = () => 0;
     end(0);
     await adopted;
     await rig.renderer.idle();
     expect(rig.out('x')).toBe('1');
-    expect(rig.status('x').state).toBe('held');
+    expect(rig.status('x').state).toBe('blocked');
   });
 
   it('leaves the file as it is if it was paused meanwhile', async () => {
@@ -254,23 +254,23 @@ describe('a new template that finds none of its keys, although the previous one 
       .start(resource('x'));
     await rig.renderer.pause('/out/x', 0);
     rig.template('x', '*/typo/*');
-    await rig.adopt(resource('x'));
+    await rig.configure(resource('x'));
     await rig.renderer.idle();
     await rig.renderer.resume('/out/x');
     await rig.renderer.idle();
     expect(rig.out('x')).toBe('1');
-    expect(rig.status('x').state).toBe('held');
+    expect(rig.status('x').state).toBe('blocked');
   });
 
   it('leaves the file as it is if the error is in `keys`', async () => {
     const rig = await new Rig({ source: sourceOf({ '/s/a': '1' }) })
       .template('x', '*/s/*')
       .start(resource('x', { subtrees: ['/s'] }));
-    await rig.adopt(resource('x', { subtrees: ['/typo'] }));
-    rig.source.tell();
+    await rig.configure(resource('x', { subtrees: ['/typo'] }));
+    rig.source.sendSnapshot();
     await rig.renderer.idle();
     expect(rig.out('x')).toBe('1');
-    expect(rig.status('x').state).toBe('held');
+    expect(rig.status('x').state).toBe('blocked');
   });
 
   it.each<Partial<Resource>>([
@@ -283,11 +283,11 @@ describe('a new template that finds none of its keys, although the previous one 
     rig.onRun = () => (rig.out('x') === 'fixed' ? 1 : 0);
     for (const template of ['fixed', '*/typo/*']) {
       rig.template('x', template);
-      await rig.adopt(resource('x', commands));
+      await rig.configure(resource('x', commands));
       await rig.renderer.idle();
       expect(rig.out('x')).toBe('1');
     }
-    expect(rig.status('x').state).toBe('held');
+    expect(rig.status('x').state).toBe('blocked');
   });
 
   it.each(['after', 'before'])(
@@ -301,22 +301,22 @@ describe('a new template that finds none of its keys, although the previous one 
         return 0;
       };
       rig.template('x', '*/s/*');
-      await rig.adopt(verified);
+      await rig.configure(verified);
       await rig.renderer.idle();
 
       const again = new Rig({ source: rig.source, files });
       if (when === 'after') await again.start(verified);
-      else await again.adopt(verified);
+      else await again.configure(verified);
       again.template('x', '*/typo/*');
-      await again.adopt(verified);
-      again.source.tell();
+      await again.configure(verified);
+      again.source.sendSnapshot();
       await again.renderer.idle();
       expect(again.out('x')).toBe('1');
-      expect(again.status('x').state).toBe('held');
+      expect(again.status('x').state).toBe('blocked');
     },
   );
 
-  it('holds no later version after it was corrected, even if confetd was killed twice meanwhile', async () => {
+  it('blocks no later version after it was corrected, even if confetd was killed twice meanwhile', async () => {
     const verified = resource('x', { verifyCmd: 'verify' });
     let files = new Rig().files;
     let rig = new Rig({ source: sourceOf({ '/s/a': '1' }), files });
@@ -330,11 +330,11 @@ describe('a new template that finds none of its keys, although the previous one 
     rig = new Rig({ source: rig.source, files });
     rig.onRun = killedAtVerify;
     await rig.renderer.start();
-    await rig.adopt(verified);
-    await rig.template('x', '*/typo/*').adopt(verified);
-    rig.source.tell();
+    await rig.configure(verified);
+    await rig.template('x', '*/typo/*').configure(verified);
+    rig.source.sendSnapshot();
     await rig.renderer.idle();
-    expect(rig.status('x').state).toBe('held');
+    expect(rig.status('x').state).toBe('blocked');
 
     rig = new Rig({ source: rig.source, files });
     await rig.template('x', '*/s/*').start(verified);
@@ -347,13 +347,13 @@ describe('a new template that finds none of its keys, although the previous one 
     const rig = await new Rig({ source: sourceOf({ '/s/a': '1' }) })
       .template('x', 'fixed')
       .start(resource('x'));
-    // A pass that finds the file in sync records this too.
+    // A pass that finds the file up to date records this too.
     await rig.renderer.resync();
     rig.template('x', 'fixed */maintenance');
-    await rig.adopt(resource('x'));
+    await rig.configure(resource('x'));
     await rig.renderer.idle();
     expect(rig.out('x')).toBe('fixed ');
-    expect(rig.status('x')).toMatchObject({ state: 'in_sync', lastError: '', warning: '' });
+    expect(rig.status('x')).toMatchObject({ state: 'up_to_date', lastError: '', warning: '' });
   });
 
   it('is written once that is accepted, or when there is a key for it', async () => {
@@ -390,7 +390,7 @@ describe('a store that has only the keys which this host registers itself', () =
 
   it('leaves an existing file as it is until there is another key', async () => {
     const rig = await afterLosingTheData();
-    expect([rig.out('x'), rig.status('x').state]).toEqual(['all servers', 'held']);
+    expect([rig.out('x'), rig.status('x').state]).toEqual(['all servers', 'blocked']);
     await rig.put({ '/s/other': 'other' });
     expect(rig.out('x')).toContain('other');
   });

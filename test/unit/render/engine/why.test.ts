@@ -257,7 +257,7 @@ describe('what caused the last render', () => {
   it('a changed template, a resumption, and an acceptance are told apart', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     rig.template('x', 'v2 $/a');
-    await rig.adopt(resource('x'));
+    await rig.configure(resource('x'));
     await rig.renderer.idle();
     await rig.renderer.pause('/out/x', 0);
     await rig.renderer.idle();
@@ -316,7 +316,7 @@ describe('which file', () => {
         item: { of: 'x', key: `/${name}`, name },
       }),
     );
-    await rig.adopt(...items);
+    await rig.configure(...items);
     await expect(rig.renderer.why('/nowhere', 'x', 1)).rejects.toThrow(
       'resource x has 2 files: name one: /out/a, /out/b',
     );

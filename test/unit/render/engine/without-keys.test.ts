@@ -7,39 +7,39 @@ import { wiped } from './wiped.js';
 const RELEASE = 'confetctl render accept /out/x';
 
 describe('an existing file whose keys the store lacks', () => {
-  it('is held, says why and how to go on, and is replaced with the first key', async () => {
+  it('is blocked, says why and how to go on, and is replaced with the first key', async () => {
     const rig = await wiped().start(resource('x', { reloadCmd: 'reload' }));
     expect(rig.out('x')).toBe('servers: 10.0.0.1');
-    expect(rig.status('x')).toMatchObject({ state: 'held' });
+    expect(rig.status('x')).toMatchObject({ state: 'blocked' });
     expect(rig.status('x').lastError).toMatch(/none of the keys .* exists.* no record/);
     expect(rig.status('x').lastError).toContain(RELEASE);
     expect(rig.commands).toEqual([]);
     await rig.put({ '/s/a': '10.0.0.2' });
     expect(rig.out('x')).toBe('servers: 10.0.0.2');
-    expect(rig.status('x')).toMatchObject({ state: 'in_sync', lastError: '' });
+    expect(rig.status('x')).toMatchObject({ state: 'up_to_date', lastError: '' });
     expect(rig.commands).toEqual(['reload']);
   });
 
   it.each([
     ['the store holds other keys', { '/other': '1' }, {}],
     ['they lie outside of what its template may see', { '/s/a': '1' }, { prefix: '/t', subtrees: ['/t'] }],
-  ])('is held where %s', async (_what, keys, more: Partial<Resource>) => {
+  ])('is blocked where %s', async (_what, keys, more: Partial<Resource>) => {
     const rig = await wiped(keys).start(resource('x', more));
     expect(rig.out('x')).toBe('servers: 10.0.0.1');
-    expect(rig.status('x').state).toBe('held');
+    expect(rig.status('x').state).toBe('blocked');
   });
 
   it('fails a wait for a key that its template may read, and warns in any other', async () => {
     const rig = await wiped().start(resource('x', { subtrees: ['/s'] }));
-    const held = expect.stringMatching(/^\/out\/x: held: none of the keys/);
+    const blocked = expect.stringMatching(/^\/out\/x: blocked: none of the keys/);
     const near = await rig.put({ '/s/a/deeper': '1' });
-    expect(await rig.wait(near, 1)).toMatchObject({ errors: [held], warnings: [] });
+    expect(await rig.wait(near, 1)).toMatchObject({ errors: [blocked], warnings: [] });
     const far = await rig.put({ '/t': '1' });
-    expect(await rig.wait(far, 1)).toMatchObject({ errors: [], warnings: [held] });
+    expect(await rig.wait(far, 1)).toMatchObject({ errors: [], warnings: [blocked] });
   });
 
   it.each([
-    ['servers: */s/*', 'held'],
+    ['servers: */s/*', 'blocked'],
     ['servers: $/s/a', 'failed'],
   ])('counts as present for a supervised command: %s is %s', async (template, state) => {
     const rig = await wiped().template('x', template).start(resource('x'));
@@ -52,7 +52,7 @@ describe('an existing file whose keys the store lacks', () => {
     expect(rig.events.filter(({ type }) => type === 'complete')).toEqual([]);
   });
 
-  it('holds its group', async () => {
+  it('blocks its group', async () => {
     const rig = wiped().template('y', 'fixed');
     await rig.start(resource('x', { groupName: 'web' }), resource('y', { groupName: 'web' }));
     expect(rig.out('y')).toBeUndefined();
@@ -63,12 +63,12 @@ describe('an existing file whose keys the store lacks', () => {
     expect([rig.out('x'), rig.out('y')]).toEqual(['servers: 1', 'fixed']);
   });
 
-  it('is held for an item of a for_each too', async () => {
+  it('is blocked for an item of a for_each too', async () => {
     const rig = wiped({ '/sites/x': '' });
     const forEach = { glob: '/sites/*', root: '/sites', subtrees: ['/s'], prune: true };
     await rig.start(resource('x', { dest: '/out/{{name}}', subtrees: ['/sites', '/s'], forEach }));
     expect(rig.out('x')).toBe('servers: 10.0.0.1');
-    expect(rig.statuses()).toMatchObject([{ dest: '/out/x', state: 'held' }]);
+    expect(rig.statuses()).toMatchObject([{ dest: '/out/x', state: 'blocked' }]);
   });
 });
 
@@ -86,7 +86,7 @@ describe('a file without keys is written', () => {
     await change(rig);
     await rig.start(resource('x'));
     expect(rig.out('x')).toBe(text);
-    expect(rig.status('x').state).toBe('in_sync');
+    expect(rig.status('x').state).toBe('up_to_date');
   });
 
   it('by a one-shot, as confd does', async () => {
@@ -100,7 +100,7 @@ describe('a file without keys is written', () => {
     expect(rig.out('x')).toBe('servers: ');
   });
 
-  it('but not before each entry of keys has a key, if it was held in an empty store; also after a restart', async () => {
+  it('but not before each entry of keys has a key, if it was blocked in an empty store; also after a restart', async () => {
     const both = resource('x', { subtrees: ['/name', '/s'] });
     const rig = await wiped({}).template('x', '*/name */s/*').start(both);
     const before = rig.out('x');
@@ -109,7 +109,7 @@ describe('a file without keys is written', () => {
     const again = await new Rig({ source: rig.source, files: rig.files }).start(both);
     expect(again.out('x')).toBe(before);
     expect(again.status('x')).toMatchObject({
-      state: 'held',
+      state: 'blocked',
       lastError: expect.stringContaining('no key under /s'),
     });
     await again.put({ '/s/a': '1' });
@@ -135,7 +135,7 @@ describe('a file without keys is written', () => {
     await rig.put({ '/s/b': null });
     expect(rig.out('x')).toBe('servers: ');
     const warning = expect.stringContaining('none of the keys that the template of /out/x reads is left');
-    expect(rig.status('x')).toMatchObject({ state: 'in_sync', warning });
+    expect(rig.status('x')).toMatchObject({ state: 'up_to_date', warning });
     expect(rig.log.filter((line) => line.includes('is left'))).toHaveLength(1);
     await rig.put({ '/s/c': '3' });
     expect(rig.status('x').warning).toBe('');

@@ -20,8 +20,8 @@ describe.each<[string, Partial<Resource>]>([
     first.source.put(change);
     const rig = new Rig({ source: first.source, files: first.files });
     await rig.renderer.start();
-    await rig.adopt(sites);
-    rig.source.tell();
+    await rig.configure(sites);
+    rig.source.sendSnapshot();
     return rig;
   }
 
@@ -56,7 +56,7 @@ it('a group that hangs delays neither a new conf.d nor other groups, and gets it
   rig.onRun = () => new Promise((resolve) => (end = () => resolve(0)));
   rig.source.put({ '/a': '2' });
   while (rig.commands.length < 2) await rig.clock.yield();
-  await rig.template('x', 'new $/a').template('y', 'new $/a').adopt(resource('x'), resource('y'));
+  await rig.template('x', 'new $/a').template('y', 'new $/a').configure(resource('x'), resource('y'));
   while (rig.out('y') !== 'new 2') await rig.clock.yield();
   expect([rig.out('x'), rig.status('x').state]).toEqual(['2', 'pending']);
   end();
@@ -71,7 +71,7 @@ it('a file that is removed from conf.d while its reconcile ends is gone afterwar
   rig.onRun = () => 1;
   const remove = rig.files.remove.bind(rig.files);
   rig.files.remove = async (path) => {
-    if (path.startsWith('/out/.x')) await rig.adopt(y);
+    if (path.startsWith('/out/.x')) await rig.configure(y);
     return remove(path);
   };
   await rig.put({ '/a': '2' });

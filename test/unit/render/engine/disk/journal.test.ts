@@ -23,7 +23,7 @@ async function killed(...resources: readonly Resource[]): Promise<MemoryFiles> {
 async function startWithoutKeys(files: MemoryFiles, ...resources: readonly Resource[]): Promise<Rig> {
   const rig = new Rig({ files });
   await rig.renderer.start();
-  await rig.adopt(...resources);
+  await rig.configure(...resources);
   await rig.renderer.idle();
   expect(journals(files)).toEqual([]);
   return rig;

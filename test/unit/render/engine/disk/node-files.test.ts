@@ -137,7 +137,7 @@ describe('NodeRenderFiles', () => {
     expect(await readdir(join(directory, 'a'))).toEqual(['b']);
   });
 
-  it('tells which processes run, and takes no number for a group or for all of them', () => {
+  it('reports which processes run, and takes no number for a group or for all of them', () => {
     expect(files.process).toBe(process.pid);
     expect([process.pid, process.ppid].map((pid) => files.isRunning(pid))).toEqual([true, true]);
     const { pid } = spawnSync('true');
@@ -149,7 +149,7 @@ describe('NodeRenderFiles', () => {
     ]);
   });
 
-  it('tells another version after every change', async () => {
+  it('returns another version after every change', async () => {
     const path = join(directory, 'x');
     const seen = new Set([await files.version(path)]);
     await writeFile(path, 'a');

@@ -9,7 +9,7 @@ it('a template that reads the time is named with the function, once in the log a
   const { warning } = rig.status('x');
   expect(warning).toMatch(/^x\.hbs renders differently each time, because it calls datetime: /);
   expect(rig.log.filter((line) => line === warning)).toHaveLength(1);
-  await rig.template('x', '$/a').adopt(resource('x'));
+  await rig.template('x', '$/a').configure(resource('x'));
   await rig.renderer.idle();
   expect(rig.status('x').warning).toBe('');
 });

@@ -3,7 +3,7 @@ import { systemError } from './memory-files.js';
 import { Rig, resource, sourceOf } from './rig.js';
 import { both, pair, started, WEB } from './service-pair.js';
 
-describe('contents that a service has refused', () => {
+describe('contents that a service has rejected', () => {
   it('are not tried again either if that can’t be saved', async () => {
     const rig = await started();
     rig.files.fail = (step, path) =>
@@ -33,8 +33,8 @@ describe('contents that a service has refused', () => {
 
   it.each([
     ['its key', (rig: Rig) => rig.put({ '/a': '3' }), '3'],
-    ['its template', (rig: Rig) => rig.template('x', 'v2 $/a').adopt(...pair()), 'v2 bad'],
-    ['its resource', (rig: Rig) => rig.adopt(...pair({ reloadTimeoutMs: 5 })), 'bad'],
+    ['its template', (rig: Rig) => rig.template('x', 'v2 $/a').configure(...pair()), 'v2 bad'],
+    ['its resource', (rig: Rig) => rig.configure(...pair({ reloadTimeoutMs: 5 })), 'bad'],
   ])('are tried again when %s changes', async (_what, change, expected) => {
     const rig = await started();
     await rig.put({ '/a': 'bad' });
@@ -42,7 +42,7 @@ describe('contents that a service has refused', () => {
     await change(rig);
     await rig.renderer.idle();
     expect(rig.out('x')).toBe(expected);
-    expect(rig.status('x')).toMatchObject({ state: 'in_sync', lastError: '' });
+    expect(rig.status('x')).toMatchObject({ state: 'up_to_date', lastError: '' });
   });
 
   it('are tried again when an operator says so, one file or all', async () => {
@@ -66,7 +66,7 @@ describe('contents that a service has refused', () => {
     expect(() => rig.renderer.retry('/out/z')).toThrow('no resource has dest /out/z');
   });
 
-  it('neither hold up another file nor miss its change', async () => {
+  it('neither delay another file nor miss its change', async () => {
     const rig = await started();
     await rig.put({ '/a': 'bad, needs y=2' });
     rig.service.refuses = ({ x = '', y }) => x.includes('bad') && y !== '2';
@@ -76,7 +76,7 @@ describe('contents that a service has refused', () => {
     expect(rig.service.applied.slice(-2)).toEqual(['change x=1 y=2', 'change x=bad, needs y=2 y=2']);
   });
 
-  it('are tried again in halves if several files were refused together', async () => {
+  it('are tried again in halves if several files were rejected together', async () => {
     const names = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];
     const keys = (value: string) => Object.fromEntries(names.map((name) => [`/${name}`, value]));
     const rig = new Rig({ source: sourceOf(keys('1')) });
@@ -109,7 +109,7 @@ describe('contents that a service has refused', () => {
     expect(rig.out('x')).toBe('2');
   });
 
-  it('disturb the service less and less often while other files change', async () => {
+  it('reload the service less and less often while other files change', async () => {
     const rig = await started();
     await rig.put({ '/a': 'bad' });
     const refused = (): number => rig.service.applied.filter((one) => one.includes('bad')).length;
@@ -145,9 +145,9 @@ describe('a file that an operator has edited, which the service never read', () 
   );
 });
 
-describe('a file that an operator edits while its service takes it', () => {
+describe('a file that an operator edits while its service loads it', () => {
   it.each([0, 3])(
-    'is restored if the service refuses it, with a backup of the edit (backup = %i)',
+    'is restored if the service rejects it, with a backup of the edit (backup = %i)',
     async (backup) => {
       const rig = await started({}, { backup });
       rig.service.during = () => {
@@ -175,13 +175,13 @@ describe('a file that an operator edits while its service takes it', () => {
     await rig.renderer.start();
     await rig.renderer.pause('', 0);
     rig.files.put('/out/x', 'by hand');
-    await rig.adopt(...pair());
+    await rig.configure(...pair());
     await rig.renderer.idle();
     expect(rig.out('x')).toBe('by hand');
   });
 });
 
-describe('a refused file that can’t be replaced because the disk is full', () => {
+describe('a rejected file that can’t be replaced because the disk is full', () => {
   it('is only restored, and not tried again', async () => {
     const rig = await started();
     rig.service.endsWhenBad = true;
@@ -213,8 +213,8 @@ describe('a refused file that can’t be replaced because the disk is full', () 
   });
 });
 
-describe('a service that refuses the previous files as well', () => {
-  it('keeps them, is asked again with growing rests, and says so', async () => {
+describe('a service that rejects the previous files as well', () => {
+  it('keeps them, is asked again with growing delays, and says so', async () => {
     const rig = await started();
     rig.service.refuses = () => true;
     await rig.put({ '/a': '2' });
@@ -226,7 +226,7 @@ describe('a service that refuses the previous files as well', () => {
     for (let minute = 0; minute < 60; minute++) {
       await rig.advance(60_000);
       await rig.renderer.resync();
-      await rig.adopt(...pair());
+      await rig.configure(...pair());
       await rig.renderer.idle();
     }
     // After 1, 3, 7, 15 and 31 minutes.
@@ -236,13 +236,13 @@ describe('a service that refuses the previous files as well', () => {
     expect(rig.service.applied).toHaveLength(before + 6);
     rig.service.refuses = () => false;
     await rig.advance(3_600_000);
-    expect(rig.status('y')).toMatchObject({ state: 'in_sync', pending: '' });
+    expect(rig.status('y')).toMatchObject({ state: 'up_to_date', pending: '' });
     expect(rig.status('x')).toMatchObject({ state: 'failed', pending: '' });
     expect(rig.status('x').lastError).toContain('the previous one was restored');
   });
 });
 
-it('a pass goes on if the directory of a file disappears before its service is told', async () => {
+it('a reconcile continues if the directory of a file disappears before its service is notified', async () => {
   const rig = await started();
   rig.files.fail = (step, path) => {
     if (step === 'sync directory' && path === '/out') rig.files.links.set('/out/x', '/gone/x');

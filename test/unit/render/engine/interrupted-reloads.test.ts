@@ -25,7 +25,7 @@ async function live(
   return rig;
 }
 
-describe('a reload that the end of confetd cuts off', () => {
+describe('a reload that the end of confetd interrupts', () => {
   it.each([
     ['', false, [1, 1, 0, 0, 0]],
     // The reload of the previous version gets two attempts of its own.
@@ -61,7 +61,7 @@ describe('a reload that the end of confetd cuts off', () => {
     expect(rig.commands).toEqual([]);
     rig = await live(source, rig.files, { reloadCmd: 'reload' });
     expect(rig.commands).toEqual(['reload']);
-    expect(rig.status('x')).toMatchObject({ state: 'in_sync', lastError: '' });
+    expect(rig.status('x')).toMatchObject({ state: 'up_to_date', lastError: '' });
   });
 
   it('is given up too where the command kills confetd at once', async () => {
@@ -86,7 +86,7 @@ describe('a reload that the end of confetd cuts off', () => {
     expect(runs).toEqual([1, 1, 0, 0, 0]);
   });
 
-  it('that the stop of the whole unit has killed counts as cut off, though the stop is heard of later', async () => {
+  it('that the stop of the whole unit has killed counts as interrupted, even if the signal arrives later', async () => {
     const source = sourceOf({ '/a': '1' });
     const runs: number[] = [];
     let files: MemoryFiles | undefined;
@@ -118,7 +118,7 @@ describe('a file that another host has written', () => {
     rig.files.put('/out/x', '2');
     await rig.put({ '/a': '2' });
     expect(rig.commands).toEqual(['reload']);
-    expect(rig.status('x')).toMatchObject({ swaps: 0, state: 'in_sync' });
+    expect(rig.status('x')).toMatchObject({ swaps: 0, state: 'up_to_date' });
 
     // The same across a restart, and once only.
     rig.files.put('/out/x', '3');

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { MemoryFiles } from './memory-files.js';
 import { Rig, resource, sourceOf } from './rig.js';
 
-describe('holding back', () => {
+describe('guards', () => {
   it('never goes back to an older revision, and goes on when the source has caught up', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': 'new' }, 12) })
       .template('x', '$/a')
@@ -10,7 +10,7 @@ describe('holding back', () => {
     const again = new Rig({ source: sourceOf({ '/a': 'old' }, 5), files: rig.files.reboot('all') });
     await again.start(resource('x'));
     expect(again.out('x')).toBe('new');
-    expect(again.status('x').state).toBe('held');
+    expect(again.status('x').state).toBe('blocked');
     expect(again.status('x').lastError).toContain(
       'source is behind: the file was made from revision 12, this is 5',
     );
@@ -20,7 +20,7 @@ describe('holding back', () => {
     expect(again.out('x')).toBe('old');
   });
 
-  it('stays held when the store has lost the revision of the file, until that is accepted', async () => {
+  it('stays blocked when the store has lost the revision of the file, until that is accepted', async () => {
     const rig = await new Rig({ source: sourceOf({ '/a': 'new' }, 12) })
       .template('x', '$/a')
       .start(resource('x'));
@@ -29,7 +29,7 @@ describe('holding back', () => {
     restored.source.confirm();
     await restored.renderer.idle();
     const reason = expect.stringMatching(/restored or has lost data since .*; .*accept \/out\/x/);
-    expect(restored.status('x')).toMatchObject({ state: 'held', lastError: reason });
+    expect(restored.status('x')).toMatchObject({ state: 'blocked', lastError: reason });
     // Services go on registering, and the revision passes that of the file.
     while (restored.source.revision < 15) await restored.put({ '/a': `old ${restored.source.revision}` });
     expect(restored.out('x')).toBe('new');
@@ -38,7 +38,7 @@ describe('holding back', () => {
     const again = new Rig({ source: sourceOf({ '/a': 'old' }, 20), files: restored.files.reboot('all') });
     await again.start(resource('x'));
     expect(again.out('x')).toBe('new');
-    expect(again.status('x')).toMatchObject({ state: 'held', lastError: reason });
+    expect(again.status('x')).toMatchObject({ state: 'blocked', lastError: reason });
     expect(await again.renderer.accept('')).toEqual(['/out/x']);
     await again.renderer.idle();
     expect(again.out('x')).toBe('old');
@@ -60,7 +60,7 @@ describe('holding back', () => {
       const rig = await startOldCopy();
       expect(rig.out('x')).toBe('new');
       expect(rig.status('x')).toMatchObject({
-        state: 'held',
+        state: 'blocked',
         lastError: expect.stringContaining('old copy'),
       });
       await rig.put({ '/a': 'not the newest either' });
@@ -89,7 +89,7 @@ describe('holding back', () => {
           files.put(path, files.text(path) ?? '', 0o600, files.wallMs() + 2_000);
       });
       expect(rig.status('x')).toMatchObject({
-        state: 'held',
+        state: 'blocked',
         lastError: expect.stringContaining('restored'),
       });
       await rig.put({ '/a': 'based on the old keys' });
@@ -124,7 +124,7 @@ describe('holding back', () => {
     other.origin = 'c2';
     const again = new Rig({ source: other, files: rig.files.reboot('all') });
     await again.start(resource('x'));
-    expect(again.status('x').state).toBe('in_sync');
+    expect(again.status('x').state).toBe('up_to_date');
   });
 
   it('never goes to another cluster, until that is accepted', async () => {
@@ -139,7 +139,7 @@ describe('holding back', () => {
     await again.renderer.accept('/out/x');
     await again.renderer.idle();
     expect(again.out('x')).toBe('2');
-    expect(again.status('x').state).toBe('in_sync');
+    expect(again.status('x').state).toBe('up_to_date');
   });
 
   it('lets the revisions of files and the environment begin anew with each process', async () => {
@@ -158,7 +158,7 @@ describe('holding back', () => {
     await rig.start(resource('x', { minEntries: 2, subtrees: ['/s'] }));
     await rig.put({ '/s/a': null });
     expect(rig.out('x')).toBe('1,2');
-    expect(rig.status('x')).toMatchObject({ state: 'held' });
+    expect(rig.status('x')).toMatchObject({ state: 'blocked' });
     expect(rig.status('x').lastError).toContain('1 of at least 2 entries (min_entries) under /s');
     await rig.put({ '/s/c': '3' });
     expect(rig.out('x')).toBe('2,3');
@@ -206,23 +206,26 @@ describe('holding back', () => {
   it.each([
     ['edited by hand', async (rig: Rig) => rig.files.put('/out/x', 'by hand')],
     ['removed', (rig: Rig) => rig.files.remove('/out/x')],
-  ])('does not call a file in sync that was %s since, and repairs it when asked', async (_what, change) => {
-    const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
-    await rig.start(resource('x', { reloadCmd: 'reload' }));
-    await rig.renderer.checkDrift();
-    expect(rig.status('x')).toMatchObject({ state: 'in_sync', drifts: 0, renders: 1 });
+  ])(
+    'does not call a file up to date that was %s since, and repairs it when asked',
+    async (_what, change) => {
+      const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
+      await rig.start(resource('x', { reloadCmd: 'reload' }));
+      await rig.renderer.checkDrift();
+      expect(rig.status('x')).toMatchObject({ state: 'up_to_date', drifts: 0, renders: 1 });
 
-    await change(rig);
-    await rig.renderer.checkDrift();
-    expect(rig.status('x').state).toBe('pending');
-    // Whoever waits for any change is answered when the file is back.
-    expect(await rig.wait(1, 1000)).toMatchObject({ timedOut: false });
-    expect(rig.out('x')).toBe('1');
-    expect(rig.status('x')).toMatchObject({ state: 'in_sync', drifts: 1 });
-    expect(rig.commands).toEqual(['reload', 'reload']);
-    await rig.renderer.checkDrift();
-    expect(rig.status('x').state).toBe('in_sync');
-  });
+      await change(rig);
+      await rig.renderer.checkDrift();
+      expect(rig.status('x').state).toBe('pending');
+      // Whoever waits for any change is answered when the file is back.
+      expect(await rig.wait(1, 1000)).toMatchObject({ timedOut: false });
+      expect(rig.out('x')).toBe('1');
+      expect(rig.status('x')).toMatchObject({ state: 'up_to_date', drifts: 1 });
+      expect(rig.commands).toEqual(['reload', 'reload']);
+      await rig.renderer.checkDrift();
+      expect(rig.status('x').state).toBe('up_to_date');
+    },
+  );
 
   it('only reports a hand-edited file where the resource says so, once, and still follows changes', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }), intervalMs: 10_000 }).template('x', '$/a');
@@ -232,7 +235,7 @@ describe('holding back', () => {
     await rig.advance(11_000);
     expect(rig.out('x')).toBe('by hand');
     expect(rig.status('x')).toMatchObject({
-      state: 'held',
+      state: 'blocked',
       drifts: 1,
       lastError: expect.stringContaining('confetctl render accept /out/x puts the file back'),
     });
@@ -241,7 +244,7 @@ describe('holding back', () => {
     expect(rig.out('x')).toBe('1');
     rig.files.put('/out/x', 'by hand');
     await rig.advance(11_000);
-    expect(rig.status('x').state).toBe('held');
+    expect(rig.status('x').state).toBe('blocked');
     await rig.put({ '/a': '2' });
     expect(rig.out('x')).toBe('2');
   });
@@ -250,8 +253,8 @@ describe('holding back', () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }), intervalMs: 600_000 }).template('x', '$/a');
     await rig.start(resource('x', { onDrift: 'report' }));
     for (const [text, state] of [
-      ['by hand', 'held'],
-      ['1', 'in_sync'],
+      ['by hand', 'blocked'],
+      ['1', 'up_to_date'],
     ] as const) {
       rig.files.put('/out/x', text);
       await rig.advance(5_000);
