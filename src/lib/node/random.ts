@@ -1,10 +1,11 @@
-import { randomBytes } from 'node:crypto';
+import { randomInt } from 'node:crypto';
 import type { Random } from '../io/random.js';
 
 /** Random numbers from the kernel. */
 export class NodeRandom implements Random {
   uint32(): number {
-    return randomBytes(4).readUInt32LE();
+    // Unlike randomBytes, this draws from a buffer, and doesn't call OpenSSL for each number.
+    return randomInt(0x1_0000_0000);
   }
 
   float(): number {

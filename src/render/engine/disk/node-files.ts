@@ -41,6 +41,9 @@ const MAX_PID = 2 ** 22;
 /** Maximum number of files and directories that are kept open while they are synced. */
 export const MAX_OPEN_FILES = 64;
 
+const fdatasyncInPool = promisify(fdatasync);
+const fsyncInPool = promisify(fsync);
+
 /**
  * Accesses the real file system from a thread that may block: everything is synchronous except syncs of several files,
  * of large ones, or on a slow disk. A swap makes about twenty calls of a few microseconds each; through libuv's thread
@@ -204,7 +207,7 @@ export class NodeRenderFiles implements RenderFiles {
       const isDirect = this.#syncing === 1 && this.#direct.allows(bytes);
       const beganMs = this.#clock.monotonicMs();
       if (isDirect) fdatasyncSync(file);
-      else await promisify(fdatasync)(file);
+      else await fdatasyncInPool(file);
       const nowMs = this.#clock.monotonicMs();
       this.#direct[isDirect ? 'recordBlocking' : 'recordPooled'](nowMs - beganMs, nowMs);
     } finally {
@@ -241,7 +244,7 @@ export class NodeRenderFiles implements RenderFiles {
     this.#queuedSyncs.delete(directory);
     const file = inDirectory(directory, ({ handle }) => openSync(handle, 'r'));
     try {
-      await promisify(fsync)(file);
+      await fsyncInPool(file);
     } finally {
       closeSync(file);
     }
