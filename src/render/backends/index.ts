@@ -17,7 +17,7 @@ export type { EmbeddedFeed, FeedMessage, FeedRequest } from './embedded/feed.js'
 export { FeedServer } from './embedded/feed-server.js';
 export { EmbeddedSource } from './embedded/source.js';
 export { consulVariables, vaultVariables } from './hashicorp-variables.js';
-export { isHiddenKey, Mirror } from './mirror.js';
+export { inByteOrder, isHiddenKey, Mirror } from './mirror.js';
 export { openSource, type SourceDeps, type SourceSpec, sourceAddresses } from './registry.js';
 export type { RelistOptions } from './relisting.js';
 export type {

@@ -1,5 +1,7 @@
 import { bulkLoad } from 'sorted-btree/extended/bulkLoad.js';
 import { assert, RESERVED_DIRECTORY } from '../../lib/index.js';
+import { compareBytes, hasSurrogates } from '../../lib/text/index.js';
+import { DirectoryCache } from './directory-cache.js';
 import type { ChangeBatch, Pair, Snapshot } from './source.js';
 import { cleanKey, keyOfChange } from './subtree.js';
 
@@ -25,6 +27,7 @@ export class Mirror {
    * never change, because clones share them.
    */
   #aliases = bulkLoad<string, readonly Pair[]>([], [], NODE_SIZE, compare);
+  #directories = new DirectoryCache();
   #origin = '';
   #revision = 0;
   /** The revision of the last snapshot: which keys were deleted before isn't known. */
@@ -62,6 +65,7 @@ export class Mirror {
   /** Replaces the contents with a snapshot, which may have another origin or an earlier revision. */
   load(snapshot: Snapshot): void {
     this.#build(snapshot.pairs);
+    this.#directories = new DirectoryCache();
     this.#origin = snapshot.origin;
     this.#revision = snapshot.revision;
     this.#since = snapshot.revision;
@@ -78,7 +82,9 @@ export class Mirror {
     const changed = new Set<string>();
     for (const change of batch.changes) {
       const name = this.#set(keyOfChange(change), change.type === 'put' ? change.pair : undefined);
-      if (name !== undefined) changed.add(name);
+      if (name === undefined) continue;
+      changed.add(name);
+      this.#directories.invalidate(name);
     }
     this.#revision = batch.revision;
     return changed;
@@ -124,6 +130,13 @@ export class Mirror {
     return pairs;
   }
 
+  /** Returns the pairs directly in a directory, in the order of their names' bytes. `directory` ends with a slash. */
+  pairsIn(directory: string): readonly Pair[] {
+    return this.#directories.get(directory, () =>
+      inByteOrder(this.withPrefix(directory).filter(({ key }) => !key.includes('/', directory.length))),
+    );
+  }
+
   /**
    * Returns the names directly under a directory (`/a/b`; the root is '' or `/`). The cost depends on the number of
    * names, not of pairs below them.
@@ -152,6 +165,7 @@ export class Mirror {
     const copy = new Mirror();
     copy.#pairs = this.#pairs.clone();
     copy.#aliases = this.#aliases.clone();
+    copy.#directories = this.#directories.clone();
     copy.#origin = this.#origin;
     copy.#revision = this.#revision;
     copy.#since = this.#since;
@@ -162,7 +176,7 @@ export class Mirror {
 
   /** Returns the first pair whose name is `name` or later. */
   #seek(name: string): Pair | undefined {
-    return this.#pairs.get(name) ?? this.#pairs.nextHigherPair(name)?.[1];
+    return this.#pairs.getPairOrNextHigher(name)?.[1];
   }
 
   #build(pairs: readonly Pair[]): void {
@@ -232,6 +246,13 @@ const AFTER_SLASH = '0';
  */
 export function isHiddenKey(name: string): boolean {
   return name.startsWith(RESERVED_DIRECTORY) || name.includes('/../') || name.endsWith('/..');
+}
+
+/** Sorts pairs that are in the mirror's order by the bytes of their names. The two differ only for surrogates. */
+export function inByteOrder(pairs: Pair[]): Pair[] {
+  return pairs.some(({ key }) => hasSurrogates(key))
+    ? pairs.sort((a, b) => compareBytes(a.key, b.key))
+    : pairs;
 }
 
 function compare(a: string, b: string): number {

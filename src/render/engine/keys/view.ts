@@ -1,7 +1,7 @@
 import { compileGlob, type Glob } from '../../../lib/index.js';
-import { compareBytes, hasSurrogates, sortAsBytes } from '../../../lib/text/index.js';
+import { sortAsBytes } from '../../../lib/text/index.js';
 import type { Mirror, Pair } from '../../backends/index.js';
-import { inSubtrees, textPrefix } from '../../backends/index.js';
+import { inByteOrder, inSubtrees, textPrefix } from '../../backends/index.js';
 import type { Dependencies, KeyView } from '../../template/index.js';
 import { pathBase } from '../../template/index.js';
 
@@ -70,31 +70,13 @@ export class MirrorView implements KeyView {
     const glob = compileGlob(pattern);
     this.#lookups.globs.set(pattern, glob);
     if (glob.literal !== '' && !glob.literal.startsWith('/')) this.#lookups.relative.add(pattern);
-    const from = this.#prefix.length;
-    const beginning = this.#prefix + glob.literal;
-    // Usually, the pattern is for keys in one directory, and then one check tells whether all of them are visible.
-    const seesAll = this.#sees(beginning.slice(0, beginning.lastIndexOf('/')));
-    const found: Pair[] = [];
-    for (const pair of this.#mirror.withPrefix(beginning)) {
-      const matches =
-        pair.key.length === from
-          ? from > 0 && glob.matches('/')
-          : (from === 0 || pair.key.charCodeAt(from) === SLASH) && glob.matches(pair.key, from);
-      if (!matches || !(seesAll || this.#sees(pair.key))) continue;
-      this.#lookups.read(pair);
-      found.push(this.#trimmed(pair));
-    }
-    // The mirror is sorted by UTF-16 code units, not by bytes.
-    if (found.some(({ key }) => hasSurrogates(key))) found.sort((a, b) => compareBytes(a.key, b.key));
+    const found = this.#matching(pattern, glob);
     // The prefix itself is also a key, named `/`, which a scan for the prefix and a literal slash misses.
-    if (glob.literal === '/' && from > 0 && glob.matches('/')) {
-      const root = this.#mirror.get(this.#prefix);
-      if (root !== undefined && this.#sees(root.key)) {
-        this.#lookups.read(root);
-        found.unshift(this.#trimmed(root));
-      }
-    }
-    return found;
+    const matchesRoot = glob.literal === '/' && this.#prefix !== '' && glob.matches('/');
+    const root = matchesRoot && this.#sees(this.#prefix) ? this.#mirror.get(this.#prefix) : undefined;
+    const pairs = root === undefined ? found : [root, ...found];
+    for (const pair of pairs) this.#lookups.read(pair);
+    return this.#prefix === '' ? pairs : pairs.map((pair) => this.#trimmed(pair));
   }
 
   ls(path: string): readonly string[] {
@@ -125,6 +107,24 @@ export class MirrorView implements KeyView {
     return this.#mirror.withPrefix(name).reduce((newest, pair) => Math.max(newest, pair.modRevision), 0);
   }
 
+  /** The visible pairs that match a pattern, by their names in the mirror. */
+  #matching(pattern: string, glob: Glob): readonly Pair[] {
+    const from = this.#prefix.length;
+    const beginning = this.#prefix + glob.literal;
+    // Usually, the pattern is for keys in one directory, and then one check tells whether all of them are visible.
+    const seesAll = this.#sees(beginning.slice(0, beginning.lastIndexOf('/')));
+    const isDirectory =
+      pattern.startsWith('/') && pattern.endsWith('/*') && pattern.length === glob.literal.length + 1;
+    if (seesAll && isDirectory) return this.#mirror.pairsIn(beginning);
+    const matches = ({ key }: Pair): boolean =>
+      key.length === from
+        ? from > 0 && glob.matches('/')
+        : (from === 0 || key.charCodeAt(from) === SLASH) && glob.matches(key, from);
+    return inByteOrder(
+      this.#mirror.withPrefix(beginning).filter((pair) => matches(pair) && (seesAll || this.#sees(pair.key))),
+    );
+  }
+
   /** The mirror's name for a template's key. A key without a leading slash never matches. */
   #full(key: string): string | undefined {
     if (key === '/') return this.#prefix === '' ? '/' : this.#prefix;
@@ -145,7 +145,9 @@ export class MirrorView implements KeyView {
 
   #directories(directory: string): Set<string> {
     const names = this.#mirror.children(directory).directories;
-    return new Set(this.#whole ? names : names.filter((name) => this.#holds(`${directory}/${name}`)));
+    return new Set(
+      this.#sees(directory) ? names : names.filter((name) => this.#holds(`${directory}/${name}`)),
+    );
   }
 
   /** Whether a directory contains anything visible. */

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Mirror } from '../../../../src/render/backends/mirror.js';
 import type { Change, Pair } from '../../../../src/render/backends/source.js';
 import { cleanKey, inSubtree } from '../../../../src/render/backends/subtree.js';
@@ -178,5 +178,51 @@ describe('Mirror', () => {
     );
     pairs.sort((a, b) => (a.key < b.key ? -1 : 1));
     expect(new Mirror({ origin: 'o', revision: 1, pairs }).withPrefix('').length).toBe(50_000);
+  });
+});
+
+describe('Mirror.pairsIn', () => {
+  const keysIn = (mirror: Mirror, directory: string) => mirror.pairsIn(directory).map(({ key }) => key);
+
+  it('returns the pairs directly in a directory, sorted as bytes', () => {
+    const mirror = mirrorOf('/a', '/a/😀', '/a/\uffff', '/a/b', '/a/c/d', '/ab');
+    expect(keysIn(mirror, '/a/')).toEqual(['/a/b', '/a/\uffff', '/a/😀']);
+    expect(keysIn(mirror, '/')).toEqual(['/a', '/ab']);
+  });
+
+  it('searches only the changed directory again, also in a later clone', () => {
+    const directories = Array.from({ length: 100 }, (_, at) => `/web-${at}/`);
+    const mirror = mirrorOf(...directories.map((directory) => `${directory}a`));
+    const searchesOf = (clone: Mirror) => {
+      const search = vi.spyOn(clone, 'withPrefix');
+      for (const directory of directories) clone.pairsIn(directory);
+      return search.mock.calls.flat();
+    };
+    expect(searchesOf(mirror.clone())).toEqual(directories);
+    mirror.apply(batch(2, put('/web-7/b')));
+    expect(searchesOf(mirror.clone())).toEqual(['/web-7/']);
+  });
+
+  it('is right in every clone, whichever of them are changed or loaded', () => {
+    const key = fc.constantFrom('/', '/a', '/a/', '/a/x', '/a//x', '/a/y', '/a/x/z', '/b/x');
+    const step = fc.tuple(fc.constantFrom('put', 'delete', 'clone', 'load', 'list', 'list'), fc.nat(), key);
+    fc.assert(
+      fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
+        const mirrors = [mirrorOf('/a/x', '/b/x')];
+        for (const [revision, [action, choice, name]] of steps.entries()) {
+          const mirror = mirrors[choice % mirrors.length] as Mirror;
+          if (action === 'put') mirror.apply(batch(revision + 1, put(name, `${revision}`)));
+          else if (action === 'delete') mirror.apply(batch(revision + 1, remove(name)));
+          else if (action === 'clone') mirrors.push(mirror.clone());
+          else if (action === 'load') mirror.load({ origin: 'o', revision, pairs: [pair(name)] });
+          else
+            for (const directory of ['/', '/a/', '/a/x/', '/b/'])
+              expect(mirror.pairsIn(directory)).toEqual(
+                mirror.withPrefix(directory).filter(({ key }) => !key.slice(directory.length).includes('/')),
+              );
+        }
+      }),
+      { numRuns: 300 },
+    );
   });
 });
