@@ -187,7 +187,7 @@ export class Renderer {
 
   /** Compares every destination now. Resolves once that has ended. */
   async resync(): Promise<void> {
-    this.#controller.markDirty([...this.#controller.files], { trigger: 'resync' });
+    this.#controller.markDirty([...this.#controller.files], { trigger: 'resync' }, () => true);
     await this.idle();
   }
 

@@ -4,6 +4,7 @@ import { sleep } from '../../../lib/io/index.js';
 import type { DefinitionUpdate } from '../config/definitions.js';
 import { RETRY_BACKOFF } from '../core/batch.js';
 import { stateOf } from '../core/status.js';
+import { hasSameKeys } from '../desired/visible-keys.js';
 import type { Definition } from '../file/definition.js';
 import type { Dirty, Trigger } from '../file/dirty.js';
 import { FileSet } from '../file/file-set.js';
@@ -11,8 +12,9 @@ import type { ManagedFile } from '../file/managed-file.js';
 import type { KeysChanged, Range } from '../keys/changes.js';
 import { missedChange } from '../status/missed-change.js';
 import type { FileOutcome, FileReport, GroupReport, Schedule } from '../status/reports.js';
+import { PRIORITIES, type Priority, SLICE } from './backlog.js';
 import { groupKeyOf } from './members.js';
-import { ReloadGroup, type ReloadGroupDeps, SLICE } from './reload-group.js';
+import { ReloadGroup, type ReloadGroupDeps } from './reload-group.js';
 import { TimerQueue } from './timer-queue.js';
 
 export interface ControllerDeps extends Omit<ReloadGroupDeps, 'index'> {
@@ -47,7 +49,7 @@ export class Controller {
   /** Groups between the start of a reconcile and the conclusion of its results. */
   readonly #busy = new Set<ReloadGroup>();
   /** Groups that wait for a slice of their backlog, and the loop that hands those out. */
-  readonly #backlogged = new Set<ReloadGroup>();
+  readonly #backlogged = { change: new Set<ReloadGroup>(), routine: new Set<ReloadGroup>() };
   #draining: Promise<void> | undefined;
   readonly #timers: TimerQueue<Task>;
   readonly #chained = new WeakMap<ReloadGroup, number>();
@@ -95,6 +97,7 @@ export class Controller {
       const file = this.files.get(dest);
       if (file !== undefined) redefine(file, undefined);
     }
+    const added = new Set<ManagedFile>();
     const files = changed.map((definition) => {
       const { dest } = definition.resource;
       const known = this.files.get(dest);
@@ -102,20 +105,26 @@ export class Controller {
       const key = groupKeyOf(definition.resource);
       // A journal is finished by the group that has begun it. Only then does the file move.
       const owner = this.#deps.journals.ownerOf(dest) ?? key;
-      if (known === undefined) this.#join(file, owner);
+      if (known === undefined) {
+        this.#join(file, owner);
+        added.add(file);
+      }
       if (known !== undefined || owner !== key) redefine(file, definition);
       return file;
     });
-    const isBulk = files.length > SLICE;
-    for (const group of touched) this.#redefine(group, isBulk);
-    this.markDirty(files, { trigger: 'configuration', range });
+    for (const group of touched) this.#redefine(group, files.length > SLICE ? 'change' : undefined);
+    this.markDirty(
+      files,
+      { trigger: 'configuration', range },
+      (file) => added.has(file) && this.#seemsCurrent(file),
+    );
   }
 
   /** From a change to its render there is no timer, unless `wait` is set. */
   onKeysChanged(keys: KeysChanged): void {
     const { names, range } = keys;
     if (names === undefined) {
-      this.markDirty([...this.files], { trigger: 'keys', range });
+      this.markDirty([...this.files], { trigger: 'keys', range }, (file) => this.#seemsCurrent(file));
       return;
     }
     const now: ManagedFile[] = [];
@@ -139,16 +148,23 @@ export class Controller {
     this.markDirty(now, {});
   }
 
-  markDirty(files: readonly ManagedFile[], dirty: Dirty): void {
+  /** If there are many files, those for which `isRoutine` is true don't delay the others. */
+  markDirty(
+    files: readonly ManagedFile[],
+    dirty: Dirty,
+    isRoutine: (file: ManagedFile) => boolean = () => false,
+  ): void {
     // A one-shot run has nothing else to do meanwhile.
     const isBulk = files.length > SLICE && this.#deps.mode === 'daemon';
+    const routine = new Set(isBulk ? files.filter(isRoutine) : []);
+    const backlogOfOthers = isBulk && files.length - routine.size > SLICE ? 'change' : undefined;
     for (const file of files) {
       const group = this.#groupOf.get(file);
       // It was removed while it waited.
       if (group === undefined) continue;
       file.markDirty(dirty);
       this.files.updatePending(file);
-      group.enqueue(file, isBulk);
+      group.enqueue(file, routine.has(file) ? 'routine' : backlogOfOthers);
       this.#start(group);
     }
   }
@@ -167,6 +183,15 @@ export class Controller {
     this.#timers.close();
   }
 
+  /** Whether nothing suggests that a file differs from its record. If its keys are missing, their snapshot decides. */
+  #seemsCurrent({ resource, record, guard }: ManagedFile): boolean {
+    const { covers, snapshot } = this.#deps;
+    const { applied } = record.value;
+    if (!covers(resource.subtrees)) return true;
+    if (applied === undefined || resource.absent || guard.isEdited) return false;
+    return hasSameKeys(resource, applied, snapshot().keys);
+  }
+
   #join(file: ManagedFile, key: string): ReloadGroup {
     const group = this.#groups.get(key) ?? new ReloadGroup(key, this.#groupDeps);
     this.#groups.set(key, group);
@@ -178,7 +203,7 @@ export class Controller {
   }
 
   /** Applies the redefinitions of a group, if it is idle. */
-  #redefine(group: ReloadGroup, isBulk = false): void {
+  #redefine(group: ReloadGroup, backlog?: Priority): void {
     const redefinitions = group.isIdle && !this.#busy.has(group) ? this.#redefinitions.get(group) : undefined;
     if (redefinitions === undefined) return;
     this.#redefinitions.delete(group);
@@ -193,7 +218,7 @@ export class Controller {
       }
       if (definition !== file.definition) file.redefine(definition);
       const next = this.#join(file, groupKeyOf(definition.resource));
-      next.enqueue(file, isBulk);
+      next.enqueue(file, backlog);
       this.#start(next);
     }
     this.#start(group);
@@ -202,8 +227,8 @@ export class Controller {
   #start(group: ReloadGroup): void {
     if (this.#running.has(group) || this.#deps.stopping.aborted) return;
     if (group.hasWork) this.#running.set(group, this.#run(group));
-    else if (group.hasBacklog) {
-      this.#backlogged.add(group);
+    else if (group.backlogged.length > 0) {
+      for (const priority of group.backlogged) this.#backlogged[priority].add(group);
       this.#draining ??= this.#drain();
     } else if (group.members.size === 0 && group.isIdle) {
       this.#groups.delete(group.key);
@@ -227,7 +252,7 @@ export class Controller {
     this.#running.delete(group);
     this.#redefine(group);
     // Small changes don't starve the backlog.
-    if (group.hasBacklog && group.hasWork) group.admit(SLICE);
+    if (group.hasWork) for (const priority of group.backlogged) group.admit(priority, SLICE);
     this.#start(group);
     this.#deps.onReconciled(outcomes, report?.reloads.flatMap(({ dests }) => dests) ?? []);
   }
@@ -242,17 +267,23 @@ export class Controller {
   /** Lets in a slice of the backlogs in each turn of the event loop, so that keys and requests are served in between. */
   async #drain(): Promise<void> {
     await Promise.resolve();
-    while (this.#backlogged.size > 0 && !this.#deps.stopping.aborted) {
-      let budget = SLICE;
-      for (const group of this.#backlogged) {
-        if (budget <= 0) break;
-        this.#backlogged.delete(group);
-        budget -= group.admit(budget);
-        if (group.hasWork) this.#start(group);
-      }
+    const { change, routine } = this.#backlogged;
+    while (change.size + routine.size > 0 && !this.#deps.stopping.aborted) {
+      for (const priority of PRIORITIES) this.#admitSlice(priority);
       await this.#deps.clock.yield();
     }
     this.#draining = undefined;
+  }
+
+  #admitSlice(priority: Priority): void {
+    const groups = this.#backlogged[priority];
+    let budget = SLICE;
+    for (const group of groups) {
+      if (budget <= 0) break;
+      groups.delete(group);
+      budget -= group.admit(priority, budget);
+      if (group.hasWork) this.#start(group);
+    }
   }
 
   #onDue(tasks: readonly Task[]): void {

@@ -12,6 +12,7 @@ import type { Rendered } from '../desired/file-renderer.js';
 import { countKeys, entriesRead, type KeyLookups, scopeOf } from '../desired/key-guard.js';
 import { type KeySnapshot, keysOf, retainedKeys } from '../desired/snapshot.js';
 import { validate } from '../desired/validate.js';
+import { keyCountOf } from '../desired/visible-keys.js';
 import type { FileWriter } from '../disk/file-writer.js';
 import {
   differences,
@@ -321,6 +322,7 @@ function versionOf(lookups: KeyLookups, stamp: Rendered['stamp']): Version {
     ...stamp,
     origin: keys.origin,
     madeFromKeys: dependencies?.found === true,
+    keyCount: keyCountOf(resource, keys),
     scope: scopeOf(resource),
     read: entriesRead(lookups),
     attributes: [mode?.toString(8), owner ?? uid, group ?? gid].join(':'),

@@ -14,13 +14,11 @@ import type { FileSet } from '../file/file-set.js';
 import type { ManagedFile } from '../file/managed-file.js';
 import { describeReason } from '../status/messages.js';
 import type { FileReport, GroupReport } from '../status/reports.js';
+import { Backlog, PRIORITIES, type Priority, SLICE } from './backlog.js';
 import type { Evaluated } from './evaluator.js';
 import { Members } from './members.js';
 import { Reconcile, type ReconcileDeps } from './reconcile.js';
 import { Transaction, type TransactionDeps } from './transaction.js';
-
-/** Number of files that are rendered in one turn of the event loop. */
-export const SLICE = 64;
 
 export interface ReloadGroupDeps extends ReconcileDeps, Omit<TransactionDeps, keyof ReconcileDeps> {
   readonly options: ReconcileDeps['options'] & TransactionDeps['options'];
@@ -54,11 +52,8 @@ export class ReloadGroup {
   /** Files that start a reconcile, and files that only join the next one. */
   readonly #dirty = new Set<ManagedFile>();
   readonly #deferred = new Set<ManagedFile>();
-  /** Dirty files that are too many for one turn of the event loop, and the slice of them that is admitted. */
-  readonly #backlog = new Set<ManagedFile>();
-  readonly #slice = new Set<ManagedFile>();
-  /** A slice has found a change, so the next reconcile evaluates the whole backlog. */
-  #takesBacklog = false;
+  /** If one file of a change differs, many probably do. A routine comparison rarely finds more than a few. */
+  readonly #backlogs = { change: new Backlog<ManagedFile>(0), routine: new Backlog<ManagedFile>(SLICE) };
   /** Files that were dirty while the group was stalled. */
   readonly #stalled = new Set<ManagedFile>();
   #wake: 'no' | 'yes' | 'accepted';
@@ -80,11 +75,13 @@ export class ReloadGroup {
   }
 
   get hasWork(): boolean {
-    return this.#wake !== 'no' || this.#dirty.size + this.#slice.size > 0;
+    const { change, routine } = this.#backlogs;
+    return this.#wake !== 'no' || this.#dirty.size + change.slice.size + routine.slice.size > 0;
   }
 
-  get hasBacklog(): boolean {
-    return this.#backlog.size > 0;
+  /** The priorities of the files that wait to be admitted. */
+  get backlogged(): readonly Priority[] {
+    return PRIORITIES.filter((priority) => !this.#backlogs[priority].isEmpty);
   }
 
   /** The files that the next reconcile would evaluate. */
@@ -122,19 +119,22 @@ export class ReloadGroup {
 
   delete(file: ManagedFile): void {
     this.members.delete(file);
-    for (const files of [this.#dirty, this.#deferred, this.#backlog, this.#slice, this.#stalled])
-      files.delete(file);
+    for (const files of [this.#dirty, this.#deferred, this.#stalled]) files.delete(file);
+    this.#deleteFromBacklogs(file);
     // It may have been what has blocked the others.
     if (this.#deferred.size > 0) this.wake();
   }
 
-  /** With `isBulk`, the file waits until {@link admit} lets it in, so that smaller changes can overtake it. */
-  enqueue(file: ManagedFile, isBulk: boolean): void {
-    if (isBulk && !this.#dirty.has(file)) this.#backlog.add(file);
-    else {
-      this.#backlog.delete(file);
+  /** With a `backlog`, the file waits until {@link admit} lets it in, so that smaller changes can overtake it. */
+  enqueue(file: ManagedFile, backlog?: Priority): void {
+    const { change, routine } = this.#backlogs;
+    if (backlog === undefined || this.#dirty.has(file)) {
+      this.#deleteFromBacklogs(file);
       this.#dirty.add(file);
-    }
+    } else if (backlog === 'change') {
+      routine.delete(file);
+      change.add(file);
+    } else if (!change.has(file)) routine.add(file);
   }
 
   /** Makes a file part of the next reconcile, without starting one. */
@@ -142,15 +142,10 @@ export class ReloadGroup {
     this.#deferred.add(file);
   }
 
-  /** Admits up to `limit` files of the backlog to the next reconcile, and returns their number. */
-  admit(limit: number): number {
-    const before = this.#slice.size;
-    for (const file of this.#backlog) {
-      if (this.#slice.size >= limit) break;
-      this.#backlog.delete(file);
-      this.#slice.add(file);
-    }
-    return this.#slice.size - before;
+  /** Admits a slice of about `limit` files of a backlog to the next reconcile, and returns their number. */
+  admit(priority: Priority, limit: number): number {
+    // The deferred files are evaluated with each slice, and must not outnumber it.
+    return this.#backlogs[priority].admit(Math.max(limit, this.#deferred.size));
   }
 
   /** Makes a reconcile due. */
@@ -237,33 +232,69 @@ export class ReloadGroup {
 
   #candidates(retry: readonly string[]): readonly ManagedFile[] {
     const retried = retry.flatMap((dest) => this.members.get(dest) ?? []);
-    return [...new Set([...this.#deferred, ...this.#dirty, ...this.#slice, ...retried])];
+    const { change, routine } = this.#backlogs;
+    return [...new Set([...this.#deferred, ...this.#dirty, ...change.slice, ...routine.slice, ...retried])];
+  }
+
+  #admitAll(): void {
+    for (const priority of PRIORITIES) this.admit(priority, Number.POSITIVE_INFINITY);
+  }
+
+  #deleteFromBacklogs(file: ManagedFile): void {
+    for (const priority of PRIORITIES) this.#backlogs[priority].delete(file);
+  }
+
+  /** Removes the candidates from the queues. Maps each to the backlog that must withhold it if it differs, if any. */
+  #takeCandidates(retry: readonly string[]): ReadonlyMap<ManagedFile, Priority | undefined> {
+    const files = new Map<ManagedFile, Priority | undefined>();
+    const retried = retry.flatMap((dest) => this.members.get(dest) ?? []);
+    for (const file of [...this.#deferred, ...this.#dirty, ...retried]) {
+      this.#deleteFromBacklogs(file);
+      files.set(file, undefined);
+    }
+    this.#deferred.clear();
+    this.#dirty.clear();
+    for (const priority of PRIORITIES) {
+      const backlog = this.#backlogs[priority];
+      for (const file of backlog.take()) files.set(file, backlog.isEmpty ? undefined : priority);
+    }
+    return files;
+  }
+
+  /** Returns a file that differs to its backlog. It may have become dirty again during its evaluation. */
+  #withhold(file: ManagedFile, priority: Priority | undefined): void {
+    const { change, routine } = this.#backlogs;
+    if (this.#dirty.has(file)) return;
+    if (priority === 'change' || change.has(file)) {
+      routine.delete(file);
+      change.withhold(file);
+    } else routine.withhold(file);
   }
 
   /** Evaluates the dirty files, all with the same keys. */
   async #plan(reconcile: Reconcile, taken: Taken, retry: readonly string[]): Promise<Event> {
     const { snapshot: currentKeys, covers, stopping } = this.#deps;
     const { isAtomic, resources } = this.members;
-    if (isAtomic || this.#takesBacklog) this.admit(Number.POSITIVE_INFINITY);
+    if (isAtomic) this.#admitAll();
     for (const dest of retry) this.members.get(dest)?.markDirty({ trigger: 'retry' });
-    const slice = new Set(isAtomic || this.#takesBacklog ? [] : this.#slice);
-    this.#takesBacklog = false;
     const isCovered = !isAtomic || resources.every(({ subtrees }) => covers(subtrees));
-    const files = this.#candidates(retry).filter(({ resource }) => isCovered && covers(resource.subtrees));
-    for (const set of [this.#dirty, this.#deferred, this.#slice]) set.clear();
+    const candidates = this.#takeCandidates(retry);
+    const files = [...candidates.keys()].filter(({ resource }) => isCovered && covers(resource.subtrees));
 
     const snapshot = currentKeys();
     taken.revision = snapshot.keys.revision;
     const evaluations = await this.#evaluate(files, snapshot, taken);
     if (stopping.aborted) return { type: 'Cancelled' };
-    // The rest of the backlog may differ too, and belongs into the same reload.
-    if (this.hasBacklog && evaluations.some((one) => 'change' in one && slice.has(one.file))) {
-      this.#takesBacklog = true;
-      this.admit(Number.POSITIVE_INFINITY);
-      return { type: 'Cancelled' };
-    }
+    const drafts = evaluations.filter((one) => 'change' in one);
+    const withheld = new Set(
+      drafts.map(({ file }) => file).filter((file) => candidates.get(file) !== undefined),
+    );
+    for (const file of withheld) this.#withhold(file, candidates.get(file));
+    // The other candidates may belong to the same change, and so into the same reload.
+    if ([...withheld].some((file) => candidates.get(file) === 'change')) return { type: 'Cancelled' };
+    const planned = evaluations.filter((one) => !('change' in one && withheld.has(one.file)));
     const isForced = [...taken.dirty.values()].some(({ request }) => request === 'retry');
-    return reconcile.planned(files, evaluations, snapshot, isForced);
+    return reconcile.planned(files, planned, snapshot, isForced);
   }
 
   async #evaluate(
@@ -287,7 +318,7 @@ export class ReloadGroup {
       // The reconcile may take long, and if a resync has found the difference, nothing else shows it until then.
       if (result?.type !== 'unchanged' && file.reason === undefined) file.setPending();
       // The source may have caught up meanwhile.
-      if (file.awaitsRevision && currentKeys() !== snapshot) this.enqueue(file, false);
+      if (file.awaitsRevision && currentKeys() !== snapshot) this.enqueue(file);
       if ('draft' in evaluated) return evaluated.draft;
       if (evaluated.isUsable) taken.usable.add(file);
       return evaluated.result;
@@ -317,15 +348,18 @@ export class ReloadGroup {
     }
     if (stalledBy !== undefined) this.#blockDirtyFiles(byFile, taken, stalledBy);
     else {
-      for (const file of this.#stalled) this.enqueue(file, false);
+      for (const file of this.#stalled) this.enqueue(file);
       this.#stalled.clear();
     }
     const { isAtomic } = this.members;
     const written = new Set(results.filter(({ type }) => type === 'written').map(({ dest }) => dest));
     return [...byFile].map(([file, result]) => {
-      // The files of an atomic group are part of each reconcile until all can be applied.
-      if (result.type === 'deferred' || (isAtomic && 'reason' in result)) this.#deferred.add(file);
       const draft = reconcile.drafts.get(file.dest);
+      const isWithheld =
+        draft === undefined && PRIORITIES.some((priority) => this.#backlogs[priority].has(file));
+      // The files of an atomic group are part of each reconcile until all can be applied.
+      if ((result.type === 'deferred' && !isWithheld) || (isAtomic && 'reason' in result))
+        this.#deferred.add(file);
       const isWritten = written.has(file.dest);
       const isKept =
         draft?.observed.file !== undefined &&
@@ -359,9 +393,9 @@ export class ReloadGroup {
     const { state } = this.#group;
     const by = state.is === 'Stalled' && state.retry.is === 'RollingBack' ? state.retry.dests[0] : undefined;
     const own = new Set(this.#transaction.entries.keys());
-    this.admit(Number.POSITIVE_INFINITY);
+    this.#admitAll();
     const deferred = [...results].filter(([, { type }]) => type === 'deferred').map(([file]) => file);
-    for (const file of [...this.#candidates([]), ...deferred]) {
+    for (const file of [...this.#takeCandidates([]).keys(), ...deferred]) {
       const { dest } = file;
       const reason: Reason = by === undefined || own.has(dest) ? cause : { code: 'GroupBlocked', by, cause };
       if (!taken.dirty.has(file)) taken.dirty.set(file, file.take());
@@ -369,6 +403,5 @@ export class ReloadGroup {
       results.set(file, { dest, type: 'skipped', reason });
       this.#stalled.add(file);
     }
-    for (const set of [this.#dirty, this.#deferred, this.#slice]) set.clear();
   }
 }

@@ -89,6 +89,8 @@ export const VERSION = {
   origin: text,
   /** The template found at least one key. */
   madeFromKeys: flag,
+  /** See `keyCountOf`. */
+  keyCount: number,
   /** Where the resource looked for keys, and the entries of its `keys` that the template read. */
   scope: text,
   read: list(text),
