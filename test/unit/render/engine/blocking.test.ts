@@ -103,6 +103,15 @@ describe('guards', () => {
       expect(again.out('x')).toBe('based on the old keys');
     });
 
+    it('does not take a record for a copy if the file was edited while the record was being written', async () => {
+      const rig = await restartAlone((files) => {
+        files.put('/out/x', 'by hand', 0o644, files.wallMs() + 10);
+        for (const path of files.paths('/state'))
+          files.put(path, files.text(path) ?? '', 0o600, files.wallMs() + 20);
+      });
+      expect([rig.out('x'), rig.status('x').state]).toEqual(['old', 'up_to_date']);
+    });
+
     it('still repairs a file that was only edited while confetd was stopped', async () => {
       const rig = await restartAlone((files) =>
         files.put('/out/x', 'by hand', 0o644, files.wallMs() + 1_000),

@@ -161,6 +161,13 @@ describe('NodeRenderFiles', () => {
     expect(seen.size).toBe(4);
   });
 
+  it('has the version "missing" only for a file that is known not to exist', async () => {
+    await writeFile(join(directory, 'file'), '');
+    await symlink('loop', join(directory, 'loop'));
+    const versions = ['none', 'file/none', 'loop'].map((name) => files.version(join(directory, name)));
+    expect(await Promise.all(versions)).toEqual(['missing', 'missing', 'unknown']);
+  });
+
   it('knows from where files can be renamed: not from another file system, nor by way of another mount', async () => {
     await mkdir(join(directory, 'a'));
     await mkdir(join(directory, 'b'));
