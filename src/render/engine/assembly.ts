@@ -135,9 +135,15 @@ async function knownItems(records: Records, journals: Journals): Promise<readonl
   const recorded = (await records.ofItems()).map(({ dest, value }) => ({
     dest,
     item: value.item,
+    scope: value.applied?.scope,
     isUnfinished: value.dueReload !== undefined,
   }));
-  const begun = journals.entries.map(({ dest, item }) => ({ dest, item, isUnfinished: true }));
+  const begun = journals.entries.map(({ dest, item, after }) => ({
+    dest,
+    item,
+    scope: after.scope,
+    isUnfinished: true,
+  }));
   return [...recorded, ...begun].flatMap(({ item, ...known }) =>
     item === undefined ? [] : { ...known, item },
   );

@@ -3,6 +3,7 @@ import { messageOf } from '../../../lib/index.js';
 import type { Mirror, Subtree } from '../../backends/index.js';
 import type { Item, ReservedDirectory, Resource } from '../../confdir/index.js';
 import { instantiate } from '../../confdir/index.js';
+import { scopeOf } from '../desired/key-guard.js';
 import type { RenderFiles } from '../disk/files.js';
 import { Claims } from './claims.js';
 import type { ConfigError } from './config-errors.js';
@@ -23,6 +24,8 @@ export interface ExpansionDeps {
 export interface KnownItem {
   readonly dest: string;
   readonly item: Item;
+  /** See `scopeOf`; undefined if the file has never been applied. */
+  readonly scope: string | undefined;
   /** Its swap or its reload was interrupted. Finishing that must not wait for the keys. */
   readonly isUnfinished: boolean;
 }
@@ -69,7 +72,7 @@ export class Expansion {
   readonly #files = new Map<string, Resource>();
   readonly #conflicts = new Map<string, readonly ConfigError[]>();
   /** Files made for items, by destination. After `#recall`, this includes those of earlier processes. */
-  readonly #made = new Map<string, Item>();
+  readonly #made = new Map<string, Pick<KnownItem, 'item' | 'scope'>>();
   #recalled = false;
 
   /** `reserved`: directories where no item may have a file, since its name comes from a key. */
@@ -185,8 +188,8 @@ export class Expansion {
   async #recall(): Promise<void> {
     if (this.#recalled) return;
     const unfinished = new Map<string, Set<string>>();
-    for (const { dest, item, isUnfinished } of await this.#deps.knownItems()) {
-      if (!this.#made.has(dest)) this.#made.set(dest, item);
+    for (const { dest, item, scope, isUnfinished } of await this.#deps.knownItems()) {
+      if (!this.#made.has(dest)) this.#made.set(dest, { item, scope });
       if (isUnfinished) unfinished.set(item.of, (unfinished.get(item.of) ?? new Set<string>()).add(item.key));
     }
     for (const [name, keys] of unfinished) this.#lastItems.set(name, keys);
@@ -199,8 +202,7 @@ export class Expansion {
     return keys.flatMap((key) => {
       const item = instantiate(parent.resource, key);
       if (item === undefined) return [];
-      const made = this.#made.get(item.dest);
-      if (!isFull || (made?.of === parent.resource.name && made.key === key)) return [item];
+      if (!isFull || this.#made.get(item.dest)?.item.key === key) return [item];
       parent.overLimit.add(key);
       return [];
     });
@@ -246,24 +248,45 @@ export class Expansion {
     if (errors.length > 0) this.#conflicts.set(dest, errors);
     else this.#conflicts.delete(dest);
 
-    const parent = this.#parentOf(dest);
     const isClaimed = owner !== undefined || rejected.length > 0;
+    if (!isClaimed) this.#followRename(dest);
+    const parent = this.#parentOf(dest);
     const orphan = parent === undefined || isClaimed ? undefined : this.#orphanAt(parent, dest);
     if (orphan === undefined) parent?.orphans.delete(dest);
     else parent?.orphans.set(dest, orphan);
-    if (owner?.item !== undefined) this.#made.set(dest, owner.item);
+    if (owner?.item !== undefined) this.#made.set(dest, { item: owner.item, scope: scopeOf(owner) });
     return owner;
+  }
+
+  /**
+   * The name of a resource changes with that of its file in conf.d, and with its place in that file. So the file of a
+   * former item passes to the resource that would make it from the same template and the same keys.
+   */
+  #followRename(dest: string): void {
+    const made = this.#made.get(dest);
+    if (made === undefined) return;
+    const { item, scope } = made;
+    const wouldMake = ({ resource, matches }: Parent): boolean => {
+      const file = matches?.isMatch(item.key) === true ? instantiate(resource, item.key) : undefined;
+      return file?.dest === dest && scopeOf(file) === scope;
+    };
+    const named = this.#parentOf(dest);
+    if (named !== undefined && (named.matches === undefined || wouldMake(named))) return;
+    const successor = [...this.#parents.values()].find(wouldMake);
+    if (successor === undefined) return;
+    named?.orphans.delete(dest);
+    this.#made.set(dest, { item: { ...item, of: successor.resource.name }, scope });
   }
 
   /** The resource for whose item a file was made. */
   #parentOf(dest: string): Parent | undefined {
-    const item = this.#made.get(dest);
+    const item = this.#made.get(dest)?.item;
     return item && this.#parents.get(item.of);
   }
 
   /** The resource that removes a file which no item claims; undefined if the file stays. */
   #orphanAt({ resource, matches, overLimit }: Parent, dest: string): Resource | undefined {
-    const key = this.#made.get(dest)?.key;
+    const key = this.#made.get(dest)?.item.key;
     const areItemsKnown = matches !== undefined && matches.error === undefined;
     if (key === undefined || !areItemsKnown || overLimit.has(key) || !resource.forEach?.prune)
       return undefined;

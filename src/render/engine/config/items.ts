@@ -43,6 +43,11 @@ export class ItemSet {
     return this.#warnings;
   }
 
+  /** Whether the glob matches a key, whether or not that exists. */
+  isMatch(key: string): boolean {
+    return this.error === undefined && matchAbove(this.#parent, this.#parent.prefix + key) === key;
+  }
+
   /** Follows keys that have just changed in the mirror. Returns whether they add or remove a match. */
   onChange(names: Iterable<string>): boolean {
     if (this.error !== undefined) return false;

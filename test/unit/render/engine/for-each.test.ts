@@ -197,6 +197,44 @@ describe('for_each', () => {
     expect(behind.statuses()).toMatchObject([{ state: 'blocked' }, { state: 'blocked' }]);
   });
 
+  describe('whose file in conf.d is renamed', () => {
+    const renamed = sites({ name: 'renamed' });
+    const keys = { '/sites/a': '1', '/sites/b': '1', '/port': '80' };
+
+    it('removes the file of an item that is deleted afterwards', async () => {
+      const rig = await rigOf(keys);
+      await rig.configure(renamed);
+      await rig.put({ '/sites/b': null });
+      expect(files(rig)).toEqual(['a.conf']);
+    });
+
+    async function restartWithoutItem(...declared: readonly Resource[]): Promise<Rig> {
+      const rig = await rigOf(keys);
+      await rig.renderer.shutdown();
+      rig.source.put({ '/sites/b': null });
+      return new Rig({ source: rig.source, files: rig.files.reboot('all') }).start(...declared);
+    }
+
+    it('removes the file of an item that was deleted while confetd was stopped', async () => {
+      const rig = await restartWithoutItem(renamed);
+      expect(files(rig)).toEqual(['a.conf']);
+      expect(rig.commands).toEqual(['reload']);
+    });
+
+    it('does so even if another resource has got its old name', async () => {
+      const other = sites({ dest: '/out/{{name}}.other' }, { glob: '/apps/*', root: '/apps', prune: false });
+      expect(files(await restartWithoutItem(other, renamed))).toEqual(['a.conf']);
+    });
+
+    it.each([
+      ['dest', sites({ name: 'other', dest: '/out/{{name}}.other' })],
+      ['prefix', sites({ name: 'other', prefix: '/other' }, { root: '/other/sites' })],
+      ['glob', sites({ name: 'other' }, { glob: '/apps/*', root: '/apps' })],
+    ])('is not mistaken for a resource with another %s', async (_setting, other) => {
+      expect(files(await restartWithoutItem(other))).toEqual(expect.arrayContaining(['a.conf', 'b.conf']));
+    });
+  });
+
   it('leaves the files of a resource that is no longer declared', async () => {
     const rig = await rigOf({ '/sites/a': '1', '/port': '80' });
     await rig.configure();
