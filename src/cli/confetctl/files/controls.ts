@@ -21,7 +21,7 @@ export const renderAccept = command({
   async run(invocation, { all }) {
     if (all === invocation.args.length > 0)
       throw badArguments('render accept needs the path of a file, or --all');
-    const hook = await argumentHook(invocation);
+    const hook = (await argumentHook(invocation))?.name;
     if (hook !== undefined) {
       await callRenderer(invocation.call(RenderService.accept, { dest: hook }, 'write'));
       await printEach(invocation, [hook], 'has skipped the changes of its first failed run');
@@ -39,7 +39,7 @@ export const renderRetry = command({
   synopsis: '[FILE | HOOK]',
   description: `Retries one file or hook now, or every one that has failed, even if its service has rejected the same contents before.\n${FILE_HELP}`,
   async run(invocation) {
-    const hook = await argumentHook(invocation);
+    const hook = (await argumentHook(invocation))?.name;
     const named = hook === undefined ? await argumentDests(invocation, 'render retry') : [hook];
     for (const dest of named ?? ALL_FILES) {
       const { dests } = await callRenderer(invocation.call(RenderService.retry, { dest }, 'write'));

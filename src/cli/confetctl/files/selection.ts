@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { filesNamed, type NamedFile } from '../../../lib/text/index.js';
+import type { HookStatus } from '../../../proto/generated/render.js';
 import { failure } from '../../exit-error.js';
 import { abbreviateList } from '../../progress.js';
 import { badArguments, type Invocation } from '../command.js';
@@ -50,11 +51,11 @@ export async function argumentDests(
   return requireFiles(resources, argument).map(({ dest }) => dest);
 }
 
-/** Returns the command's only argument if it is the name of a hook. A file of the same name can be given by its path. */
-export async function argumentHook(invocation: Invocation): Promise<string | undefined> {
+/** Returns the hook that the command's only argument names, if any. A file of the same name can be given by its path. */
+export async function argumentHook(invocation: Invocation): Promise<HookStatus | undefined> {
   const [argument, ...more] = invocation.args;
   // The name of a hook ends with its number, so other arguments need no request.
   if (argument === undefined || more.length > 0 || !/#\d+$/.test(argument)) return undefined;
   const { hooks } = await callRenderer((await invocation.client()).renderStatus());
-  return hooks.find(({ name }) => name === argument)?.name;
+  return hooks.find(({ name }) => name === argument);
 }

@@ -90,7 +90,10 @@ const COMMAND_NAMES: Readonly<Partial<Record<RunningCommand_Kind, string>>> = {
 };
 
 /** Describes a command that runs for long, or else the next attempt, such as `retry in 4 s`. Empty if there is neither. */
-export function describeNextStep({ status, running, reloadDue }: ResourceStatus, nowMs: number): string {
+export function describeNextStep(
+  { status, running, reloadDue }: Pick<ResourceStatus, 'status' | 'running' | 'reloadDue'>,
+  nowMs: number,
+): string {
   const seconds = (ms: number): string => `${Math.max(1, Math.ceil(ms / 1000))} s`;
   if (running !== undefined && running.durationMs >= LONG_COMMAND_MS)
     return `${COMMAND_NAMES[running.kind] ?? 'a command'} running for ${seconds(running.durationMs)}`;

@@ -3,11 +3,13 @@ import { flag } from '../../../lib/flags/index.js';
 import { type GoJson, oneLine, plural, printableLine } from '../../../lib/text/index.js';
 import {
   type CommandStatus,
+  type HookStatus,
   type RenderCause,
   type RenderReconcile,
   RenderReconcile_Trigger,
   RenderService,
   type RenderWhyResponse,
+  type ResourceStatus,
   type ServiceStatus,
   ServiceStatus_Result,
   type ServiceStep,
@@ -18,15 +20,18 @@ import { jsonLine, snakeCase } from '../../output/json-line.js';
 import { textOrJson } from '../../output/printer.js';
 import { formatAge, formatTimestamp, formatTook } from '../../output/time.js';
 import { badArguments, command } from '../command.js';
+import { hookJson } from './hooks.js';
 import { commandJson, enumJson, reasonJson, serviceJson, statusJson, timeJson } from './json.js';
 import { callRenderer } from './renderer.js';
+import { argumentHook } from './selection.js';
 import { describeAuthor, describeNextStep } from './status-text.js';
 
 export const renderWhy = command({
-  synopsis: '[flags] FILE',
+  synopsis: '[flags] FILE | HOOK',
   description:
     'FILE is the path of a file, or the name of its resource. Shows the keys, globs and directories that its template\n' +
-    'read in its last render, and what else it read; the changes that caused that render; and what the last reconciles did.',
+    'read in its last render, and what else it read; the changes that caused that render; and what the last reconciles did.\n' +
+    'For a HOOK, such as notify#1, shows its state, its keys, and how far it has got.',
   flags: {
     limit: flag.integer('maximum number of entries in each list', { default: 20, min: 0, max: 10_000 }),
     reveal: flag.boolean(
@@ -37,6 +42,14 @@ export const renderWhy = command({
     const [name, ...more] = invocation.args;
     if (name === undefined || name === '') throw badArguments('render why needs the path of a file');
     if (more.length > 0) throw badArguments('render why takes one file');
+    const hook = await argumentHook(invocation);
+    if (hook !== undefined) {
+      const format = textOrJson(invocation.globals['write-out'], hookText, (one) =>
+        jsonLine({ ...hookJson(one), subtrees: one.subtrees }),
+      );
+      await invocation.print(format(hook, invocation.deps.clock.wallMs()));
+      return;
+    }
     const format = textOrJson(invocation.globals['write-out'], whyText, whyJson);
     const request = { dest: resolve(name), resource: name, limit, reveal };
     const response = await callRenderer(invocation.call(RenderService.why, request, 'read'));
@@ -63,21 +76,46 @@ function diffLines({ diff }: RenderWhyResponse): string[] {
   return diff === '' ? [] : diff.trimEnd().split('\n');
 }
 
-function overviewLines(response: RenderWhyResponse, nowMs: number): string[] {
-  const { status: resource, file, line, templateFiles, item } = response;
-  if (resource === undefined) return [];
-  const { name, dest, status, wantedRevision } = resource;
-  const { reason, warnings = [], appliedRevision = 0 } = status ?? {};
-  const [template = resource.src, ...partials] = templateFiles;
-  const at = appliedRevision === 0 ? '' : ` at revision ${appliedRevision}`;
-  const next = describeNextStep(resource, nowMs);
+function hookText(hook: HookStatus, nowMs: number): string {
+  const { name, subtrees, backlog, runs, failures } = hook;
   return [
-    `${dest}: ${stateText(stateName(status))}${at}${at !== '' && appliedRevision < wantedRevision ? `, the keys are at ${wantedRevision}` : ''}`,
+    ...stateLines(`hook ${name}`, { ...hook, running: undefined, reloadDue: false }, nowMs),
+    field('keys', subtrees.map((subtree) => subtree || '/').join(', ')),
+    ...(backlog > 0 ? [field('backlog', `${plural(backlog, 'change')} to deliver`)] : []),
+    field('runs', `${runs} on this host since the renderer started, of which ${failures} failed`),
+  ]
+    .map((line) => `${printableLine(line)}\n`)
+    .join('');
+}
+
+/** The state of a file or a hook, why it is in it, and what happens next. */
+function stateLines(
+  subject: string,
+  progress: Pick<ResourceStatus, 'status' | 'wantedRevision' | 'running' | 'reloadDue'>,
+  nowMs: number,
+): string[] {
+  const { status, wantedRevision } = progress;
+  const { reason, warnings = [], appliedRevision = 0 } = status ?? {};
+  const at = appliedRevision === 0 ? '' : ` at revision ${appliedRevision}`;
+  const behind = at !== '' && appliedRevision < wantedRevision ? `, the keys are at ${wantedRevision}` : '';
+  const next = describeNextStep(progress, nowMs);
+  return [
+    `${subject}: ${stateText(stateName(status))}${at}${behind}`,
     ...(reason === undefined
       ? []
       : [field('because', `${oneLine(reason.message)} (${reasonName(reason.code)})`)]),
     ...(next === '' ? [] : [field('next', next)]),
     ...warnings.map(({ code, message }) => field('warning', `${oneLine(message)} (${reasonName(code)})`)),
+  ];
+}
+
+function overviewLines(response: RenderWhyResponse, nowMs: number): string[] {
+  const { status: resource, file, line, templateFiles, item } = response;
+  if (resource === undefined) return [];
+  const { name, dest } = resource;
+  const [template = resource.src, ...partials] = templateFiles;
+  return [
+    ...stateLines(dest, resource, nowMs),
     field('resource', `${name} (${file}:${line})`),
     ...(item === '' ? [] : [field('item', item)]),
     ...(resource.sensitive

@@ -4,6 +4,7 @@ import {
   ChangedKey,
   RenderReconcile,
   RenderService,
+  RenderStatusResponse,
   type RenderWhyRequest,
   RenderWhyResponse,
   ResourceStatus,
@@ -13,7 +14,7 @@ import {
   Status_State,
 } from '../../../../../src/proto/generated/render.js';
 import { confetctl } from '../../../../support/confetctl.js';
-import { blocked, UNVERIFIED } from '../../../../support/file-status.js';
+import { blocked, failed, UNVERIFIED } from '../../../../support/file-status.js';
 import { serve } from '../../../client/servers.js';
 
 const NOW = Date.now();
@@ -33,12 +34,24 @@ const response = RenderWhyResponse.fromPartial({
   hasRevisions: true,
 });
 
+const hook = {
+  name: 'notify#1',
+  status: failed('exit 3', { appliedRevision: 5, retryAt: NOW + 3_600_000 }),
+  subtrees: ['/h'],
+  wantedRevision: 7,
+  backlog: 2,
+  runs: 4,
+  failures: 3,
+};
+
 async function why(more: Partial<RenderWhyResponse>, ...args: readonly string[]) {
   const requests: RenderWhyRequest[] = [];
   const server = await serve([
     [
       RenderService,
       {
+        status: (_call: unknown, callback: sendUnaryData<RenderStatusResponse>) =>
+          callback(null, RenderStatusResponse.fromPartial({ hooks: [hook] })),
         why: (call: { request: RenderWhyRequest }, callback: sendUnaryData<RenderWhyResponse>) => {
           requests.push(call.request);
           callback(null, { ...response, status: behind, ...more });
@@ -65,6 +78,25 @@ describe('render why', () => {
     expect(stdout).toMatch(
       /^\/etc\/web: blocked at revision 5, the keys are at 7\n {2}because {5}too few; keys \(TooFewKeys\)\n {2}next {8}retry in \d+ s\n {2}warning {5}nginx: .* \(Unverified\)\n/,
     );
+  });
+
+  test('explains a hook', async () => {
+    const { stdout } = await why({}, 'notify#1');
+    expect(stdout.split('\n')).toEqual([
+      'hook notify#1: failed at revision 5, the keys are at 7',
+      expect.stringMatching(/^ {2}because {5}exit 3 /),
+      expect.stringMatching(/^ {2}next {8}retry in \d+ s$/),
+      '  keys        /h',
+      '  backlog     2 changes to deliver',
+      '  runs        4 on this host since the renderer started, of which 3 failed',
+      '',
+    ]);
+    const json = JSON.parse((await why({}, 'notify#1', '-w', 'json')).stdout);
+    expect(json).toMatchObject({ name: 'notify#1', state: 'failed', subtrees: ['/h'], backlog: 2 });
+  });
+
+  test('takes a name that no hook has for that of a resource', async () => {
+    expect((await why({}, 'web#2')).requests).toMatchObject([{ resource: 'web#2' }]);
   });
 
   test('shows each step of a service, and its output', async () => {
