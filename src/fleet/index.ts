@@ -39,9 +39,7 @@ export {
   type HostReport,
   listFiles,
   type PendingFile,
-  type ProblemFile,
   type ReasonFields,
-  type ReportedHook,
   type ReportedReason,
   type ReportedStatus,
 } from './report.js';

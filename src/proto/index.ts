@@ -18,8 +18,6 @@ export { createdAt, deleteOp, modifiedAt, putOp, rangeOp } from './operations.js
 export {
   describeTrigger,
   isProblem,
-  type ProblemState,
-  type ReasonName,
   reasonName,
   reasonNames,
   STATES,

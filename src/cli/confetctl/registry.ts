@@ -110,7 +110,7 @@ export const COMMANDS: Readonly<Record<string, CommandEntry<Invocation>>> = {
   'render accept': lazyCommand(
     controls,
     'renderAccept',
-    'accepts the current source for a file that is held',
+    'accepts the current source for a file that is blocked',
   ),
   'render pause': lazyCommand(controls, 'renderPause', 'pauses rendering of one file or of all files'),
   'render resume': lazyCommand(controls, 'renderResume', 'resumes rendering of paused files'),

@@ -13,6 +13,7 @@ export {
   hasPlaceholder,
   hasSrcPlaceholder,
   substitute,
+  substituteDest,
   unsupportedAction,
   withQuotedPaths,
 } from './substitute.js';

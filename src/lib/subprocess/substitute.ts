@@ -22,6 +22,11 @@ export function substitute(spec: CommandSpec, paths: Placeholders): CommandSpec 
   return typeof spec === 'string' ? fill(spec) : spec.map(fill);
 }
 
+/** Like {@link substitute}, for a file that is in place: both placeholders stand for its destination. */
+export function substituteDest(spec: CommandSpec, dest: string): CommandSpec {
+  return substitute(spec, { src: dest, dest });
+}
+
 /** Makes {@link substitute} insert each path into a shell command as one word. The placeholders must be outside of quotes. */
 export function withQuotedPaths(spec: CommandSpec): CommandSpec {
   return typeof spec === 'string' ? spec.replace(PLACEHOLDER, '{{$1|quoted}}') : spec;

@@ -12,7 +12,7 @@ export const protobufPackage = "confetdpb";
 
 export const protobufFileName = "render.proto";
 
-/** Our own service beside etcd's: what the daemon's renderer has done and still wants to do. */
+/** confetd's own service, next to etcd's: the status of the daemon's renderer, and the operator's controls. */
 
 /** The status of a file or a hook. */
 export interface Status {
@@ -212,7 +212,7 @@ export interface RenderWhyRequest {
   /** The file's path, or else the name of its resource: the first of the two that there is. */
   dest: string;
   resource: string;
-  /** Of each list, so many at most; 0: only the counts. */
+  /** The maximum length of each list; 0: only the counts. */
   limit: number;
   /** Includes what is sensitive. Refused unless the caller is root or the daemon's account, on the daemon's host. */
   reveal: boolean;
@@ -247,7 +247,7 @@ export interface RenderWhyResponse {
   cause:
     | RenderCause
     | undefined;
-  /** The reconcile that took them up. */
+  /** The reconcile that handled them. */
   caused:
     | RenderReconcile
     | undefined;
@@ -259,7 +259,7 @@ export interface RenderWhyResponse {
   /** Whether the source counts a revision for each key; without it all of theirs are 0. */
   hasRevisions: boolean;
   /**
-   * What the last change did to the file, or would have done if it was refused: a unified diff. Empty if there was none since
+   * What the last change did to the file, or would have done if it was rejected: a unified diff. Empty if there was none since
    * the renderer's start, or if it is too large.
    */
   diff: string;
@@ -317,7 +317,7 @@ export interface OtherDependency {
   /** variable, address, service, interface, hostname, file or file-exists. */
   kind: string;
   name: string;
-  /** In words; never the value of a variable, nor what a file holds. */
+  /** In words; never the value of a variable, nor the content of a file. */
   state: string;
 }
 
@@ -354,7 +354,7 @@ export interface Author {
 }
 
 export interface RenderReconcile {
-  /** When it ended, in Unix milliseconds, and how long it took, commands of its lane included. */
+  /** When it ended, in Unix milliseconds, and how long it took, including the commands of its reload group. */
   at: number;
   durationMs: number;
   /** Of the keys it was rendered from; 0: it wasn't rendered. */
@@ -438,13 +438,13 @@ export interface RenderStatusRequest {
 
 export interface RenderStatusResponse {
   resources: ResourceStatus[];
-  /** The source's name, its newest revision seen by the renderer, and what keeps it from following, if anything. */
+  /** The source's name, its newest revision seen by the renderer, and the error that keeps it from following the source, if any. */
   source: string;
   sourceRevision: number;
   sourceError: string;
   /** If the store denies access: its own message, which names no user and no key. */
   sourceAuthError: string;
-  /** What is wrong with conf.d or templates now; the last valid version of what has an error stays in force. */
+  /** What is wrong with conf.d or templates now; the last valid version of what has an error stays in use. */
   configErrors: string[];
   /** idle (no key is wanted), connecting, connected or lost; since when, in Unix milliseconds; and the endpoint or place that is, or was, followed. */
   sourceState: string;
@@ -452,7 +452,7 @@ export interface RenderStatusResponse {
   sourceWhere: string;
   /** When that revision was seen, in Unix milliseconds; 0: none was. */
   sourceRevisionAt: number;
-  /** False: which files there are isn't known yet, since the keys have not been loaded or items are being taken up. */
+  /** False: which files there are isn't known yet, since the keys have not been loaded or items are being added or removed. */
   filesKnown: boolean;
   /** Since the renderer's start: render, latency, check, verify and reload. */
   histograms: RenderHistogram[];
@@ -503,7 +503,7 @@ export interface RegistrationStatus {
 
 export interface RenderHistogram {
   name: string;
-  /** Upper bounds in seconds, rising, and how many were at most that and above the one before; one count more: above all. */
+  /** Ascending upper bounds in seconds, and the count of each bucket (not cumulative). The last count is of larger values. */
   bounds: number[];
   counts: number[];
   sum: number;
@@ -525,7 +525,7 @@ export interface ResourceStatus {
   swappedAt: number;
   /** Reconciles that failed since the start. */
   failures: number;
-  /** When a reconcile last left the file as the keys say, in Unix milliseconds; 0: none has. */
+  /** When a reconcile last left the file up to date, in Unix milliseconds; 0: none has. */
   succeededAt: number;
   /** All the time that its template has run, lookups included. */
   renderMs: number;
@@ -585,7 +585,7 @@ export interface ServiceStatus {
   reason: string;
   output: string;
   steps: ServiceStep[];
-  /** What it did with the previous files, which were restored because it had refused the new ones; absent: nothing. */
+  /** What it did with the previous files, which were restored because it had rejected the new ones; absent: nothing. */
   restored:
     | ServiceStatus
     | undefined;
@@ -648,7 +648,7 @@ export interface CommandStatus {
 
 export interface RenderWaitRequest {
   revision: number;
-  /** 0: the server's bound. */
+  /** 0: the server's maximum. */
   timeoutMs: number;
   /** The key that the caller has changed; empty: any. */
   key: Buffer;
@@ -4889,7 +4889,7 @@ export const RenderService = {
       RenderAcceptResponse.encode(value).finish(),
     responseDeserialize: (value: Buffer): RenderAcceptResponse => RenderAcceptResponse.decode(value),
   },
-  /** Tries again now what has failed, also contents that a service has refused. */
+  /** Retries what has failed now, even contents that a service has rejected. */
   retry: {
     path: "/confetdpb.Render/Retry" as const,
     requestStream: false as const,
@@ -4938,7 +4938,7 @@ export interface RenderServer extends UntypedServiceImplementation {
    * of its source.
    */
   accept: handleUnaryCall<RenderAcceptRequest, RenderAcceptResponse>;
-  /** Tries again now what has failed, also contents that a service has refused. */
+  /** Retries what has failed now, even contents that a service has rejected. */
   retry: handleUnaryCall<RenderRetryRequest, RenderRetryResponse>;
   /** What a file is made from, and which change caused its last render. */
   why: handleUnaryCall<RenderWhyRequest, RenderWhyResponse>;

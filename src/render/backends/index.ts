@@ -23,7 +23,6 @@ export type { RelistOptions } from './relisting.js';
 export type {
   Change,
   ChangeBatch,
-  ChangeOrigin,
   History,
   Pair,
   PairLease,

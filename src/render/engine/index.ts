@@ -14,11 +14,12 @@
  *
  * There are three entry points: `renderer.ts` for a daemon, `onetime.ts` for a single run, `dry-run.ts` for a preview.
  */
+
 export type { Expanded } from './config/expansion.js';
 export { Templates } from './config/templates.js';
 export type { RolloutSlots, SlotDecision, SlotRequest } from './controller/rollout-slots.js';
-export { type Reason, type RolloutStop, reasonOf, type Warning } from './core/reasons.js';
-export { type State, type Status, stateOf } from './core/status.js';
+export { type Reason, type RolloutStop, reasonOf } from './core/reasons.js';
+export { stateOf } from './core/status.js';
 export type { RenderDeps } from './deps.js';
 export { hostAccounts } from './disk/accounts.js';
 export type { RenderFiles } from './disk/files.js';
@@ -33,7 +34,7 @@ export type { RenderOptions } from './options.js';
 export { Renderer } from './renderer.js';
 export { type DiffOptions, redactedDiff, unifiedDiff, WHOLE } from './status/diff.js';
 export { COLOR_CHOICES, colored, usesColor } from './status/diff-colors.js';
-export { encodeExit, encodeReason, encodeStatus } from './status/encode.js';
+export { encodeReason } from './status/encode.js';
 export type { Activity, RenderEvent } from './status/events.js';
 export { hookEvent, withHookOutcomes, withHooks } from './status/hooks.js';
 export { describeReason } from './status/messages.js';

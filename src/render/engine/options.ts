@@ -30,7 +30,7 @@ export const DEFAULT_OPTIONS: RenderOptions = {
 
 /**
  * - `daemon` retries, limits the rate of reloads, and distrusts a store without keys.
- * - `once` was told to write the files now. It does none of that, and logs differences as confd does.
+ * - `once` is a one-shot run. It does none of that, and logs differences as confd does.
  * - `preview` doesn't even create a directory.
  */
 export type Mode = 'daemon' | 'once' | 'preview';

@@ -14,8 +14,7 @@
  */
 
 export { type HookCoordinator, type HookLock, NO_COORDINATOR } from './coordinator.js';
-export type { HookOutcome } from './hook-set.js';
-export { HookSet } from './hook-set.js';
+export { type HookOutcome, HookSet } from './hook-set.js';
 export type { HookBatch, HookEvent } from './input.js';
 export type { HookReport, HookRun, HookState } from './report.js';
 export { HookRunner } from './runner.js';

@@ -17,7 +17,7 @@ export interface Difference {
   readonly dest: string;
   readonly resource: string;
   readonly status: 'up to date' | 'would change' | 'would be removed' | 'blocked' | 'failed';
-  /** Why the file is blocked (`held`) or has failed; in a comparison of two revisions, at `revision`. */
+  /** Why the file is blocked or has failed; in a comparison of two revisions, at `revision`. */
   readonly problem?: { readonly reason: Reason; readonly revision?: number };
   /** Changes of mode, owner and group, and whether the file is new, with one message for each. */
   readonly attributes: readonly string[];

@@ -17,7 +17,7 @@ export interface FileDocument {
   readonly line: number;
   readonly template: string;
   readonly status: Difference['status'] | 'rendered' | 'ok';
-  /** Why the file is blocked (`held`). */
+  /** Why the file is blocked. */
   readonly reason?: string;
   /** Set if the text and the diff are left out. */
   readonly sensitive?: true;

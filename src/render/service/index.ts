@@ -28,12 +28,10 @@ export { FORWARDED_SIGNALS, Supervisor } from './supervisor/supervisor.js';
 export type {
   FileChange,
   Health,
-  Preparation,
   Probe,
   Proof,
   ProofQuery,
   Service,
-  ServiceChange,
   ServiceResult,
   ServiceSpec,
   ServiceStep,

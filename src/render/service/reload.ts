@@ -1,6 +1,6 @@
 import { messageOf, systemCode } from '../../lib/index.js';
 import type { CommandSpec } from '../../lib/subprocess/index.js';
-import { commandTitle, describeExit, substitute } from '../../lib/subprocess/index.js';
+import { commandTitle, describeExit, substituteDest } from '../../lib/subprocess/index.js';
 import type { Host, ProcessInfo } from './host.js';
 import { pollUntil } from './poll.js';
 import { findMainProcess } from './process/find.js';
@@ -60,7 +60,7 @@ export async function reload(
   if (spec.reload === 'restart') return stop(main, spec, host);
   if ('signal' in spec.reload) return sendSignal(main, spec.reload.signal, spec, host);
   const dest = files[0]?.dest ?? '';
-  return reloadByCommand(substitute(spec.reload.command, { src: dest, dest }), spec, host, signal);
+  return reloadByCommand(substituteDest(spec.reload.command, dest), spec, host, signal);
 }
 
 export async function reloadByCommand(

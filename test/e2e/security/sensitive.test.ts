@@ -241,8 +241,8 @@ command = "cat; exit 3"
     // The check can't detect that an existing shared zone is reused with a different key.
     await put('/secret/line', `limit_conn_zone $binary_remote_addr zone=${MARKER}:1m;`);
     const failed = await put('/secret/line', `limit_conn_zone $server_name zone=${MARKER}:1m;`);
-    expect(combinedOutput(failed)).toMatch(/nginx refused the new file.*limit_conn_zone "hunter2" uses/s);
-    await reported('nginx refused the new file');
+    expect(combinedOutput(failed)).toMatch(/nginx rejected the new file.*limit_conn_zone "hunter2" uses/s);
+    await reported('nginx rejected the new file');
     await expectNoLeak();
     expect(await why(file, '--reveal')).toContain(`limit_conn_zone "${MARKER}" uses`);
   }, 60_000);

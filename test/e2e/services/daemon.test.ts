@@ -75,7 +75,7 @@ probe = { http = "http://127.0.0.1:${port}/", timeout = "1s" }
     const { code, stderr } = await put('/web/status', '500');
     expect(code).toBe(1);
     expect(stderr).toContain(
-      'nginx refused the new file, and the previous one was restored: the probe failed',
+      'nginx rejected the new file, and the previous one was restored: the probe failed',
     );
     expect(await fetchPage()).toBe('200 second');
     const why = (await daemon.confetctl('render', 'why', join(directory, 'nginx.conf'))).stdout;

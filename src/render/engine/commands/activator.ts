@@ -6,7 +6,7 @@ import {
   commandTitle,
   type Exit,
   type RunCommand,
-  substitute,
+  substituteDest,
 } from '../../../lib/subprocess/index.js';
 import type { Resource } from '../../confdir/index.js';
 import type { FileChange, Service, ServiceResult, ServiceSpec, Services } from '../../service/index.js';
@@ -288,7 +288,7 @@ function dueAfter(
 function titleOf({ name }: Reloader, { service, reloadCmd, dest }: Resource): string {
   return service !== undefined || reloadCmd === undefined
     ? name
-    : commandTitle(substitute(reloadCmd, { src: dest, dest }));
+    : commandTitle(substituteDest(reloadCmd, dest));
 }
 
 /** `Math.max` can't take thousands of arguments. */

@@ -6,7 +6,7 @@ import {
   commandTitle,
   describeExit,
   hasSrcPlaceholder,
-  substitute,
+  substituteDest,
 } from '../../../lib/subprocess/index.js';
 import { goQuote } from '../../../lib/text/index.js';
 import type { Resource } from '../../confdir/index.js';
@@ -34,7 +34,7 @@ export interface CheckerDeps {
 }
 
 /** A file that was swapped in. `isChecked` is false if its check was left to its `jointVerifyCmd`. */
-export interface Unverified {
+export interface SwappedFile {
   readonly file: ManagedFile;
   readonly revision: number;
   readonly isChecked: boolean;
@@ -98,7 +98,7 @@ export class Checker {
   }
 
   /** Runs each verify command of the files once, up to the first that fails. */
-  async verify(swapped: readonly Unverified[]): Promise<VerifyFailure | undefined> {
+  async verify(swapped: readonly SwappedFile[]): Promise<VerifyFailure | undefined> {
     const { sensitivity, skipsUnavailable } = this.#deps;
     const all = swapped.map(({ file }) => file);
     for (const { command, timeoutMs, revision, files, isOfGroup } of verifyCommands(swapped)) {
@@ -149,7 +149,7 @@ export class Checker {
     const { ok, exit, durationMs } = result;
     // A staged file no longer exists when somebody reads this.
     const [dest = ''] = dests;
-    const shown = substitute(command, { src: dest, dest });
+    const shown = substituteDest(command, dest);
     const output = redactOutput(result.output, resources, sensitivity);
     log.debug({ command: shown, outcome: describeExit(exit), ms: durationMs, output }, 'command ran');
     const { revision } = subject;
@@ -172,19 +172,19 @@ export class Checker {
 interface VerifyCommand {
   readonly command: CommandSpec;
   readonly files: ManagedFile[];
-  /** It belongs to a `[[group]]`, and is told of all files that were swapped. */
+  /** It belongs to a `[[group]]`, and gets the paths of all files that were swapped. */
   readonly isOfGroup: boolean;
   timeoutMs: number;
   revision: number;
 }
 
-function verifyCommands(swapped: readonly Unverified[]): Iterable<VerifyCommand> {
+function verifyCommands(swapped: readonly SwappedFile[]): Iterable<VerifyCommand> {
   const found = new Map<string, VerifyCommand>();
   for (const { file, revision, isChecked } of swapped) {
     const { jointVerifyCmd, verifyCmd, verifyTimeoutMs, dest, groupName } = file.resource;
     for (const spec of [isChecked ? undefined : jointVerifyCmd, verifyCmd]) {
       if (spec === undefined) continue;
-      const command = substitute(spec, { src: dest, dest });
+      const command = substituteDest(spec, dest);
       const isOfGroup = groupName !== undefined;
       // Like one with {{.dest}}, a command with "$CONFETD_DEST" verifies a single file.
       const isPerFile = !isOfGroup && /CONFETD_(SRC|DEST)/.test(commandText(command));

@@ -26,6 +26,7 @@ export async function findEdited(
     checks.push(...candidates.slice(start, start + SLICE).map(check));
   }
   if (checks.length > 0) await withTimeout(clock, TIMEOUT_MS, Promise.all(checks));
+  // A copy, because checks that have timed out may still add to the list.
   return [...edited];
 }
 

@@ -1,4 +1,4 @@
-import { substitute } from '../../../lib/subprocess/index.js';
+import { substituteDest } from '../../../lib/subprocess/index.js';
 import type { Resource } from '../../confdir/index.js';
 import { type ManagedFile, reloaderOf } from '../file/managed-file.js';
 
@@ -9,7 +9,7 @@ export function groupKeyOf({ dest, service, reloadCmd, groupName }: Resource): s
   if (groupName !== undefined) return `group ${groupName}`;
   return reloadCmd === undefined
     ? `dest ${dest}`
-    : `reload ${JSON.stringify(substitute(reloadCmd, { src: dest, dest }))}`;
+    : `reload ${JSON.stringify(substituteDest(reloadCmd, dest))}`;
 }
 
 /** The files of a reload group, indexed so that a reconcile needn't visit those that it doesn't concern. */

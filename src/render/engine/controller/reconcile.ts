@@ -87,7 +87,7 @@ export class Reconcile {
   ): Event {
     this.#snapshot = snapshot;
     for (const one of evaluations) if ('change' in one) this.drafts.set(one.file.dest, one);
-    this.#touch(files);
+    this.#markAffected(files);
     return {
       type: 'Planned',
       policy: this.#policy(),
@@ -132,7 +132,7 @@ export class Reconcile {
     const { slots, stopping } = this.#deps;
     await this.#transaction.discard();
     this.#updateRecords(results, retries);
-    this.#touch(this.#affected);
+    this.#markAffected(this.#affected);
     // If the journal is left for the next process, so is the slot.
     if (this.#slot === undefined || (stopping.aborted && this.#transaction.hasJournal)) return;
     const dests = new Set(this.#slot.dests);
@@ -179,7 +179,7 @@ export class Reconcile {
     if (isExhausted)
       for (const { dest, restoreOnFailure } of entries)
         if (restoreOnFailure) this.#members.get(dest)?.resetReload();
-    this.#touch(entries.length > 0 ? files : this.#members);
+    this.#markAffected(entries.length > 0 ? files : this.#members);
 
     const rollout = this.#rollout();
     if (rollout !== undefined) this.#slot = { rollout: rollout.name, dests: destsOf(entries) };
@@ -343,7 +343,7 @@ export class Reconcile {
     this.#hasNotified = true;
     const { activation, report } = await this.#deps.activator
       .activate(request)
-      .finally(() => this.#touch(files));
+      .finally(() => this.#markAffected(files));
     // If the service's files are rolled back, their own reason says what has happened.
     const isRolledBack =
       activation?.result.type !== 'accepted' &&
@@ -451,7 +451,7 @@ export class Reconcile {
     return [...this.#members.dueReloads].filter(({ dest }) => this.#deps.pauses.reason(dest) === undefined);
   }
 
-  #touch(files: Iterable<ManagedFile>): void {
+  #markAffected(files: Iterable<ManagedFile>): void {
     const wallMs = this.#deps.clock.wallMs();
     for (const file of files) {
       this.#affected.add(file);

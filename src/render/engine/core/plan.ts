@@ -35,9 +35,9 @@ export interface PlanInput {
 export function plan({ files, isAtomic, retries: known, due, first }: PlanInput, at: Moment): Plan {
   const changes = files.filter((file) => file.type === 'change');
   const results = files.filter((file) => file.type !== 'change');
-  const obstacle = isAtomic ? results.find((result) => 'reason' in result) : undefined;
-  if (obstacle !== undefined) {
-    const all = [...results, ...blockedBy(obstacle, changes)];
+  const blocker = isAtomic ? results.find((result) => 'reason' in result) : undefined;
+  if (blocker !== undefined) {
+    const all = [...results, ...blockedBy(blocker, changes)];
     return {
       changes: [],
       isRetry: false,

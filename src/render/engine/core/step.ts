@@ -160,9 +160,9 @@ function onStaged(
   }
   work = { ...work, results: [...work.results, ...results] };
 
-  const [obstacle] = failed;
-  if (isAtomic && obstacle !== undefined)
-    work = { ...work, changes: [], results: [...work.results, ...blockedBy(obstacle, work.changes)] };
+  const [blocker] = failed;
+  if (isAtomic && blocker !== undefined)
+    work = { ...work, changes: [], results: [...work.results, ...blockedBy(blocker, work.changes)] };
   if (at.nowMs > deadlineMs && work.changes.length > 0)
     work = defer(work, APPLYING, at.nowMs + EXPIRED_SLOT_DELAY_MS);
   return work.changes.length === 0 ? reloadIfDue(next, work, at) : enter(next, { is: 'Journaling', work });

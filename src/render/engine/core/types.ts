@@ -58,7 +58,7 @@ export interface Failure {
   readonly reason: Reason;
   /**
    * - `content`: the files are at fault, one of them or their combination.
-   * - `rejection`: the same, but finding that out has disturbed the service.
+   * - `rejection`: the same, but it was the service that has rejected them, which may have been disruptive.
    * - `environment`: nothing is known about the files, so each is retried with a backoff.
    * - `none`: they are tried again at once.
    */

@@ -9,7 +9,7 @@ const OF_ITEM: ReadonlySet<string> = new Set(['CONFETD_ITEM', 'CONFETD_NAME']);
 export class Inputs {
   /** The function with which it read the time; '' if it didn't. */
   time = '';
-  // Most templates use neither.
+  // Created on first use, because most templates read no variable and make no lookup.
   #variables: Set<string> | undefined;
   #lookups: Map<string, Lookup> | undefined;
 

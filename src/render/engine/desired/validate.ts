@@ -6,7 +6,7 @@ import { parseToml } from '../../confdir/index.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 
 /** What is wrong with a text, and where. Lines and columns start at 1; line 0 means unknown. */
-interface Fault extends TextPosition {
+interface SyntaxProblem extends TextPosition {
   readonly message: string;
 }
 
@@ -18,22 +18,22 @@ export async function validate(
 ): Promise<void> {
   const { src, dest, outputFormat } = resource;
   if (outputFormat === undefined) return;
-  const fault = isUtf8(content) ? await FAULTS[outputFormat](content.toString('utf8')) : foreign(content);
-  if (fault === undefined) return;
-  const place = fault.line === 0 ? '' : `line ${fault.line}, column ${fault.column} of `;
+  const problem = isUtf8(content) ? await PARSERS[outputFormat](content.toString('utf8')) : notUtf8(content);
+  if (problem === undefined) return;
+  const place = problem.line === 0 ? '' : `line ${problem.line}, column ${problem.column} of `;
   const summary = `${src}: ${place}the text for ${dest} is not ${outputFormat} (output_format)`;
   throw sensitivity.redactError(
     resource,
-    new ConfetdError('template', `${summary}: ${fault.message}`, { summary }),
+    new ConfetdError('template', `${summary}: ${problem.message}`, { summary }),
   );
 }
 
-/** The fault of a text that isn't UTF-8, which every format requires. */
-function foreign(content: Buffer): Fault {
+/** Every format requires UTF-8. */
+function notUtf8(content: Buffer): SyntaxProblem {
   return { ...invalidUtf8Position(content), message: 'not UTF-8' };
 }
 
-const FAULTS: Readonly<Record<OutputFormat, (text: string) => Promise<Fault | undefined>>> = {
+const PARSERS: Readonly<Record<OutputFormat, (text: string) => Promise<SyntaxProblem | undefined>>> = {
   json: async (text) => {
     try {
       JSON.parse(text);
@@ -49,7 +49,7 @@ const FAULTS: Readonly<Record<OutputFormat, (text: string) => Promise<Fault | un
       const [error] = errors;
       if (error === undefined) continue;
       const [at] = error.linePos ?? [{ line: 0, col: 0 }];
-      return { line: at.line, column: at.col, message: reasonOf(error.message) };
+      return { line: at.line, column: at.col, message: withoutPosition(error.message) };
     }
     return undefined;
   },
@@ -57,23 +57,23 @@ const FAULTS: Readonly<Record<OutputFormat, (text: string) => Promise<Fault | un
   xml: async (text) => {
     const { SaxesParser } = await import('saxes');
     const parser = new SaxesParser({});
-    let fault: Fault | undefined;
-    let declares = false;
+    let problem: SyntaxProblem | undefined;
+    let mayDeclareEntities = false;
     parser.on('doctype', (doctype) => {
-      declares = doctype.includes('<!ENTITY') || /\b(?:SYSTEM|PUBLIC)\b/.test(doctype);
+      mayDeclareEntities = doctype.includes('<!ENTITY') || /\b(?:SYSTEM|PUBLIC)\b/.test(doctype);
     });
     parser.on('error', ({ message }) => {
       // DTDs aren't read, so the entity may be declared there.
-      if (declares && message.endsWith('undefined entity.')) return;
+      if (mayDeclareEntities && message.endsWith('undefined entity.')) return;
       const [, line = '0', column = '0', what = message] = /^(\d+):(\d+): (.*)$/s.exec(message) ?? [];
-      fault ??= { line: Number(line), column: Number(column), message: what };
+      problem ??= { line: Number(line), column: Number(column), message: what };
     });
     parser.write(text).close();
-    return fault;
+    return problem;
   },
 };
 
 /** The first line, without the position, which is reported separately. */
-function reasonOf(message: string): string {
+function withoutPosition(message: string): string {
   return (message.split('\n')[0] ?? '').replace(/ at line \d+, column \d+:?$/, '');
 }

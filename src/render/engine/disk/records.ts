@@ -8,7 +8,10 @@ import { nameOf, type StateDirectory } from './state-directory.js';
 
 const FORMAT = 2;
 const EXTENSION = '.json';
-/** A record's file is younger than the time in it by as long as the write took. More than this means that it is a copy. */
+/**
+ * How long saving a record may take. If the change time of its file is later than `savedAtMs` by more than this, the
+ * file is a copy that was put back.
+ */
 const SAVE_MS = 500;
 /** Number of records that are read in one turn of the event loop. */
 const SLICE = 256;

@@ -25,8 +25,9 @@ export interface Dirty {
   readonly range?: Range | undefined;
   readonly trigger?: Trigger | undefined;
   readonly request?: Change['request'];
-  /** The relevant changes of keys, newest first, and the times and first names that the planner needs of them. */
+  /** The relevant changes of keys, newest first. */
   readonly cause?: RenderCause | undefined;
+  /** When those changes were committed, and their first few keys. */
   readonly commits?: Change['cause'];
 }
 
@@ -45,7 +46,7 @@ export function dirtyFrom(keys: KeysChanged, names: readonly string[]): Dirty {
 }
 
 export function merge(earlier: Dirty, later: Dirty): Dirty {
-  // These two concern all files, and so say less than any other.
+  // A resync and a resume concern all files, so any other trigger is more informative.
   const isWeak = later.trigger === 'resync' || later.trigger === 'resume';
   return {
     range: combine(earlier.range, later.range, (a, b) => ({ from: Math.min(a.from, b.from), to: b.to })),

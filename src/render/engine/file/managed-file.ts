@@ -17,7 +17,7 @@ import { History } from './history.js';
 /** A reload that was interrupted this often may be what ends confetd, and waits until the file or its command changes. */
 const MAX_INTERRUPTIONS = 2;
 
-/** What the last reconcile has left a file as. */
+/** The state of a file after its last reconcile. */
 export type Condition =
   /** `revision` is the newest at which the file is known to have matched the keys. */
   | { readonly is: 'UpToDate'; readonly revision: number }

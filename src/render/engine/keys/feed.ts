@@ -81,7 +81,7 @@ export class KeyFeed {
   /** Follows these subtrees from now on. The source may respond before this returns. */
   follow(subtrees: readonly Subtree[]): void {
     const wanted = outermostSubtrees(subtrees);
-    if (wanted.length > 0) this.state.followed();
+    if (wanted.length > 0) this.state.onFollow();
     const latest = this.#next ?? this.#current;
     if (this.#closed || wanted.length === 0) return;
     if (latest !== undefined && isDeepStrictEqual(latest.subtrees, wanted)) return;
@@ -96,10 +96,10 @@ export class KeyFeed {
         this.#notify({ type: 'newest' });
       },
       connected: (where) => {
-        if (this.#isLive(next) && this.state.found(where)) this.#notify({ type: 'back', where });
+        if (this.#isLive(next) && this.state.onConnected(where)) this.#notify({ type: 'back', where });
       },
       disconnected: (reason, sinceMs, authError) => {
-        if (this.#isLive(next) && this.state.lost(reason, sinceMs, authError))
+        if (this.#isLive(next) && this.state.onDisconnected(reason, sinceMs, authError))
           this.#notify({ type: 'lost', reason });
       },
     });
@@ -151,7 +151,7 @@ export class KeyFeed {
     changes: Pick<KeysChanged, 'range' | 'names' | 'isOtherHistory' | 'of'>,
     atMs = this.#clock.monotonicMs(),
   ): void {
-    this.state.reached(changes.range.to);
+    this.state.onRevision(changes.range.to);
     const committedAt = Math.round(this.#clock.wallMs() - (this.#clock.monotonicMs() - atMs));
     this.#notify({ type: 'keys', ...changes, committedAtMs: atMs, committedAt });
   }

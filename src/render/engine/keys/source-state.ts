@@ -27,12 +27,12 @@ export class SourceState {
   }
 
   /** Called when keys are followed. */
-  followed(): void {
+  onFollow(): void {
     if (this.fields.sourceState === 'idle') this.#enter('connecting');
   }
 
   /** The source is connected. Returns whether the connection had been lost. */
-  found(where: string): boolean {
+  onConnected(where: string): boolean {
     const wasLost = this.fields.sourceState === 'lost';
     this.fields.sourceWhere = where;
     this.fields.sourceError = '';
@@ -42,14 +42,14 @@ export class SourceState {
   }
 
   /** The connection is lost. Returns false if that was known already. */
-  lost(reason: string, sinceMs?: number, authError = ''): boolean {
+  onDisconnected(reason: string, sinceMs?: number, authError = ''): boolean {
     this.fields.sourceError = reason;
     this.fields.sourceAuthError = authError;
     return this.#enter('lost', sinceMs);
   }
 
   /** The keys have reached this revision. */
-  reached(revision: number): void {
+  onRevision(revision: number): void {
     this.fields.sourceRevision = revision;
     this.fields.sourceRevisionAt = this.#clock.wallMs();
   }

@@ -60,7 +60,7 @@ export class MirrorView implements KeyView {
       return undefined;
     }
     this.#lookups.keys.add(name);
-    const pair = this.#sees(name) ? this.#mirror.get(name) : undefined;
+    const pair = this.#isVisible(name) ? this.#mirror.get(name) : undefined;
     if (pair === undefined) return undefined;
     this.#lookups.read(pair);
     return this.#trimmed(pair);
@@ -73,7 +73,7 @@ export class MirrorView implements KeyView {
     const found = this.#matching(pattern, glob);
     // The prefix itself is also a key, named `/`, which a scan for the prefix and a literal slash misses.
     const matchesRoot = glob.literal === '/' && this.#prefix !== '' && glob.matches('/');
-    const root = matchesRoot && this.#sees(this.#prefix) ? this.#mirror.get(this.#prefix) : undefined;
+    const root = matchesRoot && this.#isVisible(this.#prefix) ? this.#mirror.get(this.#prefix) : undefined;
     const pairs = root === undefined ? found : [root, ...found];
     for (const pair of pairs) this.#lookups.read(pair);
     return this.#prefix === '' ? pairs : pairs.map((pair) => this.#trimmed(pair));
@@ -84,10 +84,11 @@ export class MirrorView implements KeyView {
     if (directory === undefined) return [];
     const names = this.#directories(directory);
     for (const leaf of this.#mirror.children(directory).leaves) {
-      if (this.#sees(`${directory}/${leaf}`)) names.add(leaf);
+      if (this.#isVisible(`${directory}/${leaf}`)) names.add(leaf);
     }
     // A key is listed under its own name, which has no slash at its end.
-    const isKey = !path.endsWith('/') && this.#sees(directory) && this.#mirror.get(directory) !== undefined;
+    const isKey =
+      !path.endsWith('/') && this.#isVisible(directory) && this.#mirror.get(directory) !== undefined;
     if (isKey && directory !== this.#prefix) names.add(pathBase(directory));
     this.#lookups.found ||= names.size > 0;
     return sortAsBytes([...names]);
@@ -112,16 +113,18 @@ export class MirrorView implements KeyView {
     const from = this.#prefix.length;
     const beginning = this.#prefix + glob.literal;
     // Usually, the pattern is for keys in one directory, and then one check tells whether all of them are visible.
-    const seesAll = this.#sees(beginning.slice(0, beginning.lastIndexOf('/')));
+    const areAllVisible = this.#isVisible(beginning.slice(0, beginning.lastIndexOf('/')));
     const isDirectory =
       pattern.startsWith('/') && pattern.endsWith('/*') && pattern.length === glob.literal.length + 1;
-    if (seesAll && isDirectory) return this.#mirror.pairsIn(beginning);
+    if (areAllVisible && isDirectory) return this.#mirror.pairsIn(beginning);
     const matches = ({ key }: Pair): boolean =>
       key.length === from
         ? from > 0 && glob.matches('/')
         : (from === 0 || key.charCodeAt(from) === SLASH) && glob.matches(key, from);
     return inByteOrder(
-      this.#mirror.withPrefix(beginning).filter((pair) => matches(pair) && (seesAll || this.#sees(pair.key))),
+      this.#mirror
+        .withPrefix(beginning)
+        .filter((pair) => matches(pair) && (areAllVisible || this.#isVisible(pair.key))),
     );
   }
 
@@ -146,12 +149,14 @@ export class MirrorView implements KeyView {
   #directories(directory: string): Set<string> {
     const names = this.#mirror.children(directory).directories;
     return new Set(
-      this.#sees(directory) ? names : names.filter((name) => this.#holds(`${directory}/${name}`)),
+      this.#isVisible(directory)
+        ? names
+        : names.filter((name) => this.#hasVisibleKeys(`${directory}/${name}`)),
     );
   }
 
   /** Whether a directory contains anything visible. */
-  #holds(directory: string): boolean {
+  #hasVisibleKeys(directory: string): boolean {
     if (inSubtrees(this.#subtrees, directory)) return true;
     return this.#subtrees.some((subtree) => {
       if (!subtree.startsWith(`${directory}/`)) return false;
@@ -161,7 +166,7 @@ export class MirrorView implements KeyView {
     });
   }
 
-  #sees(name: string): boolean {
+  #isVisible(name: string): boolean {
     return this.#whole || inSubtrees(this.#subtrees, name);
   }
 

@@ -1,5 +1,5 @@
 import { ConfetdError, codeOf, messageOf, positionOf } from '../../../lib/index.js';
-import { substitute } from '../../../lib/subprocess/index.js';
+import { substituteDest } from '../../../lib/subprocess/index.js';
 import type { Generation, Resource } from '../../confdir/index.js';
 import type { RenderDeps } from '../deps.js';
 import { OTHERS_READ } from '../disk/world-readable.js';
@@ -109,8 +109,6 @@ function groupsOf({ name, item, dest, service, groupName, reloadCmd }: Resource)
     // Two instances that share a PID file or a unit are one program.
     ...(service === undefined ? [] : [`service ${service.pidFile ?? service.unit ?? service.id}`]),
     ...(groupName === undefined ? [] : [`group ${groupName}`]),
-    ...(reloadCmd === undefined
-      ? []
-      : [`reload ${JSON.stringify(substitute(reloadCmd, { src: dest, dest }))}`]),
+    ...(reloadCmd === undefined ? [] : [`reload ${JSON.stringify(substituteDest(reloadCmd, dest))}`]),
   ];
 }

@@ -47,7 +47,7 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
     case 'GroupBlocked':
       return `its group waits for ${reason.by}: ${describeReason(reason.cause, reason.by)}`;
     case 'GroupRolledBack':
-      return `its group was restored: ${reason.by}: ${describeReason(reason.cause, reason.by)}`;
+      return `its group was rolled back: ${reason.by}: ${describeReason(reason.cause, reason.by)}`;
     case 'RolloutPaused':
       return `the rollout is paused; ${resumeAdvice(reason.rollout)}`;
     case 'RolloutHalted':
@@ -78,7 +78,7 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
     case 'ReloadInterrupted':
       return reason.isRepeated
         ? 'confetd has stopped twice during this reload: does the command restart confetd? It runs again when the file or the command changes'
-        : 'the reload was cut off because confetd stops: it is repeated at the next start';
+        : 'the reload was interrupted because confetd is stopping: it is repeated at the next start';
     case 'ServiceConflict':
       return `${reason.service} can't use the new file: ${reason.detail}`;
     case 'ServiceUnreachable':
@@ -88,7 +88,7 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
     case 'ServiceRejected':
       return rejectionText(reason, dest);
     case 'ServiceFailed':
-      return `${reason.service} refused its files: ${serviceText(reason)}`;
+      return `${reason.service} rejected its files: ${serviceText(reason)}`;
 
     case 'ServiceCrashed':
       return `${reason.service} has crashed: ${reason.detail}. If the last change caused that, correct or undo it; confetctl render retry ${dest} starts it with the files as they are`;
@@ -211,14 +211,14 @@ function storeText(backend: string | undefined): string {
 }
 
 function rejectionText(reason: Extract<Reason, { code: 'ServiceRejected' }>, dest: string): string {
-  const rejected = `${reason.service} refused the new file`;
+  const rejected = `${reason.service} rejected the new file`;
   if (!reason.rolledBack) return lines(`${rejected}: ${serviceText(reason)}`, NOT_RESTORED);
   const advice = `It is tried again after a change, or with confetctl render retry ${dest}`;
   if (reason.cause === undefined)
     return lines(`${rejected}, and the previous one was restored: ${serviceText(reason)}`, advice);
   return lines(
     `${rejected}: ${serviceText(reason)}`,
-    `It refuses the previous one as well, which was restored: ${serviceText(reason.cause)}`,
+    `It rejects the previous one as well, which was restored: ${serviceText(reason.cause)}`,
     advice,
   );
 }

@@ -6,7 +6,7 @@ import type { Dependencies } from '../../template/index.js';
 import type { FileRecord } from '../disk/record.js';
 import { UNKNOWN_ORIGIN } from '../keys/changes.js';
 
-/** Looking at more keys would delay others. */
+/** Scanning more keys would block the thread for too long. */
 const MAX_KEYS = 10_000;
 
 /**

@@ -44,7 +44,7 @@ export async function why(
   const { entries, caused } = history;
   const { verify } = file.record.value;
   const budget = new Budget(Math.min(limit, MAX_LISTED));
-  const looked = await lookUp(file, budget, keys, clock);
+  const lookedUp = await lookUp(file, budget, keys, clock);
   const explained: RenderWhyResponse = {
     status,
     file: resource.position.file,
@@ -53,7 +53,7 @@ export async function why(
     item: resource.item?.key ?? '',
     known: dependencies !== undefined,
     subtrees: [...resource.subtrees],
-    ...looked,
+    ...lookedUp,
     others: othersOf(file, budget, env),
     cause: history.cause,
     caused: caused && encodeHistoryEntry(caused, resource.dest),
@@ -155,10 +155,10 @@ function fullName(prefix: string, key: string): string {
 function othersOf(
   { resource, renderer }: ManagedFile,
   budget: Budget,
-  variablesOf: RenderContext['env'],
+  hostEnv: RenderContext['env'],
 ): OtherDependencies {
   const { variables, lookups } = renderer.inputs;
-  const env = environmentOf(resource, variablesOf);
+  const env = environmentOf(resource, hostEnv);
   const others: OtherDependencies = { count: variables.size + lookups.length, list: [] };
   for (const name of variables) {
     const state = Object.hasOwn(env, name) && env[name] !== undefined ? IS_SET : 'not set';

@@ -58,7 +58,7 @@ describe('a group', () => {
       broken && step === 'rename' && path === '/out/y' ? systemError('EIO', path) : undefined;
     await rig.put({ '/a': '2', '/b': '2' });
     expect(both(rig)).toEqual(['1', '1']);
-    expect(rig.status('x').lastError).toMatch(/^its group was restored: \/out\/y: EIO/);
+    expect(rig.status('x').lastError).toMatch(/^its group was rolled back: \/out\/y: EIO/);
     expect(rig.commands).toEqual(['verify', 'reload']);
     broken = false;
     await rig.advance(1000);

@@ -293,7 +293,7 @@ it('a change that fails halts the rollout, even though it is then tried with a f
     slots.answer = WAIT;
   };
   await rig.put({ '/b': 'bad too' });
-  expect(slots.ended.slice(1)).toEqual([expect.stringContaining('/out/y: web refused')]);
+  expect(slots.ended.slice(1)).toEqual([expect.stringContaining('/out/y: web rejected')]);
 });
 
 it('the renderer is ready although a file waits for its slot', async () => {

@@ -201,7 +201,7 @@ describe('a rejected file that can’t be replaced because the disk is full', ()
     expect(rig.service.applied.slice(1)).toEqual(['change x=bad y=1']);
     expect(rig.status('x').state).toBe('failed');
     expect(rig.status('x').lastError).toMatch(
-      /^web refused the new file: no new workers\nweb: \[emerg\] bad line\nThe previous one can't be restored/,
+      /^web rejected the new file: no new workers\nweb: \[emerg\] bad line\nThe previous one can't be restored/,
     );
     rig.service.during = () => {};
     isFull = false;
@@ -220,7 +220,7 @@ describe('a service that rejects the previous files as well', () => {
     await rig.put({ '/a': '2' });
     expect(rig.out('x')).toBe('1');
     expect(rig.status('x').state).toBe('failed');
-    expect(rig.status('x').lastError).toContain('It refuses the previous one as well');
+    expect(rig.status('x').lastError).toContain('It rejects the previous one as well');
     expect(rig.status('x').pending).toMatch(/reload/);
     const before = rig.service.applied.length;
     for (let minute = 0; minute < 60; minute++) {

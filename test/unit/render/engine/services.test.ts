@@ -25,7 +25,7 @@ describe('a service', () => {
     expect(rig.status('x')).toMatchObject({ state: 'failed', pending: 'retry in 60s' });
     expect(rig.status('x').lastError).toBe(
       [
-        'web refused the new file, and the previous one was restored: no new workers',
+        'web rejected the new file, and the previous one was restored: no new workers',
         'web: [emerg] bad line',
         'It is tried again after a change, or with confetctl render retry /out/x',
       ].join('\n'),
@@ -156,7 +156,7 @@ describe('a run that only renders once', () => {
   it('restores what the service rejects, and fails; it tries the same contents each time', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': 'bad', '/b': '1' }) });
     rig.template('x', '$/a').template('y', '$/b').files.put('/out/x', 'old');
-    const why = 'web refused the new file, and the previous one was restored: no new workers';
+    const why = 'web rejected the new file, and the previous one was restored: no new workers';
     expect(await once(rig)).toEqual([false, `failed ${why}`, `failed ${why}`]);
     expect(both(rig)).toEqual(['old', undefined]);
     await once(rig);

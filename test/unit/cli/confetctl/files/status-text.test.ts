@@ -90,7 +90,7 @@ test.each([
 });
 
 test('shows the error and the cause of a change that a service has rejected', () => {
-  const message = 'nginx refused the new file: no new workers\n[emerg] bind() failed\nIt is tried again';
+  const message = 'nginx rejected the new file: no new workers\n[emerg] bind() failed\nIt is tried again';
   const key = ChangedKey.fromPartial({
     key: '/web/a',
     revision: 4,
@@ -101,7 +101,7 @@ test('shows the error and the cause of a change that a service has rejected', ()
   expect(text([{ ...failing(message, { retryAt: 0 }), cause, lines }])).toBe(
     [
       '✗ failed     out/nginx.conf  rev 3, wanted 4',
-      '    nginx refused the new file: no new workers',
+      '    nginx rejected the new file: no new workers',
       '    [emerg] bind() failed',
       '    It is tried again',
       '    changed 12s ago: /web/a by alice through m1, delete /b by alice through m1',
