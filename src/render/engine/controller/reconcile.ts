@@ -138,7 +138,8 @@ export class Reconcile {
     const dests = new Set(this.#slot.dests);
     const [reload] = this.reloads;
     const warning = reload && activationWarning(reload.reloader, reload.result);
-    // A change that has failed halts the rollout even if it is about to be tried with other files. This host may go on.
+    // A change that has failed halts the rollout even if it is about to be tried with other files.
+    // The host that has halted a rollout still gets a slot for that attempt.
     const own = results
       .filter(({ dest }) => dests.has(dest))
       .map((result): Result => {

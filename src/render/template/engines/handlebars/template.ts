@@ -26,7 +26,7 @@ const COMPILE_OPTIONS: CompileOptions = {
 
 /** Compiles a syntax tree immediately instead of on first use. */
 function compileProgram(program: hbs.AST.Program): CompiledProgram {
-  const compiled = Handlebars.compile(program, COMPILE_OPTIONS) as unknown as CompiledProgram & {
+  const compiled = Handlebars.compile(program, COMPILE_OPTIONS) as CompiledProgram & {
     _setup(options: object): void;
   };
   compiled._setup({ partial: true });
