@@ -175,5 +175,5 @@ test(`when one of ${HOSTS} hosts rejects a change, at most ${PARALLEL} others ap
   expect(count('failed')).toBe(1);
   expect(notified.length - 3).toBeLessThanOrEqual(PARALLEL);
   expect(rigs.filter((rig) => rig.out('web') === 'new')).toHaveLength(notified.length - 1);
-  expect(count('held')).toBe(HOSTS - notified.length);
+  expect(count('blocked')).toBe(HOSTS - notified.length);
 });
