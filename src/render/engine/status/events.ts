@@ -77,7 +77,8 @@ export type RenderEvent =
       /** A unified diff of limited size; undefined if diffs are off, or if the file is new, sensitive or too large. */
       readonly diff: string | undefined;
     })
-  | FileEvent<'unchanged'>
+  /** The files of a reconcile that are found to be up to date, for the first time or after a problem. */
+  | { readonly type: 'unchanged'; readonly dests: readonly string[] }
   | (FileEvent<'failed'> & { readonly error: string; readonly retryInMs: number | undefined })
   /** The file is deliberately left as it is: the source is behind, a guard applies, or it was edited by hand. */
   | {

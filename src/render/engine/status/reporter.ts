@@ -123,6 +123,10 @@ export class Reporter {
         this.onWritten(draft, swappedAtMs, summaryOf(service));
       this.#reportFile(outcome);
     }
+    const unchanged = outcomes.filter(
+      ({ result, isFirst, isNew }) => result.type === 'unchanged' && (isFirst || isNew),
+    );
+    if (unchanged.length > 0) this.emit({ type: 'unchanged', dests: unchanged.map(({ file }) => file.dest) });
     const isRetry = outcomes.every(({ dirty }) => dirty?.cause === undefined);
     for (const reload of reloads) this.#reportReload(group, reload, isRetry);
 
@@ -152,7 +156,7 @@ export class Reporter {
     this.emit({ type: 'warning', resource: name, dest, message });
   }
 
-  #reportFile({ file, result, dirty = {}, revision, reason, isFirst, isNew, retryInMs }: FileOutcome): void {
+  #reportFile({ file, dirty = {}, revision, reason, isFirst, isNew, retryInMs }: FileOutcome): void {
     const { log } = this.#deps;
     const { name: resource, dest } = file.resource;
     const state = stateOf(reason);
@@ -160,8 +164,6 @@ export class Reporter {
       // The reload was given up by an earlier process.
       if (isFirst && file.isReloadExhausted)
         log.warn({ dest }, describeReason({ code: 'ReloadInterrupted', isRepeated: true }, dest));
-      if (result.type === 'unchanged' && (isFirst || isNew))
-        this.emit({ type: 'unchanged', resource, dest, revision });
       return;
     }
     const message = describeReason(reason, dest);

@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
+import { SLICE } from '../../../../../src/render/engine/controller/backlog.js';
 import { Rig, resource, sourceOf } from '../rig.js';
 
 const FILES = 1_000;
 /** The slice that is being evaluated when a change arrives, and the one that joins its reconcile. */
-const TWO_SLICES = 128;
+const TWO_SLICES = 2 * SLICE;
 const LAST = 's999';
 
 const ITEMS = [
@@ -70,6 +71,12 @@ describe('after a restart', () => {
     expect(rig.events.filter(({ type }) => type === 'ready')).toMatchObject([
       { written: 1, upToDate: FILES - 1 },
     ]);
+  });
+
+  it('unchanged files cost one event for each slice', async () => {
+    const rig = await (await stop(await start())).start(...ITEMS);
+    const events = rig.events.filter(({ type }) => type === 'unchanged');
+    expect(events).toHaveLength(Math.ceil(FILES / SLICE));
   });
 
   it('the files of a transaction share a reload, whether it has changed, added or deleted their keys', async () => {
