@@ -40,14 +40,15 @@ async function stop(rig: Rig): Promise<Rig> {
 /** Counts the destinations that are read from now on, and calls `onRead` with their number. */
 function countReads(rig: Rig, onRead: (reads: number) => void = () => {}) {
   const counts = { reads: 0, atSwap: new Map<string, number>() };
-  const { read, rename } = rig.files;
+  const read = rig.files.read.bind(rig.files);
+  const rename = rig.files.rename.bind(rig.files);
   rig.files.read = (path) => {
     if (path.startsWith('/out/')) onRead(++counts.reads);
-    return read.call(rig.files, path);
+    return read(path);
   };
   rig.files.rename = (from, to) => {
     counts.atSwap.set(to.replace('/out/', ''), counts.reads);
-    return rename.call(rig.files, from, to);
+    return rename(from, to);
   };
   return counts;
 }
