@@ -232,7 +232,7 @@ export class SlotCoordinator implements RolloutSlots {
     const next = { ...record, slotHolders: record.slotHolders.filter((holder) => holder !== host) };
     const isCurrent = record.revision === revision;
     if (isCurrent && failure !== undefined && failure !== '') {
-      const reason = `${host}: ${failure}`.slice(0, MAX_REASON_LENGTH);
+      const reason = failure.slice(0, MAX_REASON_LENGTH);
       return { ...next, state: record.state === 'paused' ? 'paused' : 'halted', reason, failed: host };
     }
     if (isCurrent && failure === '' && record.state === 'halted' && record.failed === host)

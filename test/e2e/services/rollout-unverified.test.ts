@@ -55,7 +55,7 @@ describe.skipIf(peer('nginx') === undefined)('a rollout whose probe already fail
       expect(await ctl(name, 'render', 'resume', NGINX.file)).toMatchObject({ exitCode: 0 });
 
     await until(async () => {
-      expect((await ctl('m1', 'rollout', 'status')).stdout).toContain('HALTED');
+      expect((await ctl('m1', 'rollout', 'status')).stdout).toMatch(/HALTED.*\n +m1: /);
       for (const name of ['m2', 'm3'])
         expect((await ctl(name, 'render', 'status')).stdout).toContain('the rollout was halted');
     });

@@ -109,7 +109,7 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
       (await daemon.confetctl(...LONG_TIMEOUT_FLAGS, '--user', 'root:secret', 'rollout', 'status')).stdout,
     ).toContain('HALTED');
 
-    const halted: RolloutRecord = { ...record, state: 'halted', failed: 'fra-1', reason: 'fra-1: exit 1' };
+    const halted: RolloutRecord = { ...record, state: 'halted', failed: 'fra-1', reason: 'exit 1' };
     await asRoot('put', `${ROLLOUTS_PREFIX}nginx`, JSON.stringify(halted));
     await rollout.getByText('Rollout of nginx halted at fra-1').waitFor();
     await rollout.getByText('exit 1', { exact: true }).waitFor();

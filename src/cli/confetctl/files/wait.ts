@@ -93,8 +93,14 @@ function summarize(
     reason: status?.reason,
   }));
   const hookErrors = problems.filter(({ dest }) => after.hooks.some(({ name }) => name === dest));
+  // An error in a template is also the reason of each file that is made from it.
+  const reported = new Set(
+    after.resources
+      .filter((file) => hasFailed(file) && isMisconfigured(file))
+      .map((file) => file.configError),
+  );
   const configErrors = after.configErrors
-    .filter((error) => !fileErrors.some(({ reason }) => reason?.message.includes(error)))
+    .filter((error) => !reported.has(error))
     .map((message) =>
       RenderProblem.fromPartial({
         state: Status_State.FAILED,
@@ -127,6 +133,11 @@ function summarize(
   function hasFailed({ status, reloadDue }: ResourceStatus): boolean {
     return isProblem(stateName(status)) && (reloadDue || (status?.appliedRevision ?? 0) < revision);
   }
+}
+
+function isMisconfigured({ status }: ResourceStatus): boolean {
+  const code = status?.reason?.code;
+  return code === Reason_Code.CONFIG_INVALID || code === Reason_Code.TEMPLATE_FAILED;
 }
 
 const NO_STORE =

@@ -38,9 +38,9 @@ const STATES: Readonly<Record<RolloutRecord['state'], string>> = {
 
 function formatText(rollouts: readonly Rollout[]): string {
   if (rollouts.length === 0) return 'there has been no rollout: see `rollout` in docs/resources.md\n';
-  const lines = rollouts.flatMap(({ name, revision, state, reason, slotHolders }) => [
+  const lines = rollouts.flatMap(({ name, revision, state, reason, failed, slotHolders }) => [
     ...labeled(`${name}  rev ${revision}`, describeActivity(state, slotHolders)),
-    ...wrap(reason, INDENT),
+    ...wrap(failed === '' ? reason : `${failed}: ${reason}`, INDENT),
   ]);
   return lines.map((line) => `${printableLine(line)}\n`).join('');
 }
@@ -54,7 +54,7 @@ function describeActivity(state: RolloutRecord['state'], slotHolders: readonly s
 function formatJson(rollouts: readonly Rollout[]): string {
   return jsonLine({
     rollouts: rollouts.map((rollout) => ({
-      ...snakeCase(rollout, 'name', 'revision', 'state', 'reason'),
+      ...snakeCase(rollout, 'name', 'revision', 'state', 'reason', 'failed'),
       changing: rollout.slotHolders,
     })),
   });

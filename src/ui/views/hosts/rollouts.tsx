@@ -31,8 +31,6 @@ function RolloutStatus({
   const { name, state, reason, failed, slotHolders } = rollout;
   const { isBusy, error, run } = useAction((action: RolloutAction) => sendRolloutAction(name, action));
   const canWrite = session.value?.access.allows('write', encodeUtf8(ROLLOUTS_PREFIX + name)) === true;
-  // The summary already names the host that failed.
-  const output = reason.startsWith(`${failed}: `) ? reason.slice(failed.length + 2) : reason;
   return (
     <section class="rollout" aria-label={`Rollout of ${name}`}>
       {state === 'halted' ? (
@@ -40,7 +38,7 @@ function RolloutStatus({
           <summary class="failed">
             Rollout of {name} halted{failed !== '' && ` at ${failed}`}
           </summary>
-          <p class="output">{displayOutput(output)}</p>
+          <p class="output">{displayOutput(reason)}</p>
         </details>
       ) : (
         <>

@@ -2,6 +2,7 @@ import { status as grpcStatus, type sendUnaryData } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
 import { KVService, type RangeRequest, RangeResponse } from '../../../../../src/proto/generated/etcd_rpc.js';
 import {
+  Reason_Code,
   RenderService,
   RenderStatusResponse,
   type RenderWaitRequest,
@@ -82,6 +83,14 @@ describe('render wait', () => {
       exitCode: 1,
       stderr: 'conf.d/b.toml:1:1: bad\nError: conf.d or a template has errors: see confetctl render status\n',
     });
+  });
+
+  test('the error of a template is shown once, as the reason of its file', async () => {
+    const configError = 'a.hbs:1:1: bad';
+    const status = failed({ code: Reason_Code.TEMPLATE_FAILED, message: 'in other words' });
+    const after = [{ ...good, configError, status }];
+    const { stderr } = await wait({ before: after, after, configErrors: [configError] });
+    expect(stderr).toMatch(/^\/etc\/a: in other words\nError: /);
   });
 
   test('an explicit revision needs no store', async () => {
