@@ -6,6 +6,7 @@ import { codeOf, messageOf } from '../lib/index.js';
 import { writeStderr, writeStdout } from '../lib/node/index.js';
 import { type Config, PREVIEW_ALIASES, readConfig } from './flags/config.js';
 import { DAEMON_FLAGS } from './flags/flags.js';
+import { SUBCOMMANDS } from './subcommands.js';
 
 export const USAGE = `confetd is a replicated key-value store like etcd that renders configuration files from its keys like confd.
 
@@ -47,11 +48,9 @@ export async function main(): Promise<void> {
 
 async function run(): Promise<number> {
   const argv = process.argv.slice(2);
-  // These modules are loaded only for their subcommand.
-  if (argv[0] === 'render')
-    return await (await import('./commands/render.js')).renderCommand(argv.slice(1), process.env);
-  if (argv[0] === 'validate')
-    return await (await import('./commands/validate.js')).validateCommand(argv.slice(1), process.env);
+  const [first = '', ...rest] = argv;
+  const subcommand = Object.hasOwn(SUBCOMMANDS, first) ? await SUBCOMMANDS[first]?.load() : undefined;
+  if (subcommand !== undefined) return await subcommand.run(rest, process.env);
   let config: Config | undefined;
   try {
     config = readConfig(argv, process.env);

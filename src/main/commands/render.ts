@@ -19,6 +19,7 @@ import type { PreviewCommandLine } from '../flags/preview-flags.js';
 import { parseRevisionRange, RENDER_FLAGS } from '../flags/preview-flags.js';
 import { mockSourceSpec, onetimeSourceSpec } from '../flags/source-spec.js';
 import { withSrvNodes } from '../flags/srv.js';
+import type { Subcommand } from '../subcommands.js';
 import { messageLog } from './log.js';
 import { abortOnSignals, runPreviewCommand } from './preview-command.js';
 import { abortOnTimeout, openCommandSource } from './source.js';
@@ -40,8 +41,10 @@ type RenderCommandLine = PreviewCommandLine<typeof RENDER_FLAGS>;
 
 const EMPTY_RESULT: RenderResult = { revision: 0, files: [], errors: [], warnings: [] };
 
+export const renderSubcommand: Subcommand = { usage: USAGE, flags: RENDER_FLAGS, run: renderCommand };
+
 /** Runs `confetd render`. Returns the exit code. */
-export function renderCommand(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
+function renderCommand(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
   const run = async (commandLine: RenderCommandLine) => (await runRender(commandLine, env)).exitCode;
   const command = { name: 'render', usage: USAGE, flags: RENDER_FLAGS, check: rejectConflictingFlags, run };
   return runPreviewCommand(command, argv, env);

@@ -16,6 +16,7 @@ import type { PreviewCommandLine } from '../flags/preview-flags.js';
 import { VALIDATE_FLAGS } from '../flags/preview-flags.js';
 import { mockSourceSpec, onetimeSourceSpec } from '../flags/source-spec.js';
 import { withSrvNodes } from '../flags/srv.js';
+import type { Subcommand } from '../subcommands.js';
 import { messageLog } from './log.js';
 import { abortOnSignals, runPreviewCommand } from './preview-command.js';
 import { abortOnTimeout, openCommandSource } from './source.js';
@@ -33,8 +34,10 @@ Exit codes: 0; 1 if there are errors (with --strict, also for warnings).
 
 type ValidateCommandLine = PreviewCommandLine<typeof VALIDATE_FLAGS>;
 
+export const validateSubcommand: Subcommand = { usage: USAGE, flags: VALIDATE_FLAGS, run: validateCommand };
+
 /** Runs `confetd validate`. Returns the exit code. */
-export function validateCommand(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
+function validateCommand(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
   return runPreviewCommand(
     { name: 'validate', usage: USAGE, flags: VALIDATE_FLAGS, run: runValidate },
     argv,

@@ -8,6 +8,7 @@ import { closestMatch } from '../../lib/text/index.js';
 import type { LoadOptions } from '../../render/confdir/index.js';
 import { defaultWait, type KeyMatching, PREFIX_MODES } from '../../render/confdir/index.js';
 import type { ExecSettings } from '../../render/service/index.js';
+import { SUBCOMMANDS } from '../subcommands.js';
 import { BACKENDS } from './confd-flags.js';
 import { CONFD_IGNORED_REASONS } from './confd-fork-flags.js';
 import { execSettings } from './config-file.js';
@@ -248,7 +249,7 @@ function hintForArgument(argument: string): string {
     return `a flag that is on or off takes its value after an equals sign, as in --strict-reconfig-check=${argument}`;
   if (['gateway', 'grpc-proxy'].includes(argument))
     return 'use --proxy on, with the members in --initial-cluster';
-  const suggestion = closestMatch(argument, ['render', 'validate', ...BACKENDS]);
+  const suggestion = closestMatch(argument, [...Object.keys(SUBCOMMANDS), ...BACKENDS]);
   return suggestion === undefined
     ? 'confetd takes flags, and a command after --'
     : `did you mean ${suggestion}?`;
