@@ -11,7 +11,7 @@ const isRoot = process.getuid?.() === 0;
 const USER = 'postgres';
 const AS_USER = isRoot ? ['setpriv', '--reuid', USER, '--regid', USER, '--clear-groups'] : ['env'];
 
-const PASSWORD = 'secret';
+export const PASSWORD = 'secret';
 
 /** The TTL of the leader lock, in seconds. Patroni allows no less. */
 const TTL_S = 20;

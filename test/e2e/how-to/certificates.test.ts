@@ -1,0 +1,20 @@
+import { expect, test } from 'vitest';
+import { peers } from '../../support/peers.js';
+import { Reader } from './reader.js';
+
+test.skipIf(!peers('nginx'))('nginx presents the first certificate, and then the renewed one', async () => {
+  const reader = await Reader.open('certificates', [8443]);
+  const daemon = await reader.startDaemon();
+  reader.stopServiceAfterTest();
+  const response = async () => (await reader.run(reader.block('request'))).stdout;
+
+  expect(await reader.run(reader.block('issue'))).toMatchObject({ code: 0 });
+  expect(await reader.run(reader.block('start'))).toMatchObject({ code: 0 });
+  await expect.poll(response).toBe('ok\n');
+
+  // curl trusts only the newest certificate.
+  expect(await reader.run(reader.block('issue'))).toMatchObject({ code: 0 });
+  await expect.poll(response).toBe('ok\n');
+  expect(await reader.run(reader.inline('confetctl render status'))).toMatchObject({ code: 0 });
+  expect(daemon.process.output).not.toContain('PRIVATE KEY');
+});

@@ -1,0 +1,19 @@
+import { expect, test } from 'vitest';
+import { Reader } from './reader.js';
+
+test('a hook that fails says why, and gets its change once it is repaired', async () => {
+  const reader = await Reader.open('hook');
+  await reader.startDaemon();
+  const status = () => reader.run(reader.inline('confetctl render status'));
+  // Keys that were written before the hook has started don't trigger it.
+  await expect.poll(async () => (await status()).stdout).toMatch(/^up to date +.*releases#1/m);
+
+  expect(await reader.run(reader.block('fail'))).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('log/releases.txt'),
+  });
+  expect(await status()).toMatchObject({ code: 1 });
+
+  const { code, stdout } = await reader.run(reader.block('repair'));
+  expect([code, stdout.slice(-reader.block('output').length)]).toEqual([0, reader.block('output')]);
+});

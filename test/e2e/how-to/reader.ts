@@ -1,0 +1,73 @@
+import { chmodSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { onTestFinished } from 'vitest';
+import { Child, type Result, run } from '../../support/child.js';
+import { CONFETCTL, CONFETD, claimPort, Daemon, scratch, writeFiles } from '../../support/daemon.js';
+import { fencesOf } from '../docs/resource-page.js';
+import { Page } from '../operations/lan.js';
+
+/** A user who follows a how-to page in an empty directory. Everything that they start ends with the test. */
+export class Reader {
+  readonly directory = scratch();
+  readonly #text: string;
+  readonly #env: Record<string, string>;
+
+  private constructor(text: string) {
+    this.#text = text;
+    const bin = scratch();
+    for (const [name, path] of Object.entries({ confetd: CONFETD, confetctl: CONFETCTL })) {
+      writeFiles(bin, { [name]: `#!/bin/sh\nexec ${process.execPath} ${path} "$@"\n` });
+      chmodSync(join(bin, name), 0o755);
+    }
+    this.#env = { PATH: `${bin}:${process.env.PATH}` };
+  }
+
+  /** Saves each block that is labeled with a file name. The page's `ports` are replaced by free ones. */
+  static async open(name: string, ports: readonly number[] = []): Promise<Reader> {
+    let text = readFileSync(`docs/how-to/${name}.md`, 'utf8');
+    for (const port of ports)
+      text = text.replaceAll(new RegExp(`\\b${port}\\b`, 'g'), `${await claimPort()}`);
+    const reader = new Reader(text);
+    for (const { info, text: content } of fencesOf(text))
+      if (/^\S+\.\w+$/.test(info)) writeFiles(reader.directory, { [info]: content });
+    return reader;
+  }
+
+  block(label: string): string {
+    return new Page('the how-to page', this.#text).block(label);
+  }
+
+  /** The inline code of the page that begins with `start`. */
+  inline(start: string): string {
+    const found = this.#text.match(/(?<=`)[^`\n]+(?=`)/g)?.find((code) => code.startsWith(start));
+    if (found === undefined) throw new Error(`the page has no command that begins with "${start}"`);
+    return found;
+  }
+
+  /** Starts the daemon with the page's first inline command for it, but on free ports. */
+  async startDaemon(): Promise<Daemon> {
+    const args = this.inline('confetd --').split(' ').slice(1);
+    const daemon = await Daemon.start({ cwd: this.directory, args });
+    onTestFinished(async () => void (await daemon.stop()));
+    this.#env.ETCDCTL_ENDPOINTS = daemon.endpoint;
+    return daemon;
+  }
+
+  /** Runs commands until one of them fails. */
+  run(commands: string, env: Readonly<Record<string, string>> = {}): Promise<Result> {
+    return run('/bin/sh', ['-ec', commands], { cwd: this.directory, env: { ...this.#env, ...env } });
+  }
+
+  /** Like {@link run}, for commands that leave jobs in the background. Rejects if one of them fails. */
+  async runWithJobs(commands: string): Promise<void> {
+    const script = `trap 'kill $(jobs -p)' EXIT\n${commands}echo all started\nwait`;
+    const shell = new Child('/bin/bash', ['-ec', script], { cwd: this.directory, env: this.#env });
+    onTestFinished(async () => void (await shell.end('SIGTERM')));
+    await shell.printed('all started\n');
+  }
+
+  /** Stops the page's service at the end of the test, with the command that the page gives. */
+  stopServiceAfterTest(): void {
+    onTestFinished(async () => void (await this.run(this.inline('kill '))));
+  }
+}
