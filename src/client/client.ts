@@ -26,7 +26,12 @@ import {
   type TxnResponse,
   type WatchResponse,
 } from '../proto/generated/etcd_rpc.js';
-import type { RenderStatusResponse, RenderWaitResponse } from '../proto/generated/render.js';
+import type {
+  ProposedKey,
+  RenderPreviewResponse,
+  RenderStatusResponse,
+  RenderWaitResponse,
+} from '../proto/generated/render.js';
 import type { CallOptions, Method } from './connection.js';
 import { parseEndpoint } from './endpoint.js';
 import { type KeepAliveOptions, keepAlive } from './keepalive.js';
@@ -38,6 +43,9 @@ import {
   type WatchListener,
   type WatchOptions,
 } from './watch.js';
+
+/** Longer than the daemon lets a check wait and run, so that its own message arrives. */
+const CHECK_TIMEOUT_MS = 5 * 60_000;
 
 /**
  * A client for etcd's v3 API and confetd's own Render service. Calls reject with a ConfetdError that has the server's
@@ -166,6 +174,15 @@ export class Client {
     // The client waits longer than the daemon, so that the daemon can report what is still pending.
     const options = { timeoutMs: timeoutMs + this.#pool.options.requestTimeoutMs };
     return await connection.unary(RenderService.wait, { revision, timeoutMs, key, reveal: true }, options);
+  }
+
+  /** Has the daemon at the current endpoint render its files with proposed keys, and run their checks. Never retried. */
+  async renderCheck(keys: readonly ProposedKey[]): Promise<RenderPreviewResponse> {
+    const { RenderService } = await import('../proto/generated/render.js');
+    const connection = await this.#pool.connection(this.#pool.current);
+    await connection.ready(this.#pool.options.requestTimeoutMs);
+    const options = { timeoutMs: CHECK_TIMEOUT_MS };
+    return await connection.unary(RenderService.check, { keys: [...keys], revision: 0 }, options);
   }
 
   /** Calls any method, optionally with the caller's own codec. `kind` decides whether the call may be retried. */

@@ -587,6 +587,9 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"files","number":2,"type":"message","typeName":"confetdpb.PreviewedFile","repeated":true},
     {"name":"more","number":3,"type":"int64"},
     {"name":"errors","number":4,"type":"string","repeated":true},
+    {"name":"host","number":5,"type":"string"},
+    {"name":"hidden","number":6,"type":"int64"},
+    {"name":"more_unchecked","jsonName":"moreUnchecked","number":7,"type":"int64"},
   ],
   "confetdpb.PreviewedFile": [
     {"name":"dest","number":1,"type":"string"},
@@ -596,6 +599,11 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"sensitive","number":7,"type":"bool"},
     {"name":"effect","number":8,"type":"enum","typeName":"confetdpb.PreviewedFile.Effect"},
     {"name":"problem","number":9,"type":"message","typeName":"confetdpb.Reason"},
+    {"name":"check","number":10,"type":"message","typeName":"confetdpb.FileCheck"},
+  ],
+  "confetdpb.FileCheck": [
+    {"name":"result","number":1,"type":"enum","typeName":"confetdpb.FileCheck.Result"},
+    {"name":"detail","number":2,"type":"string"},
   ],
   "confetdpb.RenderWhyRequest": [
     {"name":"dest","number":1,"type":"string"},
@@ -863,6 +871,7 @@ export const ENUMS: Readonly<Record<string, Readonly<Record<string, number>>>> =
   "confetdpb.Reason.Code": {"UNSPECIFIED":0,"APPLYING":1,"DEBOUNCING":2,"RATE_LIMITED":3,"RELOAD_LOOP":4,"ROLLOUT_WAIT":5,"HOOK_RUNNING":15,"HOOK_WAITING":16,"PAUSED":20,"ROLLOUT_PAUSED":21,"TOO_FEW_KEYS":30,"EMPTY_OUTPUT":31,"MODIFIED":32,"SOURCE_BEHIND":33,"SOURCE_CHANGED":34,"KEYS_MISSING":35,"GROUP_BLOCKED":36,"ROLLOUT_HALTED":37,"NOT_PRUNED":38,"CONFIG_INVALID":50,"TEMPLATE_FAILED":51,"WRITE_FAILED":52,"STATE_FAILED":53,"CHECK_FAILED":54,"VERIFY_FAILED":55,"RELOAD_FAILED":56,"RELOAD_INTERRUPTED":57,"SERVICE_CONFLICT":58,"SERVICE_UNREACHABLE":59,"SERVICE_REJECTED":60,"SERVICE_FAILED":61,"GROUP_ROLLED_BACK":62,"HOOK_FAILED":63,"SERVICE_CRASHED":64,"UNVERIFIED":100,"NOT_RUNNING":101,"CHECK_SKIPPED":102,"CONFIG_IGNORED":103,"KEYS_SKIPPED":104,"NONDETERMINISTIC":105,"KEYS_DELETED":106,"OTHER_WRITER":107,"KEYS_UNUSED":110,"KEYS_ABSENT":111,"KEYS_RETAINED":112,"HOOK_GAP":120},
   "confetdpb.Exit.Type": {"UNSPECIFIED":0,"EXITED":1,"KILLED":2,"TIMED_OUT":3,"CANCELLED":4,"NOT_FOUND":5,"NOT_EXECUTABLE":6,"NOT_STARTED":7},
   "confetdpb.PreviewedFile.Effect": {"UNSPECIFIED":0,"CHANGED":1,"NEW":2,"REMOVED":3,"BLOCKED":4,"FAILED":5},
+  "confetdpb.FileCheck.Result": {"UNSPECIFIED":0,"PASSED":1,"FAILED":2,"UNCHECKED":3},
   "confetdpb.RenderReconcile.Trigger": {"UNSPECIFIED":0,"CHANGE":1,"START":2,"KEYS":3,"CONFIGURATION":4,"RETRY":5,"RESYNC":6,"PAUSE":7,"RESUME":8,"ACCEPT":9,"GROUP":10},
   "confetdpb.RunningCommand.Kind": {"UNSPECIFIED":0,"CHECK":1,"VERIFY":2,"RELOAD":3,"SERVICE":4},
   "confetdpb.ServiceStatus.Result": {"UNSPECIFIED":0,"ACTIVE":1,"REJECTED":2,"NOT_RUNNING":3,"UNVERIFIED":4},
@@ -929,4 +938,5 @@ export const METHODS: Readonly<Record<string, { readonly request: string; readon
   "/confetdpb.Render/Retry": {"request":"confetdpb.RenderRetryRequest","response":"confetdpb.RenderRetryResponse"},
   "/confetdpb.Render/Why": {"request":"confetdpb.RenderWhyRequest","response":"confetdpb.RenderWhyResponse"},
   "/confetdpb.Render/Preview": {"request":"confetdpb.RenderPreviewRequest","response":"confetdpb.RenderPreviewResponse"},
+  "/confetdpb.Render/Check": {"request":"confetdpb.RenderPreviewRequest","response":"confetdpb.RenderPreviewResponse"},
 };

@@ -176,10 +176,19 @@ export interface RenderPreviewResponse {
   revision: number;
   /** Files that would change, or that can't be rendered with these values. */
   files: PreviewedFile[];
-  /** Further ones, which were left out because there are too many. */
+  /** Further ones, which were left out because there are too many. Check lists failed, blocked and unchecked files first. */
   more: number;
   /** What is wrong with the items of a for_each, each in one line. */
   errors: string[];
+  /** The name of the host that has run the checks; empty for Preview. */
+  host: string;
+  /**
+   * Check only: files that may change, but were neither checked nor listed, because the user may not read all their keys.
+   * A for_each counts once.
+   */
+  hidden: number;
+  /** Check only: how many of `more` weren't checked. */
+  moreUnchecked: number;
 }
 
 export interface PreviewedFile {
@@ -196,7 +205,11 @@ export interface PreviewedFile {
   sensitive: boolean;
   effect: PreviewedFile_Effect;
   /** Why it would be blocked, or would fail. */
-  problem: Reason | undefined;
+  problem:
+    | Reason
+    | undefined;
+  /** Always present in the response of Check, and never in that of Preview. */
+  check: FileCheck | undefined;
 }
 
 export enum PreviewedFile_Effect {
@@ -206,6 +219,19 @@ export enum PreviewedFile_Effect {
   REMOVED = 3,
   BLOCKED = 4,
   FAILED = 5,
+}
+
+export interface FileCheck {
+  result: FileCheck_Result;
+  /** What the service has said, or why there was no check; redacted if it may quote a sensitive file. */
+  detail: string;
+}
+
+export enum FileCheck_Result {
+  UNSPECIFIED = 0,
+  PASSED = 1,
+  FAILED = 2,
+  UNCHECKED = 3,
 }
 
 export interface RenderWhyRequest {
@@ -1226,7 +1252,7 @@ export const ProposedKey: MessageFns<ProposedKey> = {
 };
 
 function createBaseRenderPreviewResponse(): RenderPreviewResponse {
-  return { revision: 0, files: [], more: 0, errors: [] };
+  return { revision: 0, files: [], more: 0, errors: [], host: "", hidden: 0, moreUnchecked: 0 };
 }
 
 export const RenderPreviewResponse: MessageFns<RenderPreviewResponse> = {
@@ -1242,6 +1268,15 @@ export const RenderPreviewResponse: MessageFns<RenderPreviewResponse> = {
     }
     for (const v of message.errors) {
       writer.uint32(34).string(v!);
+    }
+    if (message.host !== "") {
+      writer.uint32(42).string(message.host);
+    }
+    if (message.hidden !== 0) {
+      writer.uint32(48).int64(message.hidden);
+    }
+    if (message.moreUnchecked !== 0) {
+      writer.uint32(56).int64(message.moreUnchecked);
     }
     return writer;
   },
@@ -1283,6 +1318,24 @@ export const RenderPreviewResponse: MessageFns<RenderPreviewResponse> = {
             message.errors.push(reader.string());
             continue;
           }
+          case 5: {
+            if (tag !== 42) throw wrongWireType(tag);
+
+            message.host = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) throw wrongWireType(tag);
+
+            message.hidden = reader.int64Number();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) throw wrongWireType(tag);
+
+            message.moreUnchecked = reader.int64Number();
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -1302,6 +1355,9 @@ export const RenderPreviewResponse: MessageFns<RenderPreviewResponse> = {
     message.files = object.files?.map((e) => PreviewedFile.fromPartial(e)) || [];
     message.more = object.more ?? 0;
     message.errors = object.errors?.map((e) => e) || [];
+    message.host = object.host ?? "";
+    message.hidden = object.hidden ?? 0;
+    message.moreUnchecked = object.moreUnchecked ?? 0;
     return message;
   },
 };
@@ -1315,6 +1371,7 @@ function createBasePreviewedFile(): PreviewedFile {
     sensitive: false,
     effect: 0,
     problem: undefined,
+    check: undefined,
   };
 }
 
@@ -1340,6 +1397,9 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
     }
     if (message.problem !== undefined) {
       Reason.encode(message.problem, writer.uint32(74).fork()).join();
+    }
+    if (message.check !== undefined) {
+      FileCheck.encode(message.check, writer.uint32(82).fork()).join();
     }
     return writer;
   },
@@ -1399,6 +1459,12 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
             message.problem = Reason.decode(reader, reader.uint32());
             continue;
           }
+          case 10: {
+            if (tag !== 82) throw wrongWireType(tag);
+
+            message.check = FileCheck.decode(reader, reader.uint32());
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -1423,6 +1489,70 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
     message.problem = (object.problem !== undefined && object.problem !== null)
       ? Reason.fromPartial(object.problem)
       : undefined;
+    message.check = (object.check !== undefined && object.check !== null)
+      ? FileCheck.fromPartial(object.check)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseFileCheck(): FileCheck {
+  return { result: 0, detail: "" };
+}
+
+export const FileCheck: MessageFns<FileCheck> = {
+  encode(message: FileCheck, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.result !== 0) {
+      writer.uint32(8).int32(message.result);
+    }
+    if (message.detail !== "") {
+      writer.uint32(18).string(message.detail);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FileCheck {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = reader.depth;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    reader.depth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFileCheck();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) throw wrongWireType(tag);
+
+            message.result = reader.int32() as any;
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) throw wrongWireType(tag);
+
+            message.detail = reader.string();
+            continue;
+          }
+        }
+        reader.skip(tag);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      reader.depth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<FileCheck>, I>>(base?: I): FileCheck {
+    return FileCheck.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<FileCheck>, I>>(object: I): FileCheck {
+    const message = createBaseFileCheck();
+    message.result = object.result ?? 0;
+    message.detail = object.detail ?? "";
     return message;
   },
 };
@@ -4923,6 +5053,17 @@ export const RenderService = {
       RenderPreviewResponse.encode(value).finish(),
     responseDeserialize: (value: Buffer): RenderPreviewResponse => RenderPreviewResponse.decode(value),
   },
+  /** Preview, and the services' checks on the proposed files. Changes nothing on the host. `revision` must be 0. */
+  check: {
+    path: "/confetdpb.Render/Check" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RenderPreviewRequest): Buffer => RenderPreviewRequest.encode(value).finish(),
+    requestDeserialize: (value: Buffer): RenderPreviewRequest => RenderPreviewRequest.decode(new BinaryReader(value, true)),
+    responseSerialize: (value: RenderPreviewResponse): Buffer =>
+      RenderPreviewResponse.encode(value).finish(),
+    responseDeserialize: (value: Buffer): RenderPreviewResponse => RenderPreviewResponse.decode(value),
+  },
 } as const;
 
 export interface RenderServer extends UntypedServiceImplementation {
@@ -4947,6 +5088,8 @@ export interface RenderServer extends UntypedServiceImplementation {
    * runs no command.
    */
   preview: handleUnaryCall<RenderPreviewRequest, RenderPreviewResponse>;
+  /** Preview, and the services' checks on the proposed files. Changes nothing on the host. `revision` must be 0. */
+  check: handleUnaryCall<RenderPreviewRequest, RenderPreviewResponse>;
 }
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;

@@ -19,6 +19,8 @@ export interface ProposedKey {
 const MAX_FILES = 50;
 const MAX_DIFF_CHARACTERS = 500_000;
 
+const NO_CHECKS = { host: '', hidden: 0, moreUnchecked: 0 };
+
 /** Loads the keys at a revision; 0 stands for the newest one. */
 type LoadSnapshot = (subtrees: readonly Subtree[], revision: number) => Promise<Snapshot>;
 
@@ -34,7 +36,7 @@ export async function previewProposedKeys(
   changedAt = 0,
 ): Promise<RenderPreviewResponse> {
   const affected = resources.filter(({ subtrees }) => keys.some(({ key }) => inSubtrees(subtrees, key)));
-  if (affected.length === 0) return { revision: 0, files: [], more: 0, errors: [] };
+  if (affected.length === 0) return { ...NO_CHECKS, revision: 0, files: [], more: 0, errors: [] };
   const subtrees = combinedSubtrees(affected);
   const snapshot = await load(subtrees, Math.max(0, changedAt - 1));
   const changed =
@@ -55,7 +57,7 @@ export async function previewProposedKeys(
     if (files.length < MAX_FILES && remainingCharacters >= 0) files.push(file);
     else more++;
   }
-  return { revision: snapshot.revision, files, more, errors: [...after.errors] };
+  return { ...NO_CHECKS, revision: snapshot.revision, files, more, errors: [...after.errors] };
 }
 
 function withKeys(pairs: readonly Pair[], keys: readonly ProposedKey[]): readonly Pair[] {
@@ -75,7 +77,7 @@ function compareFiles(
   const subtrees = [...file.resource.subtrees];
   const diffIsPrivate = before?.isPrivate === true || after?.isPrivate === true;
   const sensitive = file.isSensitive;
-  const common = { dest, subtrees, diffIsPrivate, sensitive };
+  const common = { dest, subtrees, diffIsPrivate, sensitive, check: undefined };
   const { failure, blocked, content } = after ?? {};
   const withProblem = (reason: Reason) => ({ ...common, problem: encodeReason(reason, dest) });
   if (failure !== undefined) return { ...withProblem(failure), effect: Effect.FAILED, diff: '' };

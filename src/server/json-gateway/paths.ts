@@ -88,5 +88,6 @@ export const PATHS: Paths = {
     accept: ['/render/accept'],
     retry: ['/render/retry'],
     preview: ['/render/preview'],
+    check: ['/render/check'],
   },
 };

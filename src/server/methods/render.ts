@@ -188,6 +188,10 @@ export function renderMethods(render: RenderControl, authorizer: RenderAuthorize
         return { ...preview, files: readable(principal, preview.files), more: 0, errors: [] };
       },
     }),
+    check: authorizer.method({
+      permission: 'user',
+      run: () => Promise.reject(new ConfetdError('unimplemented', 'confetd: this daemon runs no checks')),
+    }),
   };
 }
 
