@@ -81,6 +81,7 @@ interface ParamValues {
 export type ResultType =
   | 'pair'
   | 'pairs'
+  | 'url'
   | 'string'
   | 'strings'
   | 'number'

@@ -25,6 +25,7 @@ const TYPES: ReadonlyMap<string, StringFormat> = new Map([
   ['ip', { expected: 'an IP address, such as 10.0.0.1 or [fd00::1]', accepts: isIp }],
   ['host', { expected: 'a host name or an IP address, such as db.internal or [fd00::1]', accepts: isHost }],
   ['port', PORT],
+  ['url', { expected: 'a URL without user, query or escapes, such as http://10.0.0.1:80/a', accepts: isUrl }],
   ['name', NAME],
   ['number', { expected: 'a decimal number without leading zeros', accepts: isNumber }],
   ['json', { expected: 'a JSON object', accepts: (text) => isMap(tryParseJson(text)) }],
@@ -119,6 +120,12 @@ function isHost(text: string): boolean {
   // Resolvers read a name that ends with a number as an IPv4 address, and nginx reads `unix:80` as a socket.
   if (text.length > MAX_HOST_NAME || /(^|\.)(\d+|0x[\da-f]*)$|^unix$/i.test(text)) return false;
   return text.split('.').every((label) => LABEL.test(label));
+}
+
+/** Allows only characters that have no special meaning in configuration files, unlike `;`, `#`, `$` and `%`. */
+function isUrl(text: string): boolean {
+  const authority = /^[a-z][a-z\d+.-]*:\/\/([^/]+)(?:\/[\w./~-]*)?$/.exec(text)?.[1];
+  return authority !== undefined && (isHost(authority) || withPort(isHost)(authority));
 }
 
 /**

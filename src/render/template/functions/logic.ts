@@ -10,6 +10,9 @@ export const logicFunctions = [
   define('default', ['any', 'any'], 'any', (_, fallback, value) => (isTruthy(value) ? value : fallback), {
     acceptsAbsent: true,
   }),
+  define('ifAbsent', ['any', 'any'], 'any', (_, fallback, value) => value ?? fallback, {
+    acceptsAbsent: true,
+  }),
   define('coalesce', ['any...'], 'any', (_, ...values) => values.find(isTruthy), { acceptsAbsent: true }),
   define('empty', ['any'], 'boolean', (_, value) => !isTruthy(value), { acceptsAbsent: true }),
   define('ternary', ['any', 'any', 'bool'], 'any', (_, whenTrue, whenFalse, condition) =>

@@ -1,4 +1,5 @@
 import type { TemplateFunction } from '../function.js';
+import { addressFunctions } from './addresses.js';
 import { collectionFunctions } from './collections.js';
 import { encodingFunctions } from './encoding.js';
 import { environmentFunctions } from './environment.js';
@@ -22,6 +23,7 @@ export const functions: ReadonlyMap<string, TemplateFunction> = new Map(
     ...numberFunctions,
     ...collectionFunctions,
     ...networkFunctions,
+    ...addressFunctions,
     ...pathFunctions,
     ...environmentFunctions,
     ...printFunctions,

@@ -43,6 +43,20 @@ describe.each<[string, readonly string[], readonly string[]]>([
     ['10.0.0.1', 'db:80', '::1:80', ':80', '10.0.0.1:', '10.0.0.1:0'],
   ],
   ['host:port', ['db:80', '[::1]:80'], ['db', 'db:99999', 'db:080', 'db:80:80', 'unix:80', 'http://db:80']],
+  [
+    'url',
+    ['http://db', 'postgres://10.0.0.1:5432/shop', 'https://[::1]:443/a/b.c'],
+    [
+      'db:80',
+      '//db',
+      'http://',
+      'http://db:0',
+      'http://u:p@db',
+      'http://db/?a',
+      'http://db/%0a',
+      'http://::1',
+    ],
+  ],
   ['port', ['1', '65535'], ['0', '65536', '080', '+80', '8e1', '80.0', '0x50', '８０']],
   [
     'name',

@@ -1,4 +1,5 @@
 import { didYouMean } from '../../../../lib/text/index.js';
+import { URL_FIELDS } from '../../encoding/url.js';
 import type { ParamType, ResultType, TemplateFunction } from '../../function.js';
 import { functions } from '../../functions/registry.js';
 import { call, dataPath, path, stringLiteral } from './ast.js';
@@ -76,7 +77,7 @@ export class ExpressionCompiler {
         throw this.#error(name, `${first} is a block parameter here and can't be called: rename it in |…|`);
       }
       const fn = param === undefined ? functions.get(first) : undefined;
-      if (fn !== undefined) return this.#call(fn, node, scope);
+      if (fn !== undefined && (hasArguments || !isField(fn, scope))) return this.#call(fn, node, scope);
     }
     if (hasArguments) throw this.#unknownFunctionError(name, isBare);
     return this.#path(name, scope);
@@ -259,6 +260,14 @@ export class ExpressionCompiler {
             ? path(...base.parts, field)
             : this.#field(name, node, field);
         currentType = 'string';
+      } else if (currentType === 'url') {
+        if (!isUrlField(field)) {
+          const advice =
+            field === 'port' ? 'pass its host to splitHostPort' : `it has ${URL_FIELDS.join(', ')}`;
+          throw this.#error(name, `a URL has no field ${field}: ${advice}`);
+        }
+        node = this.#field(name, node, field);
+        currentType = 'string';
       } else if (currentType === 'unknown') {
         node = this.#field(name, node, field);
       } else {
@@ -327,6 +336,19 @@ function isLoopVariable(name: string): name is LoopVariable {
   return (LOOP_VARIABLES as readonly string[]).includes(name);
 }
 
+/**
+ * Whether a function's name, written without arguments, means a field of the current value. It does if the function
+ * needs arguments, so a new function never takes a name such as `first` or `max` away from a template. The data has no
+ * say in this: otherwise, whoever writes a key could replace the result of `{{hostname}}`.
+ */
+export function isField({ name, arity }: TemplateFunction, { self }: Scope): boolean {
+  return self.type === 'url' ? isUrlField(name) : self.type === 'unknown' && arity.min > 0;
+}
+
+function isUrlField(name: string): boolean {
+  return (URL_FIELDS as readonly string[]).includes(name);
+}
+
 /** Whether a name is explicitly a field (`this.x` or `./x`), regardless of other meanings of the name. */
 export function isScoped(name: hbs.AST.PathExpression): boolean {
   return /^(\.\.?(\/|$)|this([./]|$))/.test(name.original);
@@ -359,7 +381,7 @@ function isAssignable(param: ParamType, type: StaticType): boolean {
     case 'list':
       return type === 'pairs' || type === 'strings' || type === 'numbers';
     case 'map':
-      return false;
+      return type === 'url';
   }
 }
 
@@ -379,6 +401,7 @@ const PARAM_DESCRIPTIONS: Record<ParamType, string> = {
 export const TYPE_DESCRIPTIONS: Record<StaticType, string> = {
   pair: 'a pair',
   pairs: 'a list',
+  url: 'a map',
   string: 'text',
   strings: 'a list',
   number: 'a number',

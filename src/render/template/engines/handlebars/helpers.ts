@@ -283,7 +283,7 @@ function printText(value: Value, sourceText: SourceText): string {
   if (value instanceof Time) return formatTime(value.unixMs);
   if (isAbsent(value))
     throw new FunctionError(
-      `${sourceText()} is absent: give it a default, as in {{default "…" ${sourceText()}}}`,
+      `${sourceText()} is absent: give it a default, as in {{ifAbsent "…" ${sourceText()}}}`,
     );
   if (value instanceof KeyValue)
     throw new FunctionError(`${sourceText()} is a pair: print its .key or its .value`);

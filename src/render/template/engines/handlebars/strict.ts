@@ -2,7 +2,13 @@ import { didYouMean } from '../../../../lib/text/index.js';
 import type { ResultType, TemplateFunction } from '../../function.js';
 import { functions } from '../../functions/registry.js';
 import { call, mustache, numberLiteral, path, stringLiteral } from './ast.js';
-import { type CompiledExpression, ExpressionCompiler, isScoped, TYPE_DESCRIPTIONS } from './expressions.js';
+import {
+  type CompiledExpression,
+  ExpressionCompiler,
+  isField,
+  isScoped,
+  TYPE_DESCRIPTIONS,
+} from './expressions.js';
 import { type LocationTable, type PartialReference, templateError } from './locations.js';
 import { partialName } from './partial-name.js';
 import { Scope, type StaticType } from './scope.js';
@@ -152,8 +158,8 @@ class StrictRewriter {
     const isBare =
       parts?.length === 1 && !name.data && !isScoped(name) && scope.find(blockName) === undefined;
     const fn = isBare ? functions.get(blockName) : undefined;
-    if (fn !== undefined) return fn;
-    const unknown = `unknown block ${blockName}${isBare ? didYouMean(blockName, [...BLOCKS, ...functions.keys()]) : ''}`;
+    if (fn !== undefined && (node.params.length > 0 || !isField(fn, scope))) return fn;
+    const unknown = `unknown block ${blockName}${isBare && fn === undefined ? didYouMean(blockName, [...BLOCKS, ...functions.keys()]) : ''}`;
     if (isBare && node.params.length > 0) throw this.#error(name, unknown);
     throw this.#error(
       name,
@@ -250,6 +256,7 @@ const NON_ITERABLE_TYPES: readonly StaticType[] = ['pair', 'string', 'number', '
 
 const UNPRINTABLE: Partial<Record<StaticType, string>> = {
   pair: 'a pair: print its .key or its .value',
+  url: 'a map: print a field of it, such as .host',
   pairs: 'a list: loop over it with {{#each …}}',
   strings: 'a list: loop over it with {{#each …}}, or print (join … ",")',
   numbers: 'a list: loop over it with {{#each …}}, or print (join … ",")',

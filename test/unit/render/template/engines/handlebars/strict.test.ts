@@ -53,7 +53,7 @@ describe('names', () => {
       await render('{{#each (ls "/") as |base|}}{{base}} {{/each}}', { keys: { '/a': '1', '/b': '2' } }),
     ).toBe('a b ');
     expect(await render('{{#each (list (dict "size" 3))}}{{size}}{{/each}}')).toBe('3');
-    expect(await compileError(`{{#each (list (dict "map" 1))}}{{base}}{{/each}}`)).toContain(
+    expect(await compileError(`{{#each (ls "/")}}{{base}}{{/each}}`)).toContain(
       'base takes 1 argument, not 0; for a field of that name write {{this.base}}',
     );
   });

@@ -1,0 +1,24 @@
+import { parseUrl } from '../encoding/url.js';
+import { define, FunctionError } from '../function.js';
+import { describeValue, newMap } from '../values.js';
+import { toInteger } from './numbers.js';
+
+/** Functions that take URLs and `HOST:PORT` apart and put addresses together, without any lookup. */
+export const addressFunctions = [
+  define('urlParse', ['string'], 'url', (_, text) => newMap(Object.entries(parseUrl(text)))),
+  // Like Go's net.SplitHostPort.
+  define('splitHostPort', ['string'], 'any', (_, address) => {
+    const [, ipv6, host = ipv6, port] = /^(?:\[([^[\]]*)\]|([^[\]:]*)):([^[\]:]*)$/.exec(address) ?? [];
+    if (port === undefined) throw new FunctionError(NOT_AN_ADDRESS, { summary: NOT_AN_ADDRESS });
+    return newMap(Object.entries({ host, port }));
+  }),
+  // Unlike Go's net.JoinHostPort, this accepts a host that has its brackets already, as the type `ip` requires.
+  define('joinHostPort', ['string', 'any'], 'string', (_, host, port) => {
+    const portText = typeof port === 'string' ? port : toInteger(port);
+    if (portText === undefined)
+      throw new FunctionError(`the port must be text or a whole number, and is ${describeValue(port)}`);
+    return host.includes(':') && !host.startsWith('[') ? `[${host}]:${portText}` : `${host}:${portText}`;
+  }),
+];
+
+const NOT_AN_ADDRESS = 'HOST:PORT was expected, such as db.internal:80 or [fd00::1]:80';

@@ -1,0 +1,37 @@
+import { describe, expect, test } from 'vitest';
+import { functions } from '../../../../../../src/render/template/functions/registry.js';
+import { compileError, render } from '../../support.js';
+
+describe('a field with the name of a function', () => {
+  const names = [...functions.values()].filter(({ arity }) => arity.min > 0).map(({ name }) => name);
+
+  test('is found if the function needs arguments', async () => {
+    const keys = { '/a': JSON.stringify(Object.fromEntries(names.map((name) => [name, name]))) };
+    const body = names.map((name) => `{{${name}}} {{print ${name}}};`).join('');
+    expect(await render(`{{#with (json (getv "/a"))}}${body}{{/with}}`, { keys })).toBe(
+      names.map((name) => `${name} ${name};`).join(''),
+    );
+  });
+
+  test('does not hide the function, and does not open a block', async () => {
+    expect(await render('{{#with (dict "base" "/a/b")}}{{base base}}{{/with}}')).toBe('b');
+    expect(await compileError('{{#with (dict "exists" true)}}{{#exists}}x{{/exists}}{{/with}}')).toContain(
+      'unknown block exists: for a value write',
+    );
+  });
+
+  test('never replaces a function that needs no arguments', async () => {
+    expect(await render('{{#with (dict "timestamp" "x")}}{{timestamp}}{{/with}}')).toMatch(/^2015-/);
+  });
+
+  test('hostname is that of the URL inside its block', async () => {
+    expect(await render('{{#with (urlParse "http://db:80")}}{{hostname}}{{/with}}')).toBe('db');
+  });
+});
+
+test.each([
+  ['port', 'a URL has no field port: pass its host to splitHostPort'],
+  ['schema', 'a URL has no field schema: it has scheme, userinfo, host'],
+])('the field %s of a URL is an error when the template is loaded', async (field, message) => {
+  expect(await compileError(`{{#with (urlParse "") as |u|}}{{u.${field}}}{{/with}}`)).toContain(message);
+});
