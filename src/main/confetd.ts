@@ -4,8 +4,9 @@ import { packageVersion } from '../cli/index.js';
 import { flagLines } from '../lib/flags/index.js';
 import { codeOf, messageOf } from '../lib/index.js';
 import { writeStderr, writeStdout } from '../lib/node/index.js';
-import { type Config, PREVIEW_ALIASES, readConfig } from './flags/config.js';
+import { type Config, readConfig } from './flags/config.js';
 import { DAEMON_FLAGS } from './flags/flags.js';
+import { PREVIEW_ALIASES } from './flags/settings.js';
 import { SUBCOMMANDS } from './subcommands.js';
 
 export const USAGE = `confetd is a replicated key-value store like etcd that renders configuration files from its keys like confd.
@@ -18,7 +19,7 @@ Usage:
   confetd render [--diff] [DEST…]                preview files from the current keys, a revision or mock data
   confetd validate                               check conf.d, the templates and their output for mock data
 
-Flags can be written as -x or --x, or set with the environment variables CONFETD_X, ETCD_X or CONFD_X.
+Flags can be written as -x or --x, or set with the environment variables CONFETD_X or CONFD_X, and for a member ETCD_X.
 `;
 
 /** How long the process may continue after the daemon has closed everything. */

@@ -11,6 +11,7 @@ export { NodeClock } from './clock.js';
 export { lockDirectory } from './directory-lock.js';
 export { NodeDisk } from './disk.js';
 export { nodeDns } from './dns.js';
+export { exec } from './exec.js';
 export { type ClientTlsOptions, HttpTimeoutError, HttpTransport, httpClient } from './http.js';
 export { createLog, logConsoleErrors } from './log.js';
 export { logDestination } from './log-destination.js';

@@ -10,14 +10,22 @@ import { usesColor } from '../../render/index.js';
 import { type Config, confdirOptions, renderOptions } from '../flags/config.js';
 import { logSource, onetimeSourceSpec } from '../flags/source-spec.js';
 import { withSrvNodes } from '../flags/srv.js';
+import { execAtExit } from './exec.js';
 import { commandLog } from './log.js';
-import { abortOnTimeout, openCommandSource } from './source.js';
+import { abortOnSignals, abortOnTimeout, openCommandSource } from './source.js';
 
 /**
  * Renders everything once. Returns the exit code: 1 if any resource or any file of conf.d failed; the others are still
  * rendered. Without --backend it reads from the member at 127.0.0.1:2379, because it opens no data directory.
+ * After a success, the process becomes the command after `--`, if there is one.
  */
 export async function onetime(config: Config): Promise<number> {
+  const exitCode = await renderAll(config);
+  if (exitCode === 0 && config.command !== undefined) execAtExit(config.command);
+  return exitCode;
+}
+
+async function renderAll(config: Config): Promise<number> {
   const clock = new NodeClock();
   const progress = new OnetimeProgress(clock, config.flags['log-format']);
   const log = progress.log(commandLog(config));
@@ -30,12 +38,19 @@ export async function onetime(config: Config): Promise<number> {
     load(flags.confdir, confdirOptions(flags)),
   ]);
   const isConfdirBroken = logProblems(generation, flags.strict, log) > 0;
-  if (generation.resources.length === 0) return isConfdirBroken ? 1 : 0;
-  const isTerminal = process.stdout.isTTY === true;
+  const hasCommand = config.command !== undefined;
+  if (generation.resources.length === 0) {
+    if (hasCommand) log.error({}, 'there is nothing to render, so the command is not run');
+    return isConfdirBroken || hasCommand ? 1 : 0;
+  }
+  // Standard output belongs to the command.
+  const output = hasCommand ? process.stderr : process.stdout;
+  const write = (text: string): void => void progress.withLineCleared(() => output.write(text));
+  const isTerminal = output.isTTY === true;
   const color = usesColor(flags.color, isTerminal, process.env);
   const abort = new AbortController();
   const timeout = abortOnTimeout(abort, clock, flags.timeout);
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => abort.abort());
+  const removeSignalListeners = abortOnSignals(abort);
   try {
     progress.loading(spec);
     const prefetched = prefetch(source, generation, abort.signal, () => timeout.cancel());
@@ -45,7 +60,7 @@ export async function onetime(config: Config): Promise<number> {
       templates: resolve(flags.confdir, 'templates'),
       stateDirectory: flags['state-dir'] === '' ? undefined : resolve(flags['state-dir']),
       options: { ...renderOptions(flags), diffs: isTerminal, diffContext: flags['diff-context'] },
-      onEvent: terminal({ write: progress.write, color, cwd: process.cwd() }),
+      onEvent: terminal({ write, color, cwd: process.cwd() }),
       onActivity: progress.onActivity,
       signal: abort.signal,
     };
@@ -56,9 +71,13 @@ export async function onetime(config: Config): Promise<number> {
           )
         : await renderOnce(generation.resources, prefetched, deps, settings);
     progress.done();
-    return result.ok && !isConfdirBroken ? 0 : 1;
+    // Each of the other files has had its line.
+    const { length } = result.files.filter(({ state, written }) => state === 'UpToDate' && !written);
+    if (length > 0) write(`${length} ${length === 1 ? 'file' : 'files'} up to date\n`);
+    return result.ok && !isConfdirBroken && !abort.signal.aborted ? 0 : 1;
   } finally {
     timeout.cancel();
+    removeSignalListeners();
     progress.done();
     await source.close();
   }

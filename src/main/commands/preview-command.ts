@@ -2,7 +2,7 @@
 
 import type { FlagSet } from '../../lib/flags/index.js';
 import { flagLines } from '../../lib/flags/index.js';
-import { ConfetdError, messageOf } from '../../lib/index.js';
+import { messageOf } from '../../lib/index.js';
 import { writeStderr, writeStdout } from '../../lib/node/index.js';
 import { printDocument, withoutPosition } from '../../render/preview/index.js';
 import { type PreviewCommandLine, parsePreviewCommandLine } from '../flags/preview-flags.js';
@@ -46,16 +46,6 @@ export async function runPreviewCommand<Flags extends FlagSet>(
     else writeStderr(`confetd: ${message}\n`);
     return 1;
   }
-}
-
-/** Aborts on SIGINT and SIGTERM. Returns a function that removes the listeners. */
-export function abortOnSignals(abort: AbortController): () => void {
-  const onSignal = (signal: NodeJS.Signals): void =>
-    abort.abort(new ConfetdError('cancelled', `interrupted by ${signal}`));
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, onSignal);
-  return () => {
-    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.off(signal, onSignal);
-  };
 }
 
 /** Exits with code 0 if the reader closes standard output early, as in `confetd render | head`. */

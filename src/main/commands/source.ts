@@ -25,3 +25,13 @@ export function abortOnTimeout(abort: AbortController, clock: Clock, timeoutMs: 
     abort.abort(new ConfetdError('source', `no response within --timeout (${timeoutMs} ms)`));
   });
 }
+
+/** Aborts on SIGINT and SIGTERM. Returns a function that removes the listeners. */
+export function abortOnSignals(abort: AbortController): () => void {
+  const onSignal = (signal: NodeJS.Signals): void =>
+    abort.abort(new ConfetdError('cancelled', `interrupted by ${signal}`));
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, onSignal);
+  return () => {
+    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.off(signal, onSignal);
+  };
+}

@@ -18,8 +18,8 @@ import { mockSourceSpec, onetimeSourceSpec } from '../flags/source-spec.js';
 import { withSrvNodes } from '../flags/srv.js';
 import type { Subcommand } from '../subcommands.js';
 import { messageLog } from './log.js';
-import { abortOnSignals, runPreviewCommand } from './preview-command.js';
-import { abortOnTimeout, openCommandSource } from './source.js';
+import { runPreviewCommand } from './preview-command.js';
+import { abortOnSignals, abortOnTimeout, openCommandSource } from './source.js';
 
 const USAGE = `confetd validate checks conf.d and all templates and reports problems, without writing anything.
 

@@ -8,7 +8,7 @@ import type { DaemonContext } from './context.js';
 import { createContext } from './context.js';
 import { StartupInterruptedError } from './lifecycle.js';
 import { metricsUrls } from './listeners.js';
-import { chooseMode, startServer } from './mode.js';
+import { chooseMode, type DaemonMode, startServer } from './mode.js';
 import { createRenderer } from './renderer.js';
 import type { DaemonServer } from './server.js';
 import { isResponsive, unitStatus } from './systemd.js';
@@ -22,7 +22,11 @@ import { isResponsive, unitStatus } from './systemd.js';
 export async function daemon(config: Config, onSignalsHandled: () => void): Promise<number> {
   const context = await createContext(config);
   onSignalsHandled();
-  const mode = await chooseMode(context);
+  const exitCode = await runUntilStopped(await chooseMode(context), context);
+  return context.lifecycle.replacedExitCode ?? exitCode;
+}
+
+async function runUntilStopped(mode: DaemonMode, context: DaemonContext): Promise<number> {
   try {
     const server = await startServer(mode, context);
     const renderer = context.flags['no-render'] ? undefined : createRenderer(server, context);

@@ -47,6 +47,7 @@ export class Lifecycle {
   readonly #log: Log;
   readonly #components: Closable[] = [];
   #reload: (() => void) | undefined;
+  #replacedExitCode: number | undefined;
 
   constructor(process: SignalTarget, clock: Clock, { onTerminal, log }: LifecycleOptions) {
     this.#log = log;
@@ -72,6 +73,15 @@ export class Lifecycle {
     process.on('SIGTERM', stopOn('SIGTERM'));
     process.on('SIGINT', stopOn('SIGINT'));
     process.on('SIGHUP', onTerminal ? stopOn('SIGHUP') : reload);
+  }
+
+  /** Lets a component that is being closed decide the exit code. */
+  readonly replaceExitCode = (exitCode: number): void => {
+    this.#replacedExitCode = exitCode;
+  };
+
+  get replacedExitCode(): number | undefined {
+    return this.#replacedExitCode;
   }
 
   /** Sets the listener for SIGHUP. */

@@ -31,7 +31,15 @@ export function createRenderer(server: DaemonServer, context: DaemonContext): Re
   const { config, flags, clock, log, lifecycle, isInteractive, progress } = context;
   const { member } = server;
   const command =
-    config.exec && lifecycle.add(new SupervisedCommand(config.exec, { clock, log, onExit: lifecycle.stop }));
+    config.exec &&
+    lifecycle.add(
+      new SupervisedCommand(config.exec, {
+        clock,
+        log,
+        onExit: lifecycle.stop,
+        onStopped: lifecycle.replaceExitCode,
+      }),
+    );
   const { registrations, slots, hooks, reports } = createFleetComponents(
     server,
     { status: () => renderer.status() },

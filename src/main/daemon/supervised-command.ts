@@ -9,15 +9,21 @@ export interface SupervisedCommandDeps {
   readonly log: Log;
   /** Called if the command exits by itself. */
   readonly onExit: (exitCode: number) => void;
+  /** Called if the daemon has stopped the command, unless that simply died of its `kill_signal`. */
+  readonly onStopped: (exitCode: number) => void;
 }
 
 /** Connects the command after `--`, or that of `[exec]`, to the renderer's events and to this process's signals. */
 export class SupervisedCommand {
   readonly #supervisor: Supervisor;
+  readonly #killSignal: NodeJS.Signals;
+  readonly #onStopped: SupervisedCommandDeps['onStopped'];
   readonly #kill = (): void => void this.#supervisor.kill();
   readonly #forward = (signal: NodeJS.Signals): void => this.#supervisor.signal(signal);
 
-  constructor(settings: ExecSettings, { clock, log, onExit }: SupervisedCommandDeps) {
+  constructor(settings: ExecSettings, { clock, log, onExit, onStopped }: SupervisedCommandDeps) {
+    this.#killSignal = settings.killSignal;
+    this.#onStopped = onStopped;
     this.#supervisor = new Supervisor(settings, {
       clock,
       log,
@@ -37,7 +43,8 @@ export class SupervisedCommand {
 
   /** Stops the command gracefully. */
   async close(): Promise<void> {
-    await this.#supervisor.stop();
+    const exit = await this.#supervisor.stop();
+    if (exit !== undefined && exit.signal !== this.#killSignal) this.#onStopped(shellExitCode(exit));
     process.off('exit', this.#kill);
     for (const signal of FORWARDED_SIGNALS) process.off(signal, this.#forward);
   }

@@ -14,7 +14,7 @@ import { CONFD_IGNORED_REASONS } from './confd-fork-flags.js';
 import { execSettings } from './config-file.js';
 import { ETCD_IGNORED_REASONS, FEATURE_GATES, parseFeatureGates } from './etcd-ignored-flags.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
-import { readSettings, withBackendAsFlag } from './settings.js';
+import { PREVIEW_ALIASES, RUN_ONCE, readDaemonSettings, withBackendAsFlag } from './settings.js';
 import { checkSnapshotFlags } from './snapshot-flags.js';
 import { TLS_FILE_FLAGS } from './tls-flags.js';
 import { checkTlsFlags } from './tls-settings.js';
@@ -30,17 +30,16 @@ export interface Config {
   readonly clientUrlsGiven: boolean;
   /** Whether --initial-advertise-peer-urls was given. */
   readonly peerUrlsGiven: boolean;
-  /** The command to supervise, if any. */
+  /** The words after `--`, if any. */
+  readonly command: readonly string[] | undefined;
+  /** The command that a daemon supervises, if any. */
   readonly exec: ExecSettings | undefined;
   /** Messages to log once the log exists. */
   readonly warnings: readonly string[];
 }
 
-/** Flags of confd and its fork abtreece/confd that stand for `confetd render` or `confetd validate`. */
-export const PREVIEW_ALIASES = ['noop', 'diff', 'check-config', 'validate', 'preflight'] as const;
-
-/** Flags with which the program does one thing and exits. */
-const RUN_ONCE = ['onetime', ...PREVIEW_ALIASES] as const;
+/** Flags whose users read the log. */
+const LOG_REQUESTS = ['log-level', 'log-format', 'keep-stage-file'] as const;
 
 /** Each log level, and the level names of etcd and confd that map to it. */
 const LOG_LEVELS: readonly (readonly [LogLevel, readonly string[]])[] = [
@@ -58,8 +57,8 @@ export function readConfig(argv: readonly string[], env: NodeJS.ProcessEnv): Con
   const args = withBackendAsFlag(DAEMON_FLAGS, argv);
   const given = parseFlags(DAEMON_FLAGS, args);
   if (given.help) return undefined;
-  const command = supervisedCommand(given);
-  const settings = readSettings(given, env, args !== argv);
+  const command = commandAfterDashes(given);
+  const settings = readDaemonSettings(given, env, args !== argv);
   const { origins, file, implied } = settings;
   const values = { ...settings.values, ...resolveTlsPaths(settings) };
   const path = values['config-file'];
@@ -70,7 +69,9 @@ export function readConfig(argv: readonly string[], env: NodeJS.ProcessEnv): Con
   const usesPreflightTimeout = values.preflight && origins['preflight-timeout'] !== 'default';
   const timeout = usesPreflightTimeout ? values['preflight-timeout'] : values.timeout;
   const flags = { ...values, ...withSchemes(values), ...implied, timeout };
-  const levelName = flags['log-level'].toLowerCase();
+  // A one-shot run prints its result. It logs its steps only if a log is asked for.
+  const isQuiet = flags.onetime && LOG_REQUESTS.every((name) => origins[name] === 'default');
+  const levelName = isQuiet ? 'warn' : flags['log-level'].toLowerCase();
   const logLevel = flags.debug ? 'debug' : LOG_LEVELS.find(([, names]) => names.includes(levelName))?.[0];
   if (logLevel === undefined) {
     throw new ConfetdError(
@@ -119,7 +120,7 @@ export function readConfig(argv: readonly string[], env: NodeJS.ProcessEnv): Con
   if (!runsOnce && (flags.backend === 'embedded' || clientUrlsGiven))
     warnings.push(...checkTlsFlags(flags, origins));
   const peerUrlsGiven = origins['initial-advertise-peer-urls'] !== 'default';
-  return { flags, logLevel, clientUrlsGiven, peerUrlsGiven, exec, warnings };
+  return { flags, logLevel, clientUrlsGiven, peerUrlsGiven, command, exec, warnings };
 }
 
 /**
@@ -229,7 +230,7 @@ function checkDependentFlags(flags: DaemonFlags): void {
  * The command after `--`.
  * @throws `usage` if there are other arguments.
  */
-function supervisedCommand({ rest, restBeforeDashes }: GivenFlags): readonly string[] | undefined {
+function commandAfterDashes({ rest, restBeforeDashes }: GivenFlags): readonly string[] | undefined {
   const [argument] = rest.slice(0, restBeforeDashes);
   if (argument !== undefined) {
     throw new ConfetdError(
@@ -255,9 +256,9 @@ function hintForArgument(argument: string): string {
     : `did you mean ${suggestion}?`;
 }
 
-/** Rejects a supervised command unless this is a daemon that renders files. */
+/** Rejects a command unless files are rendered for it. */
 function checkCommandIsAllowed(flags: DaemonFlags): void {
-  const flag = [...RUN_ONCE, 'no-render' as const].find((name) => flags[name]);
+  const flag = [...PREVIEW_ALIASES, 'no-render' as const].find((name) => flags[name]);
   if (flag !== undefined) {
     throw new ConfetdError(
       'usage',

@@ -106,11 +106,21 @@ export function parsePreviewCommandLine<Flags extends FlagSet>(
       : { ...given, given: new Map([...given.given, ['backend', backendName]]) };
   const { values, implied, warnings } = readSettings(withBackend, env, backendName !== undefined);
   return {
-    flags: { ...values, ...implied },
+    flags: withEtcdctlEndpoints({ ...values, ...implied }, env),
     commandFlags: resolveSettings(flagSet, given).values,
     args: backendName === undefined ? rest : rest.slice(1),
     warnings,
   };
+}
+
+/** Without a node, these commands read from the cluster that confetctl would talk to. */
+function withEtcdctlEndpoints(
+  flags: DaemonFlags,
+  { ETCDCTL_ENDPOINTS: endpoints }: NodeJS.ProcessEnv,
+): DaemonFlags {
+  const readsEtcd = flags.backend === 'embedded' || flags.backend === 'etcdv3';
+  const hasNodes = flags.node.length > 0 || flags['srv-domain'] !== '' || flags['srv-record'] !== '';
+  return endpoints && readsEtcd && !hasNodes ? { ...flags, node: endpoints.split(',') } : flags;
 }
 
 /** Rewrites `--between 5 9` as `--between=5..9`, because a flag takes one value. */

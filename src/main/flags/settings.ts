@@ -1,11 +1,12 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { FlagSet } from '../../lib/flags/index.js';
+import type { FlagSet, Origin } from '../../lib/flags/index.js';
 import { type GivenFlags, parseFlags, resolveSettings, type Settings } from '../../lib/flags/index.js';
 import { ConfetdError, PACKAGE_ROOT } from '../../lib/index.js';
 import { CONFD_DIRECTORY, CONFETD_DIRECTORY, defaultDirectory } from '../../render/confdir/index.js';
 import { BACKENDS, UNSUPPORTED_BACKENDS } from './confd-flags.js';
 import { type ConfigFile, readConfigFile } from './config-file.js';
+import { withoutServiceVariables } from './environment.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
 
 interface DaemonSettings extends Settings<typeof DAEMON_FLAGS> {
@@ -15,15 +16,48 @@ interface DaemonSettings extends Settings<typeof DAEMON_FLAGS> {
   readonly file: ConfigFile | undefined;
 }
 
+/** Flags of confd and its fork abtreece/confd that stand for `confetd render` or `confetd validate`. */
+export const PREVIEW_ALIASES = ['noop', 'diff', 'check-config', 'validate', 'preflight'] as const;
+
+/** Flags with which the program does one thing and exits. */
+export const RUN_ONCE = ['onetime', ...PREVIEW_ALIASES] as const;
+
+/**
+ * Like {@link readSettings}, but for a member or a proxy the variables of etcd count too. Other processes often share
+ * their environment with an application, to which ETCD_VERSION or ETCD_PREFIX means something else.
+ */
+export function readDaemonSettings(
+  given: GivenFlags,
+  env: NodeJS.ProcessEnv,
+  forkSyntax: boolean,
+): DaemonSettings {
+  const settings = readSettings(given, env, forkSyntax);
+  const { implied, values, origins } = settings;
+  // The default file may be that of a confd on the same host. It has no say if ETCD_CONFIG_FILE names another.
+  const isFileReplaced = Boolean(env.ETCD_CONFIG_FILE) && origins['config-file'] === 'default';
+  const isOverruled = isFileReplaced && [origins.backend, origins.node].every(isFromFileOrDefault);
+  const runsStore = (implied.backend === 'embedded' || isOverruled) && !RUN_ONCE.some((name) => values[name]);
+  return runsStore ? readSettings(given, env, forkSyntax, ['CONFETD_', 'ETCD_', 'CONFD_']) : settings;
+}
+
+function isFromFileOrDefault(origin: Origin): boolean {
+  return typeof origin === 'string' ? origin === 'default' : 'file' in origin;
+}
+
 /**
  * Merges the command line, the environment and the configuration file, in this order of precedence. `forkSyntax` is true if
  * the backend was given as the first argument.
  * @throws `usage` or `config`, naming the flag, the variable or the file.
  */
-export function readSettings(given: GivenFlags, env: NodeJS.ProcessEnv, forkSyntax: boolean): DaemonSettings {
+export function readSettings(
+  given: GivenFlags,
+  env: NodeJS.ProcessEnv,
+  forkSyntax: boolean,
+  envPrefixes = ['CONFETD_', 'CONFD_'],
+): DaemonSettings {
   const sources = {
-    env,
-    envPrefixes: ['CONFETD_', 'ETCD_', 'CONFD_'],
+    env: withoutServiceVariables(env),
+    envPrefixes,
     // etcd requires it on some processors.
     knownVariables: ['ETCD_UNSUPPORTED_ARCH'],
   };

@@ -8,7 +8,7 @@ import type { Fields } from './toml/fields.js';
 export function readExec(fields: Fields, command?: readonly string[]): ExecSettings | undefined {
   const configured = fields.command('command');
   const settings = {
-    reloadSignal: fields.signal('reload_signal') ?? EXEC_DEFAULTS.reloadSignal,
+    reloadSignal: readReloadSignal(fields) ?? EXEC_DEFAULTS.reloadSignal,
     killSignal: fields.signal('kill_signal') ?? EXEC_DEFAULTS.killSignal,
     killTimeoutMs: fields.duration('kill_timeout') ?? EXEC_DEFAULTS.killTimeoutMs,
     splayMs: fields.duration('splay', 'zero') ?? EXEC_DEFAULTS.splayMs,
@@ -19,4 +19,17 @@ export function readExec(fields: Fields, command?: readonly string[]): ExecSetti
   if (!fields.has('command'))
     fields.error('command', 'command is missing: write command = "…" under [exec], or give it after --');
   return undefined;
+}
+
+/** `SIGNULL` is consul-template's name for no signal. */
+function readReloadSignal(fields: Fields): ExecSettings['reloadSignal'] {
+  const text = fields.string('reload_signal');
+  if (text === undefined) return undefined;
+  if (text === '') {
+    return fields.error(
+      'reload_signal',
+      'reload_signal is empty: write "none" to leave the command alone, or remove it to restart the command',
+    );
+  }
+  return /^(?:none|SIGNULL)$/i.test(text) ? 'none' : fields.signal('reload_signal');
 }

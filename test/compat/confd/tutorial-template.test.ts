@@ -58,7 +58,7 @@ describe.each(KINDS)('the tutorial’s confd section, from %s', (kind) => {
 
   test('logs confd’s messages on standard error, and only the start-up messages if nothing changes', async () => {
     rmSync(DEST, { force: true });
-    const first = await shell(confetd(''));
+    const first = await shell(confetd('-log-level info'));
     const messages = (text: string) =>
       text
         .trimEnd()
@@ -77,11 +77,11 @@ describe.each(KINDS)('the tutorial’s confd section, from %s', (kind) => {
       `INFO Target config ${DEST} out of sync`,
       `INFO Target config ${DEST} has been updated`,
     ]);
-    expect(messages((await shell(confetd(''))).stderr)).toEqual(start);
+    expect(messages((await shell(confetd('-log-level info'))).stderr)).toEqual(start);
     const debug = await shell(confetd('-log-level debug'));
     expect(messages(debug.stderr)).toContain(`DEBUG Target config ${DEST} in sync`);
     writeFiles('/tmp', { 'myapp.conf': 'other\n' });
-    const changed = messages((await shell(confetd(''))).stderr);
+    const changed = messages((await shell(confetd('-log-level info'))).stderr);
     expect(changed[3]).toMatch(/^INFO \/tmp\/myapp\.conf has md5sum [0-9a-f]{32} should be [0-9a-f]{32}$/);
   });
 

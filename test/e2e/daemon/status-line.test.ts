@@ -33,7 +33,7 @@ describe.skipIf(!hasTerminals)('the status line', () => {
     expect((await terminal.exited).code).toBe(0);
     expect(terminal.stdout).toMatch(/running check of \S*a\.out for 1 s/);
     expect(remaining(terminal.stdout)).not.toContain('running check');
-    expect(remaining(terminal.stdout)).toContain('has been updated\n');
+    expect(remaining(terminal.stdout)).toMatch(/a\.out .*created/);
     const { code, stdout, stderr } = await piped;
     expect(code).toBe(0);
     for (const mark of ['running check', '\r', '\u001b']) expect(stdout + stderr).not.toContain(mark);

@@ -1,7 +1,16 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { constants, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import {
+  Daemon,
+  eventually,
+  runConfetd,
+  scratch,
+  spawnConfetd,
+  waitForFile,
+  writeFiles,
+} from '../../support/daemon.js';
 
 /**
  * Logs each signal in `said`, with the rendered file's content. Exits with the code in the file `code` once that
@@ -88,6 +97,18 @@ describe('a supervised command', () => {
     expect(daemon.process.output).toContain('the supervised command has exited');
   });
 
+  test.each([
+    ['its exit code', `trap 'exit 7' TERM; echo running; while :; do sleep 0.05; done`, 7],
+    ['0 if it dies of the signal', 'echo running; exec sleep 60', 0],
+  ])('that is stopped makes the daemon exit with %s', async (_what, script, code) => {
+    const { directory, args } = service();
+    writeFiles(directory, { 'app.sh': script });
+    const command = ['sh', join(directory, 'app.sh')];
+    const daemon = spawnConfetd(['env', ...args, '--', ...command], { env: { APP_VALUE: '1' } });
+    await daemon.printed('running\n');
+    expect(await daemon.end('SIGTERM')).toEqual({ code, signal: null });
+  });
+
   test('that can’t be found makes the daemon exit with 127, like a shell', async () => {
     const { directory, args } = service();
     const daemon = await Daemon.start({ args: [...args, '--', join(directory, 'none')] });
@@ -107,5 +128,43 @@ describe('a supervised command', () => {
     daemon.process.signal('SIGTERM');
     expect((await daemon.process.end('SIGINT')).code).toBe(1);
     await eventually(() => expect(isRunning(pid)).toBe(false));
+  });
+});
+
+describe('the command of a one-shot run', () => {
+  const env = { APP_VALUE: '1', 'app.mode': 'test' };
+
+  test('replaces confetd, and inherits nothing that Node.js has changed', async () => {
+    const { directory, args } = service();
+    // Unlike a shell, cat changes neither its signals nor its environment.
+    const files = ['a.out', '/proc/self/status', '/proc/self/fdinfo/2', '/proc/self/environ'];
+    const child = spawnConfetd(['env', '--onetime', ...args, '--', 'cat', ...files], { cwd: directory, env });
+    expect(await child.exited).toEqual({ code: 0, signal: null });
+    const { stdout, stderr, pid } = child;
+    expect(stderr).toBe('a.out  created  1 line\n');
+    expect(stdout).toMatch(new RegExp(`^1\\nName:\\tcat\\n.*\\nPid:\\t${pid}\\n`, 's'));
+    expect(stdout).toMatch(/^SigBlk:\t0+\nSigIgn:\t0+$/m);
+    const flags = /^flags:\t(\d+)$/m.exec(stdout)?.[1];
+    expect([flags, Number.parseInt(flags ?? '', 8) & constants.O_NONBLOCK]).toEqual([expect.any(String), 0]);
+    expect(stdout).toContain('app.mode=test\0');
+  });
+
+  test.each([
+    [['sh', '-c', 'exit 7'], { code: 7 }],
+    [['ls', '/proc/self/fd'], { stdout: execFileSync('ls', ['/proc/self/fd'], { encoding: 'utf8' }) }],
+    [['sh', '-c', 'kill $$'], { signal: 'SIGTERM' }],
+    [['no-such-program'], { code: 127, stderr: expect.stringContaining('no-such-program: not found') }],
+    [['./a.out'], { code: 126, stderr: expect.stringContaining('./a.out: not executable') }],
+  ])('%j ends as in a shell', async (command, result) => {
+    const { directory, args } = service();
+    const options = { cwd: directory, env };
+    expect(await runConfetd(['env', '--onetime', ...args, '--', ...command], options)).toMatchObject(result);
+  });
+
+  test('isn’t run if a file fails, or if there is none', async () => {
+    for (const args of [service().args, ['--confdir', scratch()]]) {
+      const result = await runConfetd(['env', '--onetime', ...args, '--', 'echo', 'started']);
+      expect(result).toMatchObject({ code: 1, stdout: '' });
+    }
   });
 });

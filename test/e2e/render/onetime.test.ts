@@ -35,12 +35,11 @@ describe.each(KINDS)('confetd --onetime --backend etcdv3, from %s', (kind) => {
   test('renders and exits 0; a second run changes nothing', async () => {
     const directory = confdir();
     const source = ['--backend', 'etcdv3', '--node', `http://${server.endpoint}`];
-    const { code, stderr } = await once(directory, ...source);
-    expect([code, stderr]).toEqual([0, expect.any(String)]);
+    const first = await once(directory, ...source);
+    expect(first).toMatchObject({ code: 0, stdout: 'app.out  created  1 line\n', stderr: '' });
     expect(rendered(directory)).toBe('# host=here port=80 \n');
     const again = await once(directory, ...source);
-    expect(again.code).toBe(0);
-    expect(again.stderr + again.stdout).not.toContain('has been updated');
+    expect(again).toMatchObject({ code: 0, stdout: '1 file up to date\n', stderr: '' });
   });
 
   test('--noop prints a unified diff of what would change, and writes nothing', async () => {

@@ -6,8 +6,8 @@ import type { CommandSpec } from '../../../lib/subprocess/index.js';
  */
 export interface ExecSettings {
   readonly command: CommandSpec;
-  /** Signal to send when files have changed; if undefined, the child is restarted. */
-  readonly reloadSignal: NodeJS.Signals | undefined;
+  /** Signal to send when files have changed. `none` leaves the child alone; if undefined, it is restarted. */
+  readonly reloadSignal: NodeJS.Signals | 'none' | undefined;
   /** Signal that asks the child to exit. */
   readonly killSignal: NodeJS.Signals;
   /** Time after `killSignal` until the child's process group gets SIGKILL. */

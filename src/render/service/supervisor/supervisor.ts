@@ -103,6 +103,7 @@ export class Supervisor {
     this.#reloadTimer = undefined;
     this.#reloadedAtMs = this.#deps.clock.monotonicMs();
     const { reloadSignal } = this.#settings;
+    if (reloadSignal === 'none') return;
     if (reloadSignal !== undefined) {
       this.#deps.log.info({ signal: reloadSignal }, 'files have changed: signalled the supervised command');
       this.#child?.signal(reloadSignal);

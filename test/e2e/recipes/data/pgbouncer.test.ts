@@ -61,8 +61,8 @@ test.skipIf(process.getuid?.() !== 0 || peer('pgbouncer') === undefined)(
       'templates/a.tmpl': `%include ${cwd}/part.ini\n`,
       'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${dest}"\nkeys = ["/a"]\nservice = "pgbouncer"\n`,
     });
-    const { stderr } = await runConfetd(['--onetime', '--backend', 'env', '--confdir', cwd], { cwd });
+    const { stdout } = await runConfetd(['--onetime', '--backend', 'env', '--confdir', cwd], { cwd });
     expect(readdirSync(join(cwd, 'private'))).toEqual([]);
-    expect(stderr).toContain('has been updated');
+    expect(stdout).toContain('pgbouncer.ini  created');
   },
 );

@@ -25,6 +25,36 @@ test('the defaults are etcd’s and confd’s', () => {
   expect([peerUrlsGiven, quotaBytes]).toEqual([false, 2 ** 31]);
 });
 
+test.each([[['env']], [['--onetime']], [['--noop']], [['--node=a:2379']]])(
+  'etcd’s variables mean nothing to %j',
+  (argv) => {
+    const env = { ETCD_VERSION: '3.5.9', ETCD_PREFIX: '/app', ETCD_CONFIG_FILE: '/', ETCD_HOSTS: 'a' };
+    expect(read(argv, env)).toMatchObject({ flags: { prefix: '', version: false }, warnings: [] });
+  },
+);
+
+test('the variables of Kubernetes’ services cause no warning', () => {
+  const suffixes = [
+    'SERVICE_HOST',
+    'SERVICE_PORT',
+    'SERVICE_PORT_PEER',
+    'PORT',
+    'PORT_2379_TCP',
+    'PORT_2379_TCP_ADDR',
+  ];
+  const names = ['ETCD', 'CONFETD', 'ETCD_CLIENT'].flatMap((service) =>
+    suffixes.map((suffix) => `${service}_${suffix}`),
+  );
+  expect(read([], Object.fromEntries(names.map((name) => [name, '1']))).warnings).toEqual([]);
+  expect(read([], { ETCD_PORT: '1' }).warnings).toEqual([expect.stringContaining('ETCD_PORT')]);
+});
+
+test('a one-shot run logs its steps only if a log is asked for', () => {
+  expect(read(['--onetime']).logLevel).toBe('warn');
+  for (const flag of ['--log-level=info', '--log-format=text', '--keep-stage-file'])
+    expect(read(['--onetime', flag]).logLevel).toBe('info');
+});
+
 test('the order of precedence is flags, CONFETD_, ETCD_, CONFD_', () => {
   const env = {
     CONFETD_NAME: 'a',

@@ -48,6 +48,16 @@ test('[exec] doesn’t affect one-shot runs that use the same file', () => {
   expect(read(['--onetime', '-node=a'], '[exec]\ncommand = "own"\n').flags.onetime).toBe(true);
 });
 
+test('a one-shot run takes a command only from its command line', () => {
+  const text = '[exec]\ncommand = "own"\n';
+  expect(read(['env', '--onetime'], text).command).toBeUndefined();
+  expect(read(['env', '--onetime', '--', 'app', '-v'], text).command).toEqual(['app', '-v']);
+});
+
+test.each(['none', 'SIGNULL'])('reload_signal = "%s" is no signal', (name) => {
+  expect(read(['--', 'x'], `[exec]\nreload_signal = "${name}"\n`).exec?.reloadSignal).toBe('none');
+});
+
 test.each([
   [[], '[exec]\n', /confd\.toml:1:\d+: command is missing/],
   [
@@ -63,7 +73,8 @@ test.each([
   [[], 'exec = 1\n', /confd\.toml:1:\d+: exec is 1: expected a table/],
   [['--'], '', /-- is followed by no command/],
   [['--', ''], '', /-- is followed by no command/],
-  [['--onetime', '--', 'x'], '', /--onetime runs no command/],
+  [['--noop', '--', 'x'], '', /--noop runs no command/],
+  [[], '[exec]\ncommand = "x"\nreload_signal = ""\n', /reload_signal is empty: write "none"/],
   [['--no-render', '--', 'x'], '', /--no-render runs no command/],
 ])('%j with %j is rejected', (argv, text, sentence) => {
   expect(() => read(argv, text)).toThrow(sentence);

@@ -19,6 +19,13 @@ const line = (argv: readonly string[], env: Readonly<Record<string, string>> = {
 };
 
 describe('the command line of confetd render', () => {
+  it('reads from ETCDCTL_ENDPOINTS unless it is given another source, and ignores etcd’s variables', () => {
+    const env = { ETCDCTL_ENDPOINTS: 'a:1,b:2', ETCD_PREFIX: '/app' };
+    expect(line([], env).flags).toMatchObject({ node: ['a:1', 'b:2'], prefix: '' });
+    expect(line(['--node=c:3'], env).flags.node).toEqual(['c:3']);
+    expect(line(['consul'], env).flags.node).toEqual([]);
+  });
+
   it('takes flags before and after destinations, and a backend as its first argument', () => {
     const { flags, commandFlags, args } = line([
       'file',

@@ -72,6 +72,15 @@ describe('a supervised child', () => {
     expect(log()).toBe('up\nhup\nusr2\n');
   });
 
+  it('is left alone at a change if its reload signal is none', async () => {
+    const subject = supervise({ command: script("trap 'say usr2' USR2", WAIT), reloadSignal: 'none' });
+    subject.start();
+    await until(() => log() === 'up\n');
+    subject.changed();
+    subject.signal('SIGUSR2');
+    await until(() => log() === 'up\nusr2\n');
+  });
+
   it('is restarted if it has no reload signal: never two at a time, and once for all changes until the new one starts', async () => {
     const command = script(
       "trap 'sleep 0.1; say down; exit 0' TERM",

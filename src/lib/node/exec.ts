@@ -1,0 +1,40 @@
+import { constants as files } from 'node:fs';
+import { createRequire } from 'node:module';
+import { constants } from 'node:os';
+import { getSystemErrorName } from 'node:util';
+import type Koffi from 'koffi';
+import { systemError } from '../errors.js';
+
+// fcntl(2) and signal(2)
+const F_SETFD = 2;
+const F_GETFL = 3;
+const F_SETFL = 4;
+const SIG_DFL = null;
+
+const STANDARD_STREAMS = [0, 1, 2];
+const IGNORED_BY_NODE = [constants.signals.SIGPIPE, constants.signals.SIGXFSZ];
+
+/**
+ * Replaces this process with a program, which is searched for in PATH, as `exec` does in a shell. Output that is still
+ * buffered is lost. Returns only if the program can't be run, with the system error.
+ *
+ * `process.execve` is no alternative: Node.js 20 lacks it, and in 22 and 24 a failure aborts the process.
+ */
+export function exec(command: readonly string[]): Error {
+  const koffi = createRequire(import.meta.url)('koffi') as typeof Koffi;
+  const libc = koffi.load(null);
+  const fcntl = libc.func('int fcntl(int fd, int command, ...)');
+  const signal = libc.func('void *signal(int number, void *handler)');
+  const execvp = libc.func('int execvp(const char *program, const char **argv)');
+
+  // The program would inherit what Node.js has changed: its writes to a full pipe would fail, and a closed pipe
+  // wouldn't end it.
+  for (const stream of STANDARD_STREAMS) {
+    fcntl(stream, F_SETFD, 'int', 0);
+    fcntl(stream, F_SETFL, 'int', fcntl(stream, F_GETFL) & ~files.O_NONBLOCK);
+  }
+  for (const number of IGNORED_BY_NODE) signal(number, SIG_DFL);
+  const [program = ''] = command;
+  execvp(program, [...command, null]);
+  return systemError(getSystemErrorName(-koffi.errno()), `can't run ${program}`);
+}

@@ -1,0 +1,24 @@
+import module from 'node:module';
+import { messageOf, systemCode } from '../../lib/index.js';
+import { exec, writeStderr } from '../../lib/node/index.js';
+
+/**
+ * Makes this process become the command instead of exiting: by then, all output is written and all files are closed.
+ * If the command can't be run, the exit code is a shell's: 127 if it isn't found, otherwise 126.
+ */
+export function execAtExit(command: readonly string[]): void {
+  process.once('exit', (exitCode) => {
+    if (exitCode !== 0) return;
+    // Node.js 22 and later would write the cache only after this listener.
+    (module as { flushCompileCache?: () => void }).flushCompileCache?.();
+    const error = exec(command);
+    const isMissing = systemCode(error) === 'ENOENT';
+    const reason = isMissing
+      ? 'not found: check its name, PATH, and the interpreter in its first line'
+      : systemCode(error) === 'EACCES'
+        ? 'not executable: check its permissions'
+        : messageOf(error);
+    writeStderr(`confetd: ${command[0]}: ${reason}\n`);
+    process.exitCode = isMissing ? 127 : 126;
+  });
+}
