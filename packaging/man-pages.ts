@@ -3,13 +3,15 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { GLOBAL_FLAGS } from '../src/cli/confetctl/globals.js';
+import { EXAMPLES as CONFETCTL_EXAMPLES } from '../src/cli/confetctl/help.js';
 import { COMMANDS } from '../src/cli/confetctl/registry.js';
 import { API_2 } from '../src/cli/etcdctl-v2/registry.js';
 import { packageVersion } from '../src/cli/version.js';
 import type { FlagSet } from '../src/lib/flags/spec.js';
-import { flagRows } from '../src/lib/flags/usage.js';
-import { USAGE } from '../src/main/confetd.js';
+import { flagRows, type Row } from '../src/lib/flags/usage.js';
 import { DAEMON_FLAGS } from '../src/main/flags/flags.js';
+import { ABOUT, EXAMPLES, FLAG_SYNTAX, flagSections, splitFlags, USAGES } from '../src/main/help.js';
+import { SUBCOMMANDS } from '../src/main/subcommands.js';
 
 const [directory = '.'] = process.argv.slice(2);
 /** The date of the commit, so that the pages are reproducible. */
@@ -35,8 +37,8 @@ const verbatim = (text: string): string => `.nf\n${escaped(text)}\n.fi\n`;
 const prose = (text: string): string => (/^ /m.test(text) ? verbatim(text) : `${escaped(text)}\n`);
 
 /** A list of terms with a description each. */
-const terms = (rows: readonly (readonly [string, string])[]): string =>
-  rows.map(([term, text]) => `.TP\n\\fB${escaped(term)}\\fR\n${escaped(text)}\n`).join('');
+const terms = (rows: readonly Row[]): string =>
+  rows.map(([term, text]) => `.TP\n\\fB${escaped(term.trim())}\\fR\n${escaped(text)}\n`).join('');
 
 const flags = (set: FlagSet): string => terms(flagRows(set));
 
@@ -46,14 +48,36 @@ function page(title: string, section: number, summary: string, sections: readonl
   writeFileSync(join(directory, `man${section}/${title}.${section}`), text);
 }
 
-const [about = '', usage = '', ...notes] = USAGE.trim().split('\n\n');
-const usages = [...usage.matchAll(/^ {2}(.*?) {2,}(.*)$/gm)].map(
-  ([, line = '', what = '']) => [line, what] as const,
+const subcommands: string[] = [];
+for (const [name, entry] of Object.entries(SUBCOMMANDS)) {
+  const { usage, flags: all } = await entry.load();
+  const { main, others } = splitFlags(all);
+  const paragraphs = usage.trim().split('\n\n').map(prose);
+  subcommands.push(`.SS confetd ${name}\n${paragraphs.join('.PP\n')}${flags(main)}`);
+  const shared = Object.keys(others).map((flag) => `--${flag}`);
+  if (shared.length > 0) subcommands.push(`.PP\n${prose(`Also, as under OPTIONS: ${shared.join(', ')}.`)}`);
+}
+const options = Object.entries(flagSections(DAEMON_FLAGS)).map(
+  ([heading, rows]) => `.SS ${escaped(heading)}\n${terms(rows)}`,
 );
 page('confetd', 8, 'key-value store and renderer of configuration files', [
-  `.SH SYNOPSIS\n${terms(usages)}`,
-  `.SH DESCRIPTION\n${[about, ...notes].map(escaped).join('\n.PP\n')}\n`,
-  `.SH OPTIONS\n${flags(DAEMON_FLAGS)}`,
+  `.SH SYNOPSIS\n${terms(USAGES)}`,
+  `.SH DESCRIPTION\n${escaped(ABOUT)}`,
+  `.SH COMMANDS\n${subcommands.join('')}`,
+  `.SH OPTIONS\n${escaped(FLAG_SYNTAX)}${options.join('')}`,
+  `.SH EXIT STATUS\n${terms([
+    ['0', 'success'],
+    ['1', 'an error that may be temporary, a rejected setting, or with --onetime a resource that failed'],
+    ['2', 'a mistake in the command line'],
+    ['78', 'the data directory needs an operator; a restart would only repeat the error'],
+  ])}`,
+  `.SH FILES\n${terms([
+    ['/etc/confetd/confetd.yaml', 'the settings of confetd.service'],
+    ['/etc/confetd/conf.d/', 'the resources: which files to render, and which services load them'],
+    ['/etc/confetd/templates/', 'the templates'],
+    ['/var/lib/confetd/', 'the data of confetd.service'],
+  ])}`,
+  `.SH EXAMPLES\n${terms(EXAMPLES)}`,
   '.SH SEE ALSO\n\\fBconfetctl\\fR(1), \\fBconfetd\\-setup\\fR(8)\n',
 ]);
 
@@ -69,5 +93,6 @@ page('confetctl', 1, 'controls confetd and etcd', [
   `.SH COMMANDS\n${commands.join('')}`,
   `.SH COMMANDS OF API 2\nETCDCTL_API=2 selects all of them.\n${terms(Object.entries(API_2.commands).map(([name, { summary }]) => [name, summary]))}`,
   `.SH GLOBAL OPTIONS\n${flags(GLOBAL_FLAGS)}`,
+  `.SH EXAMPLES\n${terms(CONFETCTL_EXAMPLES)}`,
   '.SH SEE ALSO\n\\fBconfetd\\fR(8)\n',
 ]);

@@ -85,11 +85,13 @@ await build({
 });
 for (const section of [1, 8]) mkdirSync(join(tree, `usr/share/man/man${section}`), { recursive: true });
 run('node', ['dist/.man/man-pages.js', join(tree, 'usr/share/man')]);
-const completions = {
-  bash: 'usr/share/bash-completion/completions/confetctl',
-  zsh: 'usr/share/zsh/vendor-completions/_confetctl',
-  fish: 'usr/share/fish/vendor_completions.d/confetctl.fish',
-};
-for (const [shell, path] of Object.entries(completions)) {
-  write(path, run('node', ['bin/confetctl.cjs', 'completion', shell]));
+for (const [name, program] of Object.entries(bin)) {
+  const completions = {
+    bash: `usr/share/bash-completion/completions/${name}`,
+    zsh: `usr/share/zsh/vendor-completions/_${name}`,
+    fish: `usr/share/fish/vendor_completions.d/${name}.fish`,
+  };
+  for (const [shell, path] of Object.entries(completions)) {
+    write(path, run('node', [program, 'completion', shell]));
+  }
 }

@@ -1,12 +1,18 @@
 import {
+  asksForAllHelp,
   type FlagSet,
   type FlagValues,
   findFlag,
-  flagLines,
+  flagRows,
+  formatRows,
+  formatSections,
   type GivenFlags,
   parseFlags,
+  type Row,
   resolveSettings,
+  wrapLines,
 } from '../lib/flags/index.js';
+import { ConfetdError, messageOf } from '../lib/index.js';
 
 /** The commands of a program, by name (one or two words), and the flags that they share. */
 export interface CommandSet<
@@ -25,6 +31,8 @@ export interface Command<Invocation> {
   readonly synopsis: string;
   readonly description?: string;
   readonly flags: FlagSet;
+  /** The values of its argument, for shell completion. */
+  readonly suggestions?: readonly string[];
   start(invocation: Invocation, given: GivenFlags): Promise<void>;
 }
 
@@ -34,7 +42,7 @@ export function commandsFor<Invocation>() {
     run,
     flags,
     ...help
-  }: Partial<Pick<Command<Invocation>, 'synopsis' | 'description'>> & {
+  }: Partial<Pick<Command<Invocation>, 'synopsis' | 'description' | 'suggestions'>> & {
     readonly flags?: Flags;
     readonly run: (invocation: Invocation, flags: FlagValues<Flags>) => Promise<void>;
   }): Command<Invocation> => ({
@@ -62,25 +70,30 @@ export function lazyCommand<Name extends string, Invocation>(
 
 /**
  * Parses the flags of a command. For --help, prints the usage and returns undefined.
- * @throws `usage` for an invalid flag, after printing the usage on standard error.
+ * @throws `usage` for an invalid flag.
  */
 export async function parseCommand(
   set: CommandSet,
   name: string,
   command: Help,
   argv: readonly string[],
-  deps: { stdout(text: string): Promise<void>; stderr(text: string): Promise<void> },
+  deps: { stdout(text: string): Promise<void> },
 ): Promise<GivenFlags | undefined> {
-  let given: GivenFlags;
-  try {
-    given = parseFlags({ ...set.flags, ...command.flags }, argv, { interspersed: true });
-  } catch (error) {
-    await deps.stderr(commandUsage(set, name, command));
-    throw error;
-  }
+  const given = withAdvice(`${usageLine(name, command)}\nTry confetctl ${name} --help.`, () =>
+    parseFlags({ ...set.flags, ...command.flags }, argv, { interspersed: true }),
+  );
   if (!given.help) return given;
-  await deps.stdout(commandUsage(set, name, command));
+  await deps.stdout(commandUsage(set, name, command, argv));
   return undefined;
+}
+
+/** Calls a function that parses a command line, and adds lines of advice below its error. */
+export function withAdvice<Result>(advice: string, parse: () => Result): Result {
+  try {
+    return parse();
+  } catch (error) {
+    throw new ConfetdError('usage', `${messageOf(error)}\n${advice}`, { cause: error });
+  }
 }
 
 /** Returns the first two words of a command line that are neither flags nor values of global flags, with their indexes. */
@@ -133,16 +146,27 @@ export function summaryLines({ commands }: CommandSet, group?: string): string {
   const names = Object.entries(commands).filter(
     ([name]) => group === undefined || name.startsWith(`${group} `),
   );
-  const width = Math.max(...names.map(([name]) => name.length));
-  return names.map(([name, { summary }]) => `  ${name.padEnd(width)}  ${summary}\n`).join('');
+  return formatRows(summaryRows(Object.fromEntries(names)));
 }
 
-export function commandUsage(set: CommandSet, name: string, { synopsis, description, flags }: Help): string {
+export function summaryRows(commands: CommandSet['commands']): readonly Row[] {
+  return Object.entries(commands).map(([name, { summary }]) => [name, summary]);
+}
+
+/** The help of a command. It lists the global flags only if `argv` has --help-all. */
+export function commandUsage(set: CommandSet, name: string, command: Help, argv: readonly string[]): string {
+  const { description, flags } = command;
   const summary = set.commands[name]?.summary ?? '';
   return [
-    `confetctl ${name}: ${summary}\n\nUsage: confetctl ${name} ${synopsis}\n`,
-    description === undefined ? '' : `\n${description}\n`,
-    Object.keys(flags).length === 0 ? '' : `\nFlags:\n${flagLines(flags)}`,
-    `\nGlobal flags:\n${flagLines(set.flags)}`,
+    wrapLines(`confetctl ${name}: ${summary}\n\n${usageLine(name, command)}\n`),
+    description === undefined ? '' : wrapLines(`\n${description}\n`),
+    formatSections({ Flags: flagRows(flags) }),
+    asksForAllHelp(argv)
+      ? formatSections({ 'Global flags': flagRows(set.flags) })
+      : `\nconfetctl ${name} --help-all also lists the global flags, such as --endpoints.\n`,
   ].join('');
+}
+
+function usageLine(name: string, { synopsis }: Help): string {
+  return `Usage: confetctl ${name} ${synopsis}`.trimEnd();
 }

@@ -24,3 +24,10 @@ export class ExitError extends Error {
 export function failure(message = ''): ExitError {
   return new ExitError(EXIT.error, message);
 }
+
+export function onlyInEtcdctl(feature: string): ExitError {
+  return new ExitError(
+    EXIT.badFeature,
+    `confetctl has no ${feature}: use stock etcdctl, which works with confetd`,
+  );
+}

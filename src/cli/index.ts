@@ -7,10 +7,13 @@
  * - A command's module is loaded only when the command runs.
  *
  * Start with `runConfetctl` in confetctl/run.ts; confetctl/registry.ts lists the commands. etcdctl-v2/ has those of API 2,
- * and output/ the formats of --write-out. The daemon uses only the status line (progress.ts) and the versions.
+ * and output/ the formats of --write-out. The daemon uses only the status line (progress.ts), shell completion and
+ * the versions.
  */
 
+export { complete, completionInstructions, completionScript, SHELLS } from './completion.js';
 export type { CliDeps, CommandExit, MemberIdentity, RegisterDeps, SnapshotFiles } from './confetctl/deps.js';
+export { isConfetctlCommand } from './confetctl/registry.js';
 export { runConfetctl } from './confetctl/run.js';
 export type { Output } from './output/printer.js';
 export type { StatusStream } from './progress.js';

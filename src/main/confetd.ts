@@ -1,26 +1,11 @@
 // Entry point of confetd: parses the command line, and runs the daemon or one of the commands that run once.
 import { isatty } from 'node:tty';
 import { packageVersion } from '../cli/index.js';
-import { flagLines } from '../lib/flags/index.js';
 import { codeOf, messageOf } from '../lib/index.js';
 import { writeStderr, writeStdout } from '../lib/node/index.js';
 import { type Config, readConfig } from './flags/config.js';
-import { DAEMON_FLAGS } from './flags/flags.js';
 import { PREVIEW_ALIASES } from './flags/settings.js';
 import { SUBCOMMANDS } from './subcommands.js';
-
-export const USAGE = `confetd is a replicated key-value store like etcd that renders configuration files from its keys like confd.
-
-Usage:
-  confetd [flags]                                run a member and render conf.d as keys change
-  confetd [flags] -- COMMAND ARGS                also run a command once all files are rendered
-  confetd --onetime --backend etcdv3 --node URL  render once from an existing cluster, and exit
-  confetd env --onetime                          render once from environment variables (backend as first argument)
-  confetd render [--diff] [DEST…]                preview files from the current keys, a revision or mock data
-  confetd validate                               check conf.d, the templates and their output for mock data
-
-Flags can be written as -x or --x, or set with the environment variables CONFETD_X or CONFD_X, and for a member ETCD_X.
-`;
 
 /** How long the process may continue after the daemon has closed everything. */
 const EXIT_TIMEOUT_MS = 5_000;
@@ -50,6 +35,11 @@ export async function main(): Promise<void> {
 async function run(): Promise<number> {
   const argv = process.argv.slice(2);
   const [first = '', ...rest] = argv;
+  // The scripts of `completion` run this hidden command.
+  if (first === '__complete') {
+    writeStdout(await (await import('./commands/completion.js')).completeConfetd(rest));
+    return 0;
+  }
   const subcommand = Object.hasOwn(SUBCOMMANDS, first) ? await SUBCOMMANDS[first]?.load() : undefined;
   if (subcommand !== undefined) return await subcommand.run(rest, process.env);
   let config: Config | undefined;
@@ -58,11 +48,12 @@ async function run(): Promise<number> {
   } catch (error) {
     // A setting that is well-formed but rejected is not a usage error: exit code 1, as in confd.
     const isRejected = codeOf(error) === 'config';
-    writeStderr(`confetd: ${messageOf(error)}\n${isRejected ? '' : `\n${USAGE}`}Try confetd --help.\n`);
+    const advice = (await import('./help.js')).adviceAfterError(first);
+    writeStderr(`confetd: ${messageOf(error)}\n${advice}\n`);
     return isRejected ? 1 : 2;
   }
   if (config === undefined) {
-    writeStdout(`${USAGE}\nFlags:\n${flagLines(DAEMON_FLAGS)}`);
+    writeStdout((await import('./help.js')).daemonHelp(argv));
     return 0;
   }
   if (config.flags.version) {

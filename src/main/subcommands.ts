@@ -19,11 +19,15 @@ interface SubcommandEntry {
 /** The help, the completions and the man page list these commands. A command's module is loaded when it runs. */
 export const SUBCOMMANDS: Readonly<Record<string, SubcommandEntry>> = {
   render: {
-    summary: 'prints the files, or how they would change, without writing them',
+    summary: 'print the files, or how they would change, without writing them',
     load: async () => (await import('./commands/render.js')).renderSubcommand,
   },
   validate: {
-    summary: 'checks conf.d and the templates, also with mock keys',
+    summary: 'check conf.d and the templates, also with mock keys',
     load: async () => (await import('./commands/validate.js')).validateSubcommand,
+  },
+  completion: {
+    summary: 'print a script that lets the shell complete commands and flags',
+    load: async () => (await import('./commands/completion.js')).completionSubcommand,
   },
 };

@@ -9,21 +9,31 @@ import type { CliDeps } from './deps.js';
 /** Flags of every command; in the environment they are CONFETCTL_X or ETCDCTL_X. */
 export const GLOBAL_FLAGS = {
   endpoints: flag.list('endpoints of confetd or etcd, comma-separated', {
+    synonyms: ['node'],
     separator: ',',
     default: ['127.0.0.1:2379'],
   }),
   'write-out': flag.string('output format: simple, fields, json, table', {
     short: 'w',
+    synonyms: ['output'],
+    valueSynonyms: new Map([['text', 'simple']]),
     default: 'simple',
     suggestions: ['simple', 'fields', 'json', 'table'],
   }),
   hex: flag.boolean('show keys and values as hex'),
   'dial-timeout': flag.duration('timeout for connecting to an endpoint', { default: 2_000 }),
-  'command-timeout': flag.duration('timeout for each request', { default: 5_000 }),
-  cacert: flag.string("PEM file of the CAs that verify the server's certificate"),
-  cert: flag.string('PEM file of the client certificate'),
-  key: flag.string("PEM file of the client certificate's key"),
-  'insecure-skip-tls-verify': flag.boolean('skip verification of the server certificate (for tests only)'),
+  'command-timeout': flag.duration('timeout for each request', {
+    default: 5_000,
+    synonyms: ['read-timeout'],
+  }),
+  cacert: flag.string("PEM file of the CAs that verify the server's certificate", {
+    synonyms: ['client-ca-keys'],
+  }),
+  cert: flag.string('PEM file of the client certificate', { synonyms: ['client-cert'] }),
+  key: flag.string("PEM file of the client certificate's key", { synonyms: ['client-key'] }),
+  'insecure-skip-tls-verify': flag.boolean('skip verification of the server certificate (for tests only)', {
+    synonyms: ['client-insecure'],
+  }),
   'insecure-transport': flag.boolean(
     '=false: use TLS for endpoints without http:// or https://, even without --cacert',
     { default: true },
@@ -37,6 +47,7 @@ export const GLOBAL_FLAGS = {
   debug: flag.boolean('accepted for etcdctl; has no effect'),
   user: flag.string(
     'user name, optionally with the password, as in name:password; otherwise confetctl prompts for it',
+    { synonyms: ['username'] },
   ),
   password: flag.string('password of --user, which then holds only the name'),
   'discovery-srv': flag.string('domain whose SRV records list the endpoints', { short: 'd' }),

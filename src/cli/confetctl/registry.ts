@@ -1,5 +1,6 @@
-import { type CommandEntry, lazyCommand } from '../command-set.js';
+import { type CommandEntry, type CommandSet, hasCommandOrGroup, lazyCommand } from '../command-set.js';
 import type { Invocation } from './command.js';
+import { GLOBAL_FLAGS } from './globals.js';
 
 const alarm = () => import('./cluster/alarm.js');
 const auth = () => import('./access/auth.js');
@@ -163,3 +164,10 @@ export const COMMANDS: Readonly<Record<string, CommandEntry<Invocation>>> = {
   version: lazyCommand(version, 'version', 'shows the versions of this program and of its API'),
   watch: lazyCommand(watch, 'watch', 'prints changes to a key, a range or a prefix'),
 };
+
+export const API_3 = { flags: GLOBAL_FLAGS, commands: COMMANDS } satisfies CommandSet;
+
+/** Whether a command, or a group of them, has this name. */
+export function isConfetctlCommand(name: string): boolean {
+  return hasCommandOrGroup(API_3, name);
+}

@@ -60,7 +60,7 @@ async function help(
     return `Usage: confetctl [flags] <command> [args…]\n\nCommands:\n${summaryLines(API_2)}\nGlobal flags:\n${flagLines(flags)}`;
   }
   const command = Object.hasOwn(API_2.commands, topic) ? await API_2.commands[topic]?.load() : undefined;
-  if (command !== undefined) return commandUsage(API_2, topic, command);
+  if (command !== undefined) return commandUsage(API_2, topic, command, argv);
   if (unknown === undefined && hasCommandOrGroup(API_2, topic))
     return `Usage: confetctl [flags] ${topic} <command> [args…]\n\nCommands:\n${summaryLines(API_2, topic)}`;
   throw new ExitError(EXIT.unknownCommand, `No help topic for '${unknown ?? topic}'`);

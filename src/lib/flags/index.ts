@@ -1,10 +1,12 @@
 /**
  * Command lines as Go's flag and pflag packages parse them, because those of etcd, etcdctl and confd must keep working
  * (`-onetime`, `--onetime=false`). spec.ts declares a flag, parse.ts reads the arguments, and settings.ts adds the
- * environment, a configuration file and the defaults. Each error names its flag, variable or file.
+ * environment, a configuration file and the defaults. Each error names its flag, variable or file. usage.ts lays
+ * out the help.
  */
 
 export {
+  asksForAllHelp,
   type FlagValues,
   findFlag,
   flagNames,
@@ -16,4 +18,14 @@ export {
 } from './parse.js';
 export { type Origin, resolveSettings, type Settings } from './settings.js';
 export { type FlagSet, flag } from './spec.js';
-export { flagLines } from './usage.js';
+export {
+  flagLines,
+  flagRows,
+  formatRows,
+  formatSections,
+  type Headings,
+  type Row,
+  type Sections,
+  underHeadings,
+  wrapLines,
+} from './usage.js';

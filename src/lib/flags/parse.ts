@@ -17,7 +17,7 @@ export interface GivenFlags {
   readonly rest: readonly string[];
   /** Number of arguments in `rest` that precede `--`; undefined if there is no `--`. */
   readonly restBeforeDashes: number | undefined;
-  /** `-h`, `-help` or `--help`. */
+  /** `-h`, `--help` or `--help-all`, with one dash or two. */
   readonly help: boolean;
 }
 
@@ -34,7 +34,7 @@ export interface ParseOptions {
  * `-wjson`, and `--` ends the flags. Names can't be abbreviated. Throws a `usage` error that names the flag.
  */
 export function parseFlags(flags: FlagSet, argv: readonly string[], options: ParseOptions = {}): GivenFlags {
-  const names = flagNames(flags);
+  const names = commandLineNames(flags);
   const given = new Map<string, FlagValue>();
   const rest: string[] = [];
   let restBeforeDashes: number | undefined;
@@ -57,11 +57,16 @@ export function parseFlags(flags: FlagSet, argv: readonly string[], options: Par
     const { name = '', shown, attached } = split(word, names, flags);
     const spec = flags[name];
     if (spec === undefined) {
-      if (/^--?(h|help)$/.test(word)) {
+      if (/^--?(h|help|help-all)$/.test(word)) {
         help = true;
         continue;
       }
-      const match = closestMatch(shown.replace(/^-+/, ''), visibleNames(flags));
+      const match = closestMatch(shown.replace(/^-+/, ''), [
+        ...visibleNames(flags),
+        ...synonyms(flags).keys(),
+        'help',
+        'help-all',
+      ]);
       const hint = match === undefined ? '' : `: did you mean --${match}?`;
       throw new ConfetdError('usage', `unknown flag: ${shown}${hint}`);
     }
@@ -83,15 +88,22 @@ export function parseFlags(flags: FlagSet, argv: readonly string[], options: Par
   return { given, rest, restBeforeDashes, help };
 }
 
+/** Whether a command line that asks for help asks for all of it. */
+export function asksForAllHelp(argv: readonly string[]): boolean {
+  return argv.some((word) => /^--?help-all$/.test(word));
+}
+
 /** Converts text to a flag's value. Throws a `usage` error; `where` names the origin of the text (`for flag --x`). */
 export function parseFlagValue(spec: FlagSpec, text: string, where: string): FlagValue {
   const invalid = (expected: string): ConfetdError =>
     new ConfetdError('usage', `invalid value ${JSON.stringify(text)} ${where}: expected ${expected}`);
   switch (spec.kind) {
-    case 'string':
-      if (spec.oneOf !== undefined && !spec.oneOf.includes(text))
+    case 'string': {
+      const value = spec.valueSynonyms?.get(text) ?? text;
+      if (spec.oneOf !== undefined && !spec.oneOf.includes(value))
         throw invalid(`one of ${spec.oneOf.join(', ')}`);
-      return text;
+      return value;
+    }
     case 'boolean': {
       const value = parseBool(text);
       if (value === undefined) throw invalid('true or false');
@@ -123,7 +135,7 @@ export function parseInteger(text: string): number | undefined {
 
 /** Finds the flag for an argument such as `--name`, `-alias` or `-w`. */
 export function findFlag(flags: FlagSet, word: string): FlagSpec | undefined {
-  return flags[flagNames(flags).get(word.replace(/^--?/, '')) ?? ''];
+  return flags[commandLineNames(flags).get(word.replace(/^--?/, '')) ?? ''];
 }
 
 /** Maps every name of a flag (its main name, aliases and letter) to the main name. */
@@ -135,6 +147,17 @@ export function flagNames(flags: FlagSet): Map<string, string> {
     }
   }
   return names;
+}
+
+/** Like {@link flagNames}, with the synonyms. */
+function commandLineNames(flags: FlagSet): Map<string, string> {
+  return new Map([...synonyms(flags), ...flagNames(flags)]);
+}
+
+function synonyms(flags: FlagSet): Map<string, string> {
+  return new Map(
+    Object.entries(flags).flatMap(([name, spec]) => (spec.synonyms ?? []).map((synonym) => [synonym, name])),
+  );
 }
 
 /** The names that are suggested for a mistyped one. */

@@ -2,8 +2,13 @@ interface BaseFlag {
   readonly usage: string;
   /** One-letter form, such as `-w` for `--write-out`. */
   readonly short?: string;
-  /** Alternative names of the flag. */
+  /** Alternative names of the flag, also in the environment and in a configuration file. */
   readonly aliases?: readonly string[];
+  /**
+   * The names of the same flag in the other program. They count only on the command line: a variable such as
+   * ETCD_ENDPOINTS is often set for other software.
+   */
+  readonly synonyms?: readonly string[];
   /** Values for shell completion. */
   readonly suggestions?: readonly string[];
   /** Whether the usage text omits the flag. */
@@ -16,6 +21,8 @@ interface StringFlag extends BaseFlag {
   readonly oneOf?: readonly string[];
   /** Value used when the flag isn't followed by one of `oneOf`; this makes its value optional. */
   readonly bare?: string;
+  /** Maps the other program's name of a value to the value. */
+  readonly valueSynonyms?: ReadonlyMap<string, string>;
 }
 
 interface BooleanFlag extends BaseFlag {

@@ -1,22 +1,88 @@
 import { formatDuration } from '../duration.js';
 import type { FlagSet, FlagSpec } from './spec.js';
 
+/** No line of a help text is longer. */
+const WIDTH = 100;
+
+/** A longer term gets a line of its own, so that it doesn't narrow all descriptions. */
+const MAX_TERM_WIDTH = 40;
+
+/** A command, a flag or an example, and its description. */
+export type Row = readonly [term: string, description: string];
+
+/** Rows by their heading. */
+export type Sections = Readonly<Record<string, readonly Row[]>>;
+
+/** Headings, each with a pattern for the names that belong under it. */
+export type Headings = Readonly<Record<string, RegExp>>;
+
 /** Each flag with its default, as on a command line, and its description. */
-export function flagRows(flags: FlagSet): readonly (readonly [flag: string, usage: string])[] {
+export function flagRows(flags: FlagSet): readonly Row[] {
   const shown = Object.entries(flags).filter(([, { hidden }]) => hidden !== true);
   return shown.map(([name, spec]) => {
-    const short = spec.short === undefined ? '' : `-${spec.short}, `;
-    return [`${short}--${name}${placeholder(spec)}`, spec.usage];
+    const short = spec.short === undefined ? '    ' : `-${spec.short}, `;
+    const also = (spec.synonyms ?? []).map((synonym) => `; also --${synonym}`).join('');
+    return [`${short}--${name}${placeholder(spec)}`, spec.usage + also];
   });
 }
 
-/** The flags with their defaults, one per line, aligned. */
+/** The flags with their defaults, aligned. */
 export function flagLines(flags: FlagSet): string {
-  const rows = flagRows(flags).map(
-    ([flag, usage]) => [flag.startsWith('--') ? `      ${flag}` : `  ${flag}`, usage] as const,
+  return formatRows(flagRows(flags));
+}
+
+/** Puts each entry under the first heading that matches its name, or else under "Other". Omits headings without rows. */
+export function underHeadings<Entry>(
+  entries: Readonly<Record<string, Entry>>,
+  headings: Headings,
+  toRows: (entries: Readonly<Record<string, Entry>>) => readonly Row[],
+): Sections {
+  const headingOf = (name: string) =>
+    Object.entries(headings).find(([, pattern]) => pattern.test(name))?.[0] ?? 'Other';
+  const sections = [...Object.keys(headings), 'Other'].map((heading) => {
+    const members = Object.entries(entries).filter(([name]) => headingOf(name) === heading);
+    return [heading, toRows(Object.fromEntries(members))] as const;
+  });
+  return Object.fromEntries(sections.filter(([, rows]) => rows.length > 0));
+}
+
+/** Each section begins with an empty line. */
+export function formatSections(sections: Sections): string {
+  return Object.entries(sections)
+    .map(([heading, rows]) => (rows.length === 0 ? '' : `\n${heading}:\n${formatRows(rows)}`))
+    .join('');
+}
+
+/** Two aligned columns, of which the second is wrapped. */
+export function formatRows(rows: readonly Row[]): string {
+  const lengths = rows.map(([term]) => term.length).filter((length) => length <= MAX_TERM_WIDTH);
+  const margin = ' '.repeat(Math.max(0, ...lengths) + 4);
+  return rows
+    .map(([term, description]) => {
+      const left = `  ${term}  `;
+      return left.length > margin.length
+        ? `  ${term}\n${fill(margin, description)}`
+        : fill(left.padEnd(margin.length), description);
+    })
+    .join('');
+}
+
+/** Wraps the long lines of a text that ends with a newline. A line with two columns continues in the second. */
+export function wrapLines(text: string): string {
+  return text.replace(/^( *)(\S.*? {2,})?(.*)\n/gm, (line, indent, term = '', rest) =>
+    line.length <= WIDTH + 1 ? line : fill(indent + term, rest),
   );
-  const width = Math.min(44, Math.max(0, ...rows.map(([left]) => left.length)));
-  return rows.map(([left, right]) => `${left.padEnd(width)}  ${right}\n`).join('');
+}
+
+/** Writes the words of `text` after `start`, and continues below the first word. */
+function fill(start: string, text: string): string {
+  const lines: string[] = [];
+  for (const word of text.split(' ')) {
+    const last = lines.at(-1);
+    if (last === undefined || start.length + last.length + 1 + word.length > WIDTH) lines.push(word);
+    else lines[lines.length - 1] = `${last} ${word}`;
+  }
+  return `${start}${lines.join(`\n${' '.repeat(start.length)}`)}\n`;
 }
 
 function placeholder(spec: FlagSpec): string {

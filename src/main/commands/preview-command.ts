@@ -1,7 +1,6 @@
 // The code that `confetd render` and `confetd validate` share.
 
 import type { FlagSet } from '../../lib/flags/index.js';
-import { flagLines } from '../../lib/flags/index.js';
 import { messageOf } from '../../lib/index.js';
 import { writeStderr, writeStdout } from '../../lib/node/index.js';
 import { printDocument, withoutPosition } from '../../render/preview/index.js';
@@ -33,7 +32,7 @@ export async function runPreviewCommand<Flags extends FlagSet>(
     return 1;
   }
   if (commandLine === undefined) {
-    writeStdout(`${usage}\nFlags:\n${flagLines(flags)}`);
+    writeStdout((await import('../help.js')).subcommandHelp(name, { usage, flags }, argv));
     return 0;
   }
   exitOnClosedPipe();

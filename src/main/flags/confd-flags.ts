@@ -28,21 +28,30 @@ export const UNSUPPORTED_BACKENDS: readonly string[] = [
 
 /** How to reach the backend and log in to it. */
 export const BACKEND_FLAGS = {
-  node: flag.list('address of a backend node; may be repeated', { aliases: ['n', 'nodes'], separator: ',' }),
+  node: flag.list('address of a backend node; may be repeated', {
+    aliases: ['n', 'nodes'],
+    synonyms: ['endpoints'],
+    separator: ',',
+  }),
   scheme: flag.string('URL scheme for nodes without one (consul) and for nodes from SRV records (etcd)', {
     default: 'http',
     oneOf: ['http', 'https'],
   }),
   'srv-domain': flag.string('domain in which to look up the SRV record _BACKEND._tcp.DOMAIN.'),
   'srv-record': flag.string('SRV record to look up nodes in'),
-  'client-cert': flag.string('client certificate for the backend (PEM)'),
-  'client-key': flag.string('private key of --client-cert (PEM)'),
+  'client-cert': flag.string('client certificate for the backend (PEM)', { synonyms: ['cert'] }),
+  'client-key': flag.string('private key of --client-cert (PEM)', { synonyms: ['key'] }),
   'client-ca-keys': flag.string('CA certificates to verify the backend with (PEM)', {
     aliases: ['client-cakeys'],
+    synonyms: ['cacert'],
   }),
-  'client-insecure': flag.boolean('do not verify the certificate of the backend'),
+  'client-insecure': flag.boolean('do not verify the certificate of the backend', {
+    synonyms: ['insecure-skip-tls-verify'],
+  }),
   'basic-auth': flag.boolean('authenticate with --username and --password'),
-  username: flag.string('user name for etcd, consul, redis or vault'),
+  username: flag.string('user name for etcd, consul, redis or vault, or NAME:PASSWORD', {
+    synonyms: ['user'],
+  }),
   password: flag.string('password for --username'),
   'auth-token': flag.string(
     'how clients of the store log in: simple (default) or jwt,…; or the token for vault or consul',

@@ -11,7 +11,7 @@ export const CONFD_FORK_FLAGS = {
   }),
   'check-config': flag.boolean('alias of confetd validate --check-dest'),
   validate: flag.boolean('alias of confetd validate --sync-only'),
-  'mock-data': flag.string('with --validate: alias of --mock of confetd validate'),
+  'mock-data': flag.string('with --validate: the keys to render with', { synonyms: ['mock'] }),
   resource: flag.string('only check this file of conf.d; needs --check-config or --validate'),
   preflight: flag.boolean('alias of confetd validate --check-backend'),
   'preflight-timeout': flag.seconds('how long --preflight waits for the backend', 10),
@@ -32,6 +32,8 @@ export const CONFD_FORK_FLAGS = {
   ),
   'read-timeout': flag.seconds(
     'time limit for a request to etcd, or for reading all keys of another backend; 0: 15 s',
+    0,
+    { synonyms: ['command-timeout'] },
   ),
   'write-timeout': flag.seconds('no effect', 0, { hidden }),
   'retry-max-attempts': flag.integer('connection attempts with --onetime; a daemon retries forever', {

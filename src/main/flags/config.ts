@@ -250,6 +250,8 @@ function hintForArgument(argument: string): string {
     return `a flag that is on or off takes its value after an equals sign, as in --strict-reconfig-check=${argument}`;
   if (['gateway', 'grpc-proxy'].includes(argument))
     return 'use --proxy on, with the members in --initial-cluster';
+  if (argument === 'help' || Object.hasOwn(DAEMON_FLAGS, argument)) return `did you mean --${argument}?`;
+  if (Object.hasOwn(SUBCOMMANDS, argument)) return `${argument} must come before the flags`;
   const suggestion = closestMatch(argument, [...Object.keys(SUBCOMMANDS), ...BACKENDS]);
   return suggestion === undefined
     ? 'confetd takes flags, and a command after --'

@@ -10,6 +10,9 @@ const { backend, 'state-dir': stateDir, timeout } = DAEMON_FLAGS;
 const OUTPUT = flag.string('output format: text, or json for one JSON document', {
   default: 'text',
   oneOf: ['text', 'json'],
+  short: 'w',
+  synonyms: ['write-out'],
+  valueSynonyms: new Map([['simple', 'text']]),
 });
 const RESOURCE = flag.string('only use this file of conf.d');
 const MOCK_USAGE = 'YAML or JSON file of keys to render with, in the file backend’s format; no store is used';
@@ -36,7 +39,7 @@ export const RENDER_FLAGS = {
   diff: flag.boolean('show how the files on disk would change'),
   'at-revision': flag.integer('render the keys of this revision instead of the latest', { min: 1 }),
   between: flag.string('compare each file at two revisions, as in --between 5 9'),
-  mock: flag.string(MOCK_USAGE),
+  mock: flag.string(MOCK_USAGE, { synonyms: ['mock-data'] }),
   'exit-code': flag.boolean('exit 2 if a file would change'),
   output: OUTPUT,
   ...daemonFlags('color', 'diff-context'),
@@ -53,6 +56,7 @@ export const RENDER_FLAGS = {
 export const VALIDATE_FLAGS = {
   mock: flag.string(
     'YAML or JSON file of keys to render with; check commands run on the output in a temporary directory',
+    { synonyms: ['mock-data'] },
   ),
   'sync-only': flag.boolean('with --mock: do not run the check commands'),
   'check-dest': flag.boolean('also check that the directory of each dest exists on this host'),

@@ -75,7 +75,7 @@ export function readSettings(
   const hasNodes = values.node.length > 0 || values['srv-domain'] !== '' || values['srv-record'] !== '';
   return {
     ...settings,
-    values: { ...values, 'config-file': path, confdir: confdir.directory },
+    values: { ...values, ...splitLogin(values), 'config-file': path, confdir: confdir.directory },
     implied: {
       backend: origins.backend === 'default' && hasNodes ? 'etcd' : parseBackend(values.backend),
       'prefix-mode': forkSyntax && origins['prefix-mode'] === 'default' ? 'join' : values['prefix-mode'],
@@ -84,6 +84,13 @@ export function readSettings(
     file,
     warnings: [...warnings, ...(file?.warnings ?? []), ...confdir.warnings],
   };
+}
+
+/** As in etcdctl, the user name may be followed by a colon and the password, unless there is a --password. */
+function splitLogin({ username, password }: DaemonFlags): Pick<DaemonFlags, 'username' | 'password'> {
+  const colon = password === '' ? username.indexOf(':') : -1;
+  if (colon === -1) return { username, password };
+  return { username: username.slice(0, colon), password: username.slice(colon + 1) };
 }
 
 const CONFIG_FILE = 'confd.toml';

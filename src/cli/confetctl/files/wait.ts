@@ -28,7 +28,7 @@ export const renderWait = command({
     'REVISION changed, and those that earlier revisions changed during the wait. The default is the newest revision.\n' +
     'The exit code is 1 if a file or a hook has failed or is blocked or paused, if conf.d or a template has an error, or on timeout.',
   flags: {
-    timeout: flag.seconds('maximum time to wait', 30),
+    timeout: flag.seconds('maximum time to wait', 30, { synonyms: ['wait-timeout'] }),
   },
   async run(invocation, { timeout }) {
     const requested = revisionArgument(invocation, 'render wait');

@@ -20,7 +20,7 @@ export const fleetWait = command({
     'Returns when every host has rendered all changes up to REVISION that affect its files; the default is the newest\n' +
     'revision. The exit code is 1 if a file has failed or is blocked or paused on a host, if a host is not running, or on timeout.',
   flags: {
-    timeout: flag.seconds('maximum time to wait', 60),
+    timeout: flag.seconds('maximum time to wait', 60, { synonyms: ['wait-timeout'] }),
   },
   async run(invocation, { timeout }) {
     const requested = revisionArgument(invocation, 'fleet wait');

@@ -50,14 +50,20 @@ export const put = command({
     'With --wait it returns when the daemon has rendered the affected files, and prints them.',
   flags: {
     ...PUT_FLAGS,
+    ttl: flag.seconds('delete the key after this time, by attaching it to a new lease; 0: never'),
     ...WAIT_FLAGS,
   },
   async run(invocation, flags) {
     validateWaitFlags(flags);
     const request = await putRequest(invocation.args.map(utf8), flags, () => buffer(invocation.deps.stdin));
+    if (flags.ttl < 0) throw badArguments('--ttl must not be negative');
+    if (flags.ttl > 0 && (request.lease !== 0n || request.ignoreLease))
+      throw badArguments('--ttl creates a lease, so it can’t be used with --lease or --ignore-lease');
     const printer = await invocation.printer();
     const client = await invocation.client();
-    const response = await client.put(request);
+    const lease =
+      flags.ttl > 0 ? (await client.leaseGrant({ TTL: Math.ceil(flags.ttl / 1_000) })).ID : request.lease;
+    const response = await client.put({ ...request, lease });
     await invocation.print(printer.put(response));
     await waitIfRequested(invocation, flags, response.header?.revision ?? 0, request.key);
   },

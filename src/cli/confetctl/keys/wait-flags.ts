@@ -5,7 +5,7 @@ import { badArguments, type Invocation } from '../command.js';
 export const WAIT_FLAGS = {
   wait: flag.boolean('wait until the daemon has rendered the change, and print the files'),
   fleet: flag.boolean('with --wait: wait for all hosts, not only for this one'),
-  'wait-timeout': flag.duration('maximum time to wait with --wait', { default: 30_000 }),
+  'wait-timeout': flag.seconds('maximum time to wait with --wait', 30, { synonyms: ['timeout'] }),
 } satisfies FlagSet;
 
 /** Stands for the changed key if a change may affect several. */
@@ -13,8 +13,10 @@ export const ANY_KEY = Buffer.alloc(0);
 
 type WaitFlags = FlagValues<typeof WAIT_FLAGS>;
 
-export function validateWaitFlags({ fleet, wait }: WaitFlags): void {
+export function validateWaitFlags({ fleet, wait, 'wait-timeout': timeoutMs }: WaitFlags): void {
   if (fleet && !wait) throw badArguments('--fleet needs --wait');
+  if (timeoutMs !== WAIT_FLAGS['wait-timeout'].default && !wait)
+    throw badArguments('--timeout and --wait-timeout need --wait; to limit a request, use --command-timeout');
 }
 
 /**

@@ -1,0 +1,117 @@
+// The help of confetd and its subcommands. packaging/man-pages.ts makes the man page from the same parts.
+import { isConfetctlCommand } from '../cli/index.js';
+import {
+  asksForAllHelp,
+  type FlagSet,
+  flagRows,
+  formatSections,
+  type Headings,
+  type Row,
+  type Sections,
+  underHeadings,
+  wrapLines,
+} from '../lib/flags/index.js';
+import { DAEMON_FLAGS } from './flags/flags.js';
+import { SUBCOMMANDS, type Subcommand } from './subcommands.js';
+
+export const ABOUT = 'confetd stores keys like etcd, and renders configuration files from them like confd.\n';
+
+export const USAGES: readonly Row[] = [
+  ['confetd [flags]', 'store keys, and keep the files of conf.d up to date'],
+  ['confetd [flags] -- COMMAND', 'the same, and run a command once its files are rendered'],
+  ['confetd --onetime [flags]', 'render once, and exit'],
+];
+
+const MAIN_FLAGS: Sections = {
+  'Render files': [
+    ['--confdir DIR', `has conf.d/ and templates/; default ${DAEMON_FLAGS.confdir.default}`],
+    ['--backend NAME', 'read keys from etcdv3, consul, vault, redis, file or env instead'],
+    ['--endpoints URL,…', 'where the backend listens; see also --cacert, --cert, --key, --user'],
+  ],
+  'Store keys': [
+    ['--name NAME, --data-dir DIR', 'this member’s name, and where it keeps its data'],
+    ['--listen-client-urls URL,…', 'where clients connect; needs --advertise-client-urls'],
+    ['--initial-cluster NAME=URL,…', 'the members of a new cluster; default: only this one'],
+  ],
+};
+
+export const EXAMPLES: readonly Row[] = [
+  ['confetd --confdir .', 'run with ./conf.d and ./templates'],
+  ['confetd render --diff', 'show what would change'],
+  ['confetd validate --mock keys.yaml', 'check templates and their output, as in CI'],
+  ['confetd env --onetime', 'render from environment variables'],
+];
+
+const FURTHER_HELP = `
+confetd <command> --help describes a command, and confetd --help-all lists all flags.
+See also confetd --version. To read and change keys, use confetctl.
+`;
+
+export const FLAG_SYNTAX = `A flag can be written as -x or --x. It can also be set in --config-file, or as CONFETD_X or CONFD_X in the environment, and for a member or a proxy as ETCD_X. The names after "also" are for the command line only.\n`;
+
+const FLAG_HEADINGS: Headings = {
+  Rendering:
+    /^(confdir|config-file|prefix.*|onetime|interval|watch|watch-files|debounce|batch-interval|strict|sync-only|failure-mode|.*-cmd-timeout|render-timeout|max-output-bytes|keep-stage-file|accept-source|state-dir|report|reveal|color|diff-context|demo|no-render|shutdown-timeout)$/,
+  Backend: /^(backend|node|scheme|srv-.*|file|filter|separator|timeout|dial-timeout|read-timeout|retry-.*)$/,
+  'Logging in to the backend':
+    /^(client-(cert|key|ca-keys|insecure)|basic-auth|username|password|auth-(token|type)|.*-id|path)$/,
+  'Member and cluster':
+    /^(name|(data|wal)-dir|.*-(client|client-http|peer)-urls|initial-.*|force-new-cluster|strict-reconfig-check|heartbeat-interval|election-timeout)$/,
+  Discovery: /^discovery/,
+  'History, storage and snapshots': /^(auto-compaction-|snapshot-|quota-|corrupt-check-)/,
+  'Serving clients':
+    /^(max-|grpc-|enable-|cors|host-whitelist|reported-version|experimental-watch-|admin-group|root-password-file|bcrypt-cost|auth-token-ttl)/,
+  'TLS for clients': /^(client-.*|(cert|key|trusted-ca)-file|auto-tls)$/,
+  'TLS between members': /^peer-/,
+  'TLS for both': /^(tls-|cipher-suites|self-signed-|insecure-listen)/,
+  Proxy: /^proxy/,
+  'Logs and monitoring': /^(log-|debug|metrics-addr|listen-metrics-urls|watchdog-interval)/,
+  'confd’s spellings of render and validate':
+    /^(noop|diff|check-config|validate|mock-data|resource|preflight.*)$/,
+};
+
+export function flagSections(flags: FlagSet): Sections {
+  return underHeadings(flags, FLAG_HEADINGS, flagRows);
+}
+
+/** The output of `confetd --help` or `--help-all`, whichever `argv` has. */
+export function daemonHelp(argv: readonly string[]): string {
+  const commands = Object.entries(SUBCOMMANDS).map(
+    ([name, { summary }]): Row => [`confetd ${name}`, summary],
+  );
+  const start = ABOUT + formatSections({ Usage: [...USAGES, ...commands] });
+  return asksForAllHelp(argv)
+    ? `${start}\n${wrapLines(FLAG_SYNTAX)}${formatSections(flagSections(DAEMON_FLAGS))}`
+    : start + formatSections({ ...MAIN_FLAGS, Examples: EXAMPLES }) + FURTHER_HELP;
+}
+
+/** The daemon's flags that the short help of a subcommand shows, besides those that only the subcommand has. */
+const MAIN_SHARED_FLAGS = ['diff', 'sync-only', 'resource', 'confdir', 'strict', 'backend', 'node'];
+
+/** Splits the flags of a subcommand into those for its short help, and the others. */
+export function splitFlags(flags: FlagSet): { readonly main: FlagSet; readonly others: FlagSet } {
+  const isMain = (name: string) => MAIN_SHARED_FLAGS.includes(name) || !Object.hasOwn(DAEMON_FLAGS, name);
+  const entries = Object.entries(flags);
+  return {
+    main: Object.fromEntries(entries.filter(([name]) => isMain(name))),
+    others: Object.fromEntries(entries.filter(([name]) => !isMain(name))),
+  };
+}
+
+/** The output of `confetd NAME --help` or `--help-all`, whichever `argv` has. */
+export function subcommandHelp(
+  name: string,
+  { usage, flags }: Pick<Subcommand, 'usage' | 'flags'>,
+  argv: readonly string[],
+): string {
+  const { main, others } = splitFlags(flags);
+  const start = wrapLines(usage) + formatSections({ Flags: flagRows(main) });
+  if (asksForAllHelp(argv) || Object.keys(others).length === 0)
+    return start + formatSections(flagSections(others));
+  return `${start}\nconfetd ${name} --help-all also lists the flags for TLS, logins and limits.\n`;
+}
+
+/** The line below the error in a command line that begins with `first`. */
+export function adviceAfterError(first: string): string {
+  return isConfetctlCommand(first) ? `Did you mean confetctl ${first}?` : 'Try confetd --help.';
+}
