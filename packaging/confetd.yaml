@@ -1,5 +1,5 @@
-# Settings of confetd. Each flag of `confetd --help` can be set here under its name. This file may also be etcd's own
-# configuration file. Variables in /etc/default/confetd take precedence. data-dir, state-dir and admin-group are set in the
+# Settings of confetd. Each flag of `confetd --help-all` can be set here under its name. This file may also be etcd's
+# own configuration file. Variables in /etc/default/confetd take precedence. data-dir, state-dir and admin-group are set in the
 # systemd unit: `systemctl edit confetd` changes them.
 # To apply changes: systemctl restart confetd
 #

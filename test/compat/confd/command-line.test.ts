@@ -5,14 +5,16 @@ import { confdir, confetd, rendered } from '../../support/confd-directory.js';
 import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 
 describe('the command line', () => {
-  test('an unknown flag: usage on standard error, exit 2; -h and -version: standard output, exit 0', async () => {
+  test('an unknown flag: standard error, exit 2; -h and -version: standard output, exit 0', async () => {
     const unknown = await runConfetd(['-nope']);
     expect([unknown.code, unknown.stdout]).toEqual([2, '']);
-    expect(unknown.stderr).toMatch(/unknown flag: -nope: did you mean --node\?\n[\s\S]*Usage:/);
+    expect(unknown.stderr).toBe('confetd: unknown flag: -nope: did you mean --node?\nTry confetd --help.\n');
     const help = await runConfetd(['-h']);
     expect([help.code, help.stderr]).toEqual([0, '']);
+    expect(help.stdout).toContain('--confdir');
+    const all = await runConfetd(['-help-all']);
     for (const flag of ['--confdir', '--keep-stage-file', '--srv-domain', '--client-ca-keys']) {
-      expect(help.stdout).toContain(flag);
+      expect(all.stdout).toContain(flag);
     }
     const version = await runConfetd(['-version']);
     expect([version.code, version.stderr]).toEqual([0, '']);

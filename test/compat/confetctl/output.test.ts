@@ -226,7 +226,7 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl prints what etcdctl prints
     const [expected, actual] = [await etcdctl(args, input), await ours(args, input)];
     expect(expected.exitCode).not.toBe(0);
     expect(actual.exitCode).toBe(expected.exitCode);
-    expect(actual.stderr).toMatch(/^(.*\n)*Error: .+\n$/);
+    expect(actual.stderr).toMatch(/^(.*\n)*Error: .+\n(Usage: .*\nTry .*\n)?$/);
   });
 
   test('an alarm is listed and disarmed', async () => {

@@ -203,7 +203,7 @@ describe('the page’s description of the command line', () => {
     );
     expect(invocations).toHaveLength(3);
     for (const [, word = '', flags = ''] of invocations) {
-      const { stdout } = await runConfetd([word, '--help']);
+      const { stdout } = await runConfetd([word, '--help-all']);
       for (const [flag] of flags.matchAll(/--[\w-]+/g)) expect(stdout).toContain(`      ${flag}`);
     }
   });

@@ -3,7 +3,7 @@ import { confetctl } from '../../../support/confetctl.js';
 
 describe('without a server', () => {
   test('prints the help of the program, of a group and of a command', async () => {
-    const all = await confetctl(['--help']);
+    const all = await confetctl(['--help-all']);
     expect(all).toMatchObject({ exitCode: 0, stderr: '' });
     expect(all.stdout).toMatch(/lease grant .*\n/);
     expect((await confetctl(['lease'])).stdout).toMatch(/Usage: confetctl \[flags\] lease <command>/);
@@ -13,17 +13,22 @@ describe('without a server', () => {
     expect((await confetctl(['help', 'lease', 'grant'])).stdout).toContain('confetctl lease grant');
   });
 
-  test('an unknown flag prints the usage and the error on standard error', async () => {
+  test('an unknown flag prints the error and then the usage line on standard error', async () => {
     const run = await confetctl(['get', '--nonsense', 'k']);
     expect(run).toMatchObject({ exitCode: 1, stdout: '' });
-    expect(run.stderr).toMatch(/Usage: confetctl get[\s\S]*Error: unknown flag: --nonsense\n$/);
+    expect(run.stderr).toBe(
+      'Error: unknown flag: --nonsense\nUsage: confetctl get [flags] <key> [range_end]\nTry confetctl get --help.\n',
+    );
   });
 
   test.each([
     [['ptu', 'k', 'v'], 'unknown command "ptu k" for "confetctl": did you mean put?'],
     [['member', 'lsit'], 'unknown command "member lsit" for "confetctl": did you mean member list?'],
     [['memer', 'list'], 'unknown command "memer list" for "confetctl": did you mean member list?'],
-    [['member', 'frobnicate'], 'unknown command "member frobnicate" for "confetctl": see confetctl --help'],
+    [
+      ['member', 'frobnicate'],
+      'unknown command "member frobnicate" for "confetctl": see confetctl member --help',
+    ],
     [['put', '--leese', '1'], 'unknown flag: --leese: did you mean --lease?'],
     [['completion', 'constructor'], 'completion needs the name of a shell: bash, zsh, fish'],
   ])('%j: %s', async (argv, message) => {

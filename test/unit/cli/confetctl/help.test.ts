@@ -1,0 +1,59 @@
+import { expect, test } from 'vitest';
+import { findCommand } from '../../../../src/cli/command-set.js';
+import { GLOBAL_FLAGS } from '../../../../src/cli/confetctl/globals.js';
+import { API_3, COMMANDS, isConfetctlCommand } from '../../../../src/cli/confetctl/registry.js';
+import { findFlag, parseFlags } from '../../../../src/lib/flags/parse.js';
+import { confetctl } from '../../../support/confetctl.js';
+import { expectOneScreen, expectWrapped, flagsIn, termsUnder } from '../../../support/help-text.js';
+
+async function output(...argv: string[]): Promise<string> {
+  const { exitCode, stdout, stderr } = await confetctl(argv);
+  expect([exitCode, stderr]).toEqual([0, '']);
+  return Buffer.from(stdout, 'latin1').toString();
+}
+
+test('--help fits on a screen, and its commands and flags exist', async () => {
+  const text = await output('--help');
+  expectOneScreen(text);
+  const commands = ['Keys', 'Rendered files', 'Cluster'].flatMap((heading) => termsUnder(heading, text));
+  expect(commands.flatMap((term) => term.split(', ')).filter((name) => !isConfetctlCommand(name))).toEqual(
+    [],
+  );
+  const flags = flagsIn(text.replace(/\nExamples:\n(.+\n)+/, ''));
+  expect(flags.filter((flag) => findFlag(GLOBAL_FLAGS, flag) === undefined)).toEqual([]);
+  for (const example of termsUnder('Examples', text)) {
+    const { name = '', rest } = findCommand(API_3, example.split(' ').slice(1));
+    const command = await COMMANDS[name]?.load();
+    expect(command, example).toBeDefined();
+    parseFlags({ ...GLOBAL_FLAGS, ...command?.flags }, rest, { interspersed: true });
+  }
+});
+
+test('--help-all is wrapped, and has each command and global flag', async () => {
+  const text = await output('--help-all');
+  expectWrapped(text);
+  for (const name of [...Object.keys(COMMANDS), 'updatedir']) expect(text).toContain(`\n  ${name}  `);
+  for (const name of Object.keys(GLOBAL_FLAGS)) expect(text).toContain(` --${name}`);
+  expect(termsUnder('Other', text)).toEqual(['completion', 'version']);
+});
+
+test('the help of each command fits on a screen, and --help-all adds the global flags', async () => {
+  for (const name of Object.keys(COMMANDS)) expectOneScreen(await output(...name.split(' '), '--help'));
+  expect(await output('get', '--help-all')).toMatch(/--print-value-only.*\nGlobal flags:\n.*--cacert/s);
+});
+
+test('--version is the same as version', async () => {
+  expect(await output('--version')).toBe(await output('version'));
+});
+
+test.each([
+  [['--verison'], 'unknown flag: --verison: did you mean --version?\nTry confetctl --help.'],
+  [
+    ['--endpoint', 'a:1', 'get', 'k'],
+    'unknown flag: --endpoint: did you mean --endpoints?\nTry confetctl --help.',
+  ],
+  [['render', '--diff'], 'unknown flag: --diff\nTo preview files, run confetd render.'],
+  [['why', 'a'], 'unknown command "why a" for "confetctl": did you mean one of fleet why, render why?'],
+])('%j', async (argv, message) => {
+  expect(await confetctl(argv)).toEqual({ exitCode: 1, stdout: '', stderr: `Error: ${message}\n` });
+});
