@@ -271,5 +271,5 @@ export function logSource(backend: string, spec: SourceSpec, log: Log): void {
 
 /** The source for `--mock FILE`. */
 export function mockSourceSpec(path: string): SourceSpec {
-  return { type: 'file', paths: [resolve(path)] };
+  return { type: 'file', paths: [resolve(path)], strict: true };
 }

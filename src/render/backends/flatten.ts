@@ -5,12 +5,17 @@ import { cleanKey } from './subtree.js';
 /** More than any real configuration needs, and well within the call stack's limit. */
 const MAX_DEPTH = 200;
 
+/** Receives the keys, as a Map does. */
+interface KeySink {
+  set(key: string, value: string): void;
+}
+
 /**
  * Flattens nested maps and lists into keys, as confd's file backend does: `/a/b`, with list items under their index.
  * Null values and empty maps produce no key. Maps may be Map instances or plain objects.
  * @throws Error with a message for users if the root isn't a map, is nested too deeply, or has a map or list as a key.
  */
-export function flatten(root: unknown, into: Map<string, string>): void {
+export function flatten(root: unknown, into: KeySink): void {
   if (root === null || root === undefined) return;
   if (!(root instanceof Map) && (typeof root !== 'object' || Array.isArray(root))) {
     throw new Error('expected a map of keys at the top');
@@ -18,7 +23,7 @@ export function flatten(root: unknown, into: Map<string, string>): void {
   walk(root, '/', 0, into);
 }
 
-function walk(value: unknown, key: string, depth: number, into: Map<string, string>): void {
+function walk(value: unknown, key: string, depth: number, into: KeySink): void {
   if (depth > MAX_DEPTH) throw new Error(`nested deeper than ${MAX_DEPTH} levels`);
   const children = childEntries(value);
   if (children !== undefined) {
@@ -42,7 +47,7 @@ function segmentName(name: unknown): string {
 }
 
 /** Formats a scalar as Go prints it; returns undefined for other values. */
-function formatScalar(value: unknown): string | undefined {
+export function formatScalar(value: unknown): string | undefined {
   if (typeof value === 'string') return value;
   if (typeof value === 'boolean' || typeof value === 'bigint') return String(value);
   return typeof value === 'number' ? formatNumber(value) : undefined;

@@ -16,6 +16,8 @@
 export type { EmbeddedFeed, FeedMessage, FeedRequest } from './embedded/feed.js';
 export { FeedServer } from './embedded/feed-server.js';
 export { EmbeddedSource } from './embedded/source.js';
+export { formatKeysFile } from './file/format.js';
+export { MAX_STRICT_BYTES, parseKeysFile, TOO_LARGE } from './file/keys-file.js';
 export { consulVariables, vaultVariables } from './hashicorp-variables.js';
 export { inByteOrder, isHiddenKey, Mirror } from './mirror.js';
 export { openSource, type SourceDeps, type SourceSpec, sourceAddresses } from './registry.js';

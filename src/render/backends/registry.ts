@@ -63,7 +63,7 @@ async function openBackend(
     case 'file': {
       const { FileSource, pollPaths } = await import('./file/source.js');
       const watch = pollMs === undefined ? deps.watch : pollPaths(clock, pollMs);
-      return new FileSource(spec.paths, watch, spec.filter);
+      return new FileSource(spec.paths, watch, spec.filter, spec.strict);
     }
     // Also the `etcd` backend, which is `etcdv3` with a v2 client in front of it.
     case 'etcdv3': {

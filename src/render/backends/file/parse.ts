@@ -1,5 +1,6 @@
+import type { YAMLMap } from 'yaml';
 import { messageOf } from '../../../lib/index.js';
-import { locateJsonSyntaxError, type TextPosition } from '../../../lib/text/index.js';
+import { goQuote, locateJsonSyntaxError, positionAt, type TextPosition } from '../../../lib/text/index.js';
 import { formatNumber } from '../flatten.js';
 
 /** The contents of a YAML or JSON text, or the position of a syntax error (line 0 means unknown). */
@@ -7,39 +8,63 @@ export type ParsedText =
   | { readonly value: unknown; readonly error?: never }
   | { readonly value?: never; readonly error: TextPosition & { readonly message: string } };
 
-/** Parses JSON or YAML as confd's file backend does. Never throws. */
-export async function parseText(text: string, isJson: boolean): Promise<ParsedText> {
+/**
+ * Parses JSON or YAML as confd's file backend does. With `strict`, a name that occurs twice in a map and a second document
+ * are errors. Never throws.
+ */
+export async function parseText(text: string, isJson: boolean, strict = false): Promise<ParsedText> {
   if (isJson) {
     try {
       const value: unknown = JSON.parse(text);
-      if (!/\d{16}/.test(text)) return { value };
-      // Numbers this long may have lost digits. The YAML parser accepts all JSON and keeps them.
+      // JSON.parse drops duplicates, and digits of long numbers. The YAML parser accepts all JSON and keeps both.
+      if (!strict && !/\d{16}/.test(text)) return { value };
     } catch {
       const { message, ...position } = locateJsonSyntaxError(text);
       return { error: { ...position, message: `not valid JSON: ${message}` } };
     }
   }
-  return parseYaml(text);
+  return parseYaml(text, strict);
 }
 
-async function parseYaml(text: string): Promise<ParsedText> {
-  const { parseDocument, visit } = await import('yaml');
+async function parseYaml(text: string, strict: boolean): Promise<ParsedText> {
+  const { isScalar, parseDocument, visit } = await import('yaml');
   try {
     const document = parseDocument(text, {
       schema: 'failsafe',
       merge: true,
+      // The parser's own search for duplicates takes quadratic time.
       uniqueKeys: false,
-      logLevel: 'silent',
+      // A silent parser ignores all documents but the first.
+      logLevel: strict ? 'error' : 'silent',
     });
     const [error] = document.errors;
     if (error !== undefined) {
       const position = error.linePos?.[0];
-      const message = (error.message.split('\n')[0] ?? '').replace(/ at line \d+, column \d+:?$/, '');
-      return {
-        error: { line: position?.line ?? 0, column: position?.col ?? 0, message: redactInput(message) },
-      };
+      const firstLine = (error.message.split('\n')[0] ?? '').replace(/ at line \d+, column \d+:?$/, '');
+      const message =
+        error.code === 'MULTIPLE_DOCS'
+          ? 'a second document begins here: merge the two'
+          : redactInput(firstLine);
+      return { error: { line: position?.line ?? 0, column: position?.col ?? 0, message } };
     }
+    let duplicate: ParsedText['error'];
+    const findDuplicate = ({ items }: YAMLMap): ParsedText['error'] => {
+      const offsets = new Map<string, number>();
+      for (const { key } of items) {
+        if (!isScalar(key) || typeof key.value !== 'string') continue;
+        const [first, offset] = [offsets.get(key.value), key.range?.[0] ?? 0];
+        if (first !== undefined) {
+          const message = `${goQuote(key.value)} is already in line ${positionAt(text, first).line}: remove or merge one`;
+          return { ...positionAt(text, offset), message };
+        }
+        offsets.set(key.value, offset);
+      }
+      return undefined;
+    };
     visit(document, {
+      Map(_role, map) {
+        if (strict) duplicate ??= findDuplicate(map);
+      },
       Scalar(role, node) {
         if (
           role !== 'key' &&
@@ -50,6 +75,7 @@ async function parseYaml(text: string): Promise<ParsedText> {
           node.value = plainScalar(node.value);
       },
     });
+    if (duplicate !== undefined) return { error: duplicate };
     return { value: document.toJS({ mapAsMap: true }) };
   } catch (error) {
     return { error: { line: 0, column: 0, message: redactInput(messageOf(error)) } };
@@ -73,7 +99,7 @@ const FLOAT = /^[-+]?(?:\.\d+|\d+\.?\d*)(?:[eE][-+]?\d+)?$/;
  * Returns the value that a plain (unquoted) YAML scalar gives its key, or null for YAML's null. Follows confd's parser,
  * which mixes YAML 1.1 and 1.2: `yes` is true and `0777` is 511, but `1:30` is text.
  */
-function plainScalar(text: string): string | null {
+export function plainScalar(text: string): string | null {
   if (NULL.has(text)) return null;
   if (TRUE.test(text)) return 'true';
   if (FALSE.test(text)) return 'false';

@@ -1,8 +1,7 @@
 import { constants, open, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { compileGlob, type Glob, messageOf, systemCode } from '../../../lib/index.js';
-import { flatten } from '../flatten.js';
-import { parseText } from './parse.js';
+import { MAX_STRICT_BYTES, parseKeysFile, TOO_LARGE } from './keys-file.js';
 
 /** Based on measured parsing time: one second parses 5 MB of YAML or 500 MB of JSON. */
 const MAX_YAML_BYTES = 64 << 20;
@@ -22,9 +21,13 @@ export type ReadKeysResult =
 
 /**
  * Reads the keys of all files, where later files override earlier ones; in directories only files with matching names
- * count. Returns the first error as `file:line:column: message`.
+ * count. Returns the first error as `file:line:column: message`. `strict` is that of {@link parseKeysFile}.
  */
-export async function readKeys(paths: readonly string[], names = ANY_NAME): Promise<ReadKeysResult> {
+export async function readKeys(
+  paths: readonly string[],
+  names = ANY_NAME,
+  strict = false,
+): Promise<ReadKeysResult> {
   const keys = new Map<string, string>();
   const documents = new Set<string>();
   /** The path that is being read, and the one of `paths` that it belongs to. */
@@ -40,13 +43,11 @@ export async function readKeys(paths: readonly string[], names = ANY_NAME): Prom
       current = root = path;
       for (const file of await listFiles(path, names)) {
         current = file;
-        const parsed = await parseText(await readText(file), file.endsWith('.json'));
-        if (parsed.error !== undefined) {
-          const { line, column, message } = parsed.error;
-          return { error: `${file}${line === 0 ? '' : `:${line}:${column}`}: ${message}${hint()}` };
-        }
-        flatten(parsed.value, keys);
-        if (typeof parsed.value === 'object' && parsed.value !== null) documents.add(file);
+        const options = { name: file, isJson: file.endsWith('.json'), strict };
+        const parsed = await parseKeysFile(await readText(file, strict), options);
+        if (parsed.error !== undefined) return { error: `${parsed.error}${hint()}` };
+        for (const [key, value] of parsed.keys) keys.set(key, value);
+        if (parsed.hasDocument) documents.add(file);
       }
     }
     return { keys, documents };
@@ -78,12 +79,13 @@ async function listFiles(path: string, names: Glob): Promise<string[]> {
   return files;
 }
 
-async function readText(path: string): Promise<string> {
+async function readText(path: string, strict: boolean): Promise<string> {
   // Without O_NONBLOCK, opening a named pipe would block until it has a writer.
   const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
     const stats = await file.stat();
     if (!stats.isFile()) throw new Error('not a regular file');
+    if (strict && stats.size > MAX_STRICT_BYTES) throw new Error(TOO_LARGE);
     const isJson = path.endsWith('.json');
     const maxBytes = isJson ? MAX_JSON_BYTES : MAX_YAML_BYTES;
     if (stats.size > maxBytes)

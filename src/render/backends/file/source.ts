@@ -10,6 +10,8 @@ export interface FileSpec {
   readonly paths: readonly string[];
   /** A pattern (Go's path.Match) for the names of files in directories; all files by default. */
   readonly filter?: string;
+  /** Rejects what `confetctl apply` rejects, such as duplicates. */
+  readonly strict?: boolean;
 }
 
 /**
@@ -39,6 +41,7 @@ export class FileSource implements Source {
   readonly #paths: readonly string[];
   readonly #watch: WatchPaths;
   readonly #filter: Glob;
+  readonly #strict: boolean;
   readonly #subscribers = new Set<Subscriber>();
   readonly #revisions: LocalRevisions;
   #watcher: Promise<{ close(): Promise<void> }> | undefined;
@@ -54,10 +57,11 @@ export class FileSource implements Source {
    * files in directories by name.
    * @throws `usage` if the filter isn't a valid pattern.
    */
-  constructor(paths: readonly string[], watch: WatchPaths, filter = '*') {
+  constructor(paths: readonly string[], watch: WatchPaths, filter = '*', strict = false) {
     this.#paths = paths;
     this.#watch = watch;
     this.#filter = compileFilter(filter);
+    this.#strict = strict;
     this.#revisions = new LocalRevisions(`file:${paths.join(',')}`);
   }
 
@@ -116,7 +120,7 @@ export class FileSource implements Source {
   }
 
   async #read(): Promise<string | undefined> {
-    const { keys, documents, error } = await readKeys(this.#paths, this.#filter);
+    const { keys, documents, error } = await readKeys(this.#paths, this.#filter, this.#strict);
     if (this.#closed) return 'the source is closed';
     if (keys === undefined) {
       for (const subscriber of this.#subscribers) reportOutage(subscriber, error);

@@ -1,0 +1,106 @@
+/**
+ * Reads a keys file, which is YAML or JSON in one of two forms (docs/keys.md):
+ *
+ * - Nested: a map at the top, whose paths are the keys, as confd reads it.
+ * - Flat: a list at the top, of `{key, value}`. With `key_base64` and `value_base64` it can hold any bytes.
+ */
+
+import { messageOf } from '../../../lib/index.js';
+import { byteText, goQuote, isRecord } from '../../../lib/text/index.js';
+import { flatten, formatScalar } from '../flatten.js';
+import { parseText } from './parse.js';
+
+/** The limit for a file that is parsed strictly. The parser needs about 100 times the size of a file in memory. */
+export const MAX_STRICT_BYTES = 16 << 20;
+export const TOO_LARGE = `larger than ${MAX_STRICT_BYTES >> 20} MiB: split it into several files`;
+
+export interface KeysFileOptions {
+  /** The name of the file, for messages. */
+  readonly name: string;
+  readonly isJson: boolean;
+  /**
+   * Rejects what confd accepts but is probably a mistake: a duplicate, a value beside children in the nested form, and a
+   * second YAML document.
+   */
+  readonly strict?: boolean;
+}
+
+export type KeysFile =
+  | {
+      /** Keys and values that aren't UTF-8 are represented as by `byteText`. */
+      readonly keys: ReadonlyMap<string, string>;
+      /** False if the text is empty or has only comments, as after a failed download. */
+      readonly hasDocument: boolean;
+      readonly error?: never;
+    }
+  | { readonly keys?: never; readonly hasDocument?: never; readonly error: string };
+
+/** Never throws. An error has the form `name:line:column: message` or `name: message`, and never quotes a value. */
+export async function parseKeysFile(
+  text: string,
+  { name, isJson, strict = false }: KeysFileOptions,
+): Promise<KeysFile> {
+  const { value: root, error } = await parseText(text, isJson, strict);
+  if (error !== undefined)
+    return { error: `${name}${error.line === 0 ? '' : `:${error.line}:${error.column}`}: ${error.message}` };
+  const keys = new Map<string, string>();
+  const set = (key: string, value: string): void => {
+    if (strict && keys.has(key)) throw new Error(`the key ${goQuote(key)} occurs twice: remove one`);
+    keys.set(key, value);
+  };
+  try {
+    if (Array.isArray(root)) {
+      for (const [index, item] of root.entries()) set(...flatEntry(item, `item ${index + 1} of the list`));
+    } else {
+      flatten(root, { set });
+      if (strict) rejectValueBesideChildren(keys);
+    }
+    return { keys, hasDocument: root !== null && root !== undefined };
+  } catch (error) {
+    return { error: `${name}: ${messageOf(error)}` };
+  }
+}
+
+const FLAT_FIELDS: readonly unknown[] = ['key', 'key_base64', 'value', 'value_base64'];
+
+function flatEntry(item: unknown, where: string): [key: string, value: string] {
+  const fields = item instanceof Map ? item : new Map(isRecord(item) ? Object.entries(item) : []);
+  if (fields.size === 0 || [...fields.keys()].some((name) => !FLAT_FIELDS.includes(name)))
+    throw new Error(`${where}: expected the fields key and value, or a map of keys at the top`);
+  const key = flatField(fields, 'key', where);
+  if (key === '') throw new Error(`${where}: the key is empty`);
+  return [key, flatField(fields, 'value', `the key ${goQuote(key)}`)];
+}
+
+function flatField(fields: ReadonlyMap<unknown, unknown>, name: 'key' | 'value', where: string): string {
+  const encodedName = `${name}_base64`;
+  const isEncoded = fields.has(encodedName);
+  if (isEncoded === fields.has(name)) throw new Error(`${where}: expected either ${name} or ${encodedName}`);
+  const text = formatScalar(fields.get(isEncoded ? encodedName : name));
+  if (text === undefined) throw new Error(`${where}: the ${name} must be text: put it in quotes`);
+  if (!isEncoded) return text;
+  // Node.js skips whatever isn't base64, so the result is encoded again and compared.
+  const bytes = Buffer.from(text, 'base64');
+  if (bytes.toString('base64') !== text.replace(/\s/g, ''))
+    throw new Error(`${where}: ${encodedName} is not base64 with padding`);
+  return byteText(bytes);
+}
+
+function rejectValueBesideChildren(keys: ReadonlyMap<string, string>): void {
+  for (const key of keys.keys()) {
+    const parent = ancestorIn(keys, key);
+    if (parent !== undefined)
+      throw new Error(
+        `the key ${goQuote(parent)} has both a value and children, such as ${goQuote(key)}: remove one, or write the file as a list of {key, value}`,
+      );
+  }
+}
+
+/** Returns a key of `keys` that is a directory of `key`. */
+export function ancestorIn(keys: ReadonlyMap<string, string>, key: string): string | undefined {
+  if (key !== '/' && keys.has('/')) return '/';
+  for (let slash = key.indexOf('/', 1); slash !== -1; slash = key.indexOf('/', slash + 1)) {
+    if (keys.has(key.slice(0, slash))) return key.slice(0, slash);
+  }
+  return undefined;
+}
