@@ -1,6 +1,7 @@
 // Bundles src/ into dist/main/, and the web page into dist/ui/. Loading its modules one by one would take a third of the
 // processor time of a short run: see docs/decisions/0007-bundled-programs.md. Most packages stay in node_modules. Run by
 // `npm run build`.
+import { execFileSync } from 'node:child_process';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'rolldown';
@@ -39,6 +40,7 @@ await build({
   input: {
     confetd: 'src/main/confetd.ts',
     confetctl: 'src/main/confetctl.ts',
+    library: 'src/main/library/library.ts',
     // Worker threads: src/ starts them by these names.
     'preview-thread': 'src/main/threads/preview/thread.ts',
     'renderer-thread': 'src/main/threads/renderer/thread.ts',
@@ -86,6 +88,13 @@ await build({
   },
 });
 
+const inPackage = (path) => join(import.meta.dirname, path);
+copyFileSync(inPackage('src/main/library/api.d.ts'), inPackage('dist/main/library.d.cts'));
+writeFileSync(
+  inPackage('dist/conf.d.schema.json'),
+  execFileSync(process.execPath, [inPackage('bin/confetd.cjs'), 'schema']),
+);
+
 await build({
   cwd: import.meta.dirname,
   input: { page: 'src/ui/index.ts' },
@@ -96,7 +105,7 @@ await build({
   treeshake: { moduleSideEffects: false },
   output: { dir: 'dist/ui', entryFileNames: '[name].js', minify: true },
 });
-const [source, target] = ['src/ui', 'dist/ui'].map((path) => join(import.meta.dirname, path));
+const [source, target] = ['src/ui', 'dist/ui'].map(inPackage);
 copyFileSync(join(source, 'index.html'), join(target, 'index.html'));
 // The order matters: later rules win.
 const styles = ['base', 'layout', 'hosts', 'keys', 'changes', 'file', 'narrow'].map((name) =>

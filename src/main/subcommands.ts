@@ -18,6 +18,10 @@ interface SubcommandEntry {
 
 /** The help, the completions and the man page list these commands. A command's module is loaded when it runs. */
 export const SUBCOMMANDS: Readonly<Record<string, SubcommandEntry>> = {
+  init: {
+    summary: 'write a first configuration: nginx, haproxy, env or hook',
+    load: async () => (await import('./commands/init/init.js')).initSubcommand,
+  },
   render: {
     summary: 'print the files, or how they would change, without writing them',
     load: async () => (await import('./commands/render.js')).renderSubcommand,
@@ -25,6 +29,10 @@ export const SUBCOMMANDS: Readonly<Record<string, SubcommandEntry>> = {
   validate: {
     summary: 'check conf.d and the templates, also with mock keys',
     load: async () => (await import('./commands/validate.js')).validateSubcommand,
+  },
+  schema: {
+    summary: 'print the JSON Schema of conf.d, for editors',
+    load: async () => (await import('./commands/schema.js')).schemaSubcommand,
   },
   completion: {
     summary: 'print a script that lets the shell complete commands and flags',

@@ -73,7 +73,7 @@ const ETCDCTL_ONLY = new Map([
 ]);
 
 /** The commands that only confetd has. */
-const CONFETD_ONLY = ['validate'];
+const CONFETD_ONLY = ['init', 'schema', 'validate'];
 
 const RENDER_ADVICE = 'To preview files, run confetd render.';
 

@@ -26,12 +26,7 @@ export function parseFile(bytes: Buffer, context: FileContext): Generation {
   const document = openDocument(bytes, context.file, problems);
   if (document === undefined) return { ...NO_DEFINITIONS, problems };
   const { root, table } = document;
-  const resources = [
-    ...readTemplates(root, table, context),
-    ...root.tables('group').flatMap((fields, index) => readGroup(fields, index + 1, context)),
-  ];
-  const hooks = root.tables('hook').map((fields, index) => readHook(fields, index + 1, context));
-  const registers = root.tables('register').map((fields, index) => readRegister(fields, index + 1, context));
+  const definitions = readDefinitions(root, table, context);
   root.rejectUnknown((key) => {
     if (key === 'backend') return 'all resources use the same backend: run a second confetd for another one';
     // Keys of [template] are often written at the top of a file by mistake.
@@ -44,11 +39,25 @@ export function parseFile(bytes: Buffer, context: FileContext): Generation {
     problems.push({ severity: 'warning', file: context.file, line: 1, column: 1, message });
   }
   if (problems.some(({ severity }) => severity === 'error')) return { ...NO_DEFINITIONS, problems };
+  return { ...definitions, problems };
+}
+
+/** Reads the tables at the top of a file. `table` has the values of `root`. */
+export function readDefinitions(
+  root: Fields,
+  table: TomlTable,
+  context: FileContext,
+): Pick<Generation, 'resources' | 'hooks' | 'registers'> {
+  const resources = [
+    ...readTemplates(root, table, context),
+    ...root.tables('group').flatMap((fields, index) => readGroup(fields, index + 1, context)),
+  ];
+  const hooks = root.tables('hook').map((fields, index) => readHook(fields, index + 1, context));
+  const registers = root.tables('register').map((fields, index) => readRegister(fields, index + 1, context));
   return {
     resources: resources.filter((resource) => resource !== undefined),
     hooks: hooks.filter((hook) => hook !== undefined),
     registers: registers.filter((register) => register !== undefined),
-    problems,
   };
 }
 

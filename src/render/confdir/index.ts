@@ -8,7 +8,8 @@
  * resources in effect have the same destination (the items of a `for_each` are expanded later, by the engine).
  *
  * Start with load.ts, which lists the files. file.ts and resource.ts read their tables through toml/fields.ts, and
- * resolve.ts decides which version of each file is in effect. watch.ts reports changes on disk.
+ * resolve.ts decides which version of each file is in effect. watch.ts reports changes on disk, and schema/
+ * describes the files to editors.
  */
 
 export { CONFD_DIRECTORY, CONFETD_DIRECTORY, defaultDirectory } from './default-directory.js';
@@ -30,9 +31,10 @@ export type { FilledRecipe } from './recipes/fill.js';
 export { Recipes, readCustomRecipes } from './recipes/recipes.js';
 export { fillService, readService } from './recipes/service.js';
 export type { Recipe, RecipeOrError } from './recipes/types.js';
-export { defaultWait } from './reloading.js';
+export { BUILT_IN_DEFAULTS, defaultWait } from './reloading.js';
 export { resolveGeneration } from './resolve.js';
 export { MAX_OUTPUT_BYTES } from './resource.js';
+export { confdSchema } from './schema/schema.js';
 export { Fields, openDocument } from './toml/fields.js';
 export { parseToml, type TomlTable } from './toml/parse.js';
 export { Positions } from './toml/positions.js';

@@ -94,7 +94,7 @@ function readWait(fields: Fields, fallback: Wait | undefined): Wait | undefined 
     return debounceMs === 0 ? undefined : waitWithDefaultMax(debounceMs);
   }
   const minMs = wait.duration('min', 'zero');
-  if (!wait.has('min')) wait.error('min', 'wait has no min: write wait = { min = "1s", max = "5s" }');
+  wait.require('min', 'wait = { min = "1s", max = "5s" }');
   const maxMs = wait.duration('max');
   wait.rejectUnknown();
   if (minMs === undefined) return undefined;

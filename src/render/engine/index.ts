@@ -16,11 +16,13 @@
  */
 
 export type { Expanded } from './config/expansion.js';
+export { TextDisk } from './config/saved-templates.js';
 export { Templates } from './config/templates.js';
 export type { RolloutSlots, SlotDecision, SlotRequest } from './controller/rollout-slots.js';
 export { type Reason, type RolloutStop, reasonOf } from './core/reasons.js';
 export { stateOf } from './core/status.js';
 export type { RenderDeps } from './deps.js';
+export { environmentOf, LOOKUP_TIMEOUT_MS } from './desired/file-renderer.js';
 export { hostAccounts } from './disk/accounts.js';
 export type { RenderFiles } from './disk/files.js';
 export { fileOperations, isolatedFiles } from './disk/isolated-files.js';
@@ -29,6 +31,7 @@ export { type Observed, octal } from './disk/observe.js';
 export { StateDirectory } from './disk/state-directory.js';
 export { isWorldReadable, WORLD_READABLE } from './disk/world-readable.js';
 export { DryRun, type PreviewFile } from './dry-run.js';
+export { MirrorView } from './keys/view.js';
 export { type OnceFile, type OnceResult, type OnceSettings, renderOnce } from './onetime.js';
 export type { RenderOptions } from './options.js';
 export { Renderer } from './renderer.js';

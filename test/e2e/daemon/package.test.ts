@@ -1,8 +1,9 @@
-import { cpSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { basename, delimiter, join, resolve } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { Child, type Result, run } from '../../support/child.js';
 import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { fencesOf } from '../docs/resource-page.js';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
 /** Absent from a clean checkout. Packing must build whatever it needs. */
@@ -42,6 +43,84 @@ describe('the npm package built from a clean checkout', () => {
   test('finds its service recipes', async () => {
     const { stdout } = await run(process.execPath, [join(installed, 'bin/confetctl.cjs'), 'service', 'list']);
     expect(stdout).toMatch(/^nginx /m);
+  });
+
+  test('contains the schema and the starter files', async () => {
+    const directory = scratch();
+    const { code } = await run(process.execPath, [
+      join(installed, 'bin/confetd.cjs'),
+      'init',
+      'hook',
+      directory,
+    ]);
+    expect([code, readdirSync(directory).sort()]).toEqual([
+      0,
+      ['conf.d', 'conf.d.schema.json', 'local.yaml', 'on-change.sh'],
+    ]);
+    const schemaIn = (path: string): string => readFileSync(join(path, 'conf.d.schema.json'), 'utf8');
+    expect(schemaIn(join(installed, 'dist'))).toBe(schemaIn(directory));
+  });
+
+  /** Creates a project that depends on the package. */
+  function project(files: Readonly<Record<string, string>>): string {
+    const directory = scratch();
+    writeFiles(directory, files);
+    mkdirSync(join(directory, 'node_modules'));
+    symlinkSync(installed, join(directory, 'node_modules/confetd'));
+    return directory;
+  }
+
+  test('the library has types, for ES modules and for CommonJS', async () => {
+    const source = `import { type Problem, render, type TemplateError, validate } from 'confetd';
+      export const text: Promise<string> = render({ text: '', keys: { a: [1, { b: true }] } });
+      export const problems: Promise<Problem[]> = validate('.');
+      export const line = (error: TemplateError): number => error.line;
+      // @ts-expect-error: either a text or a file
+      render({ text: '', file: '' });
+      // @ts-expect-error: only a type
+      export const value = TemplateError;`;
+    const cwd = project({ 'a.mts': source, 'b.cts': source });
+    const flags = ['--noEmit', '--strict', '--module', 'nodenext', '--lib', 'es2023', 'a.mts', 'b.cts'];
+    expect(await run(join(ROOT, 'node_modules/.bin/tsc'), flags, { cwd })).toMatchObject({
+      code: 0,
+      stdout: '',
+    });
+  });
+
+  test.each(NODES)('the library prints nothing and leaves nothing behind on %s', async (node) => {
+    const cwd = project({
+      'conf.d/a.toml': '[template]\nsrc = "a.hbs"\n',
+      'templates/a.hbs': '{{getv "/a"}} {{#each (lookupIP "127.0.0.1")}}{{this}}{{/each}}',
+      'main.mjs': `import { createRequire } from 'node:module';
+        const state = () => [process.eventNames(), process.getActiveResourcesInfo().filter((type) => type === 'Timeout')];
+        const before = state();
+        const { render, validate } = await import('confetd');
+        const required = createRequire(import.meta.url)('confetd');
+        const results = [
+          Object.keys(required),
+          await render({ file: 'templates/a.hbs', keys: { a: 1 } }),
+          await required.render({ text: '{{getv "/a"}}', language: 'go', keys: { a: 2 } }),
+          (await validate('.')).map(({ line }) => line),
+        ];
+        const after = state();
+        console.log(JSON.stringify({ results, before, after }));`,
+    });
+    const { code, stdout, stderr } = await run(node, ['main.mjs'], { cwd });
+    expect([code, stderr]).toEqual([0, '']);
+    const { results, before, after } = JSON.parse(stdout);
+    expect(results).toEqual([['render', 'validate'], '1 127.0.0.1', '2', [1]]);
+    expect(after).toEqual(before);
+  });
+
+  test('the examples of docs/library.md pass', async () => {
+    const blocks = fencesOf(readFileSync(join(ROOT, 'docs/library.md'), 'utf8')).filter(
+      ({ info }) => info !== '',
+    );
+    const cwd = project(Object.fromEntries(blocks.map(({ info, text }) => [info, text])));
+    const { code, stdout } = await run(process.execPath, ['--test-reporter=tap', 'templates.test.mjs'], {
+      cwd,
+    });
+    expect([code, stdout]).toEqual([0, expect.stringContaining('# pass 3')]);
   });
 
   test.each(NODES)('starts, stores a key and renders a file on %s', async (node) => {

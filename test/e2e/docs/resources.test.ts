@@ -285,7 +285,7 @@ describe('defaults', () => {
     ]);
     const { generation, directory } = await loadToml('[template]\nwait = {}\n[[hook]]\n[[register]]\n');
     const messages = formatProblems(generation.problems, directory);
-    for (const { key } of required) expect(messages).toMatch(new RegExp(`${key} is missing|has no ${key}`));
+    for (const { key } of required) expect(messages).toMatch(`${key} is missing`);
   });
 
   test('defaults that depend on other settings', async () => {

@@ -7,20 +7,11 @@ import type { CommandSpec } from '../../../src/lib/subprocess/types.js';
 import { type FilledRecipe, fillRecipe } from '../../../src/render/confdir/recipes/fill.js';
 import { fillText } from '../../../src/render/confdir/recipes/placeholders.js';
 import { shippedRecipes } from '../../../src/render/confdir/recipes/recipes.js';
-import type { Recipe } from '../../../src/render/confdir/recipes/types.js';
+import { COMMON_SETTINGS, type Recipe } from '../../../src/render/confdir/recipes/types.js';
 import type { ProofQuery } from '../../../src/render/service/types.js';
 
 const PAGE = join(import.meta.dirname, '../../../docs/services.md');
 const [BEGIN, END] = ['<!-- Written by `npm run docs` from here … -->\n', '<!-- … to here. -->\n'];
-
-/** Descriptions of the settings that all recipes share. */
-const COMMON: Readonly<Record<string, string>> = {
-  config: 'The main file.',
-  pid_file: 'The file that contains the PID of the main process.',
-  log_file: 'The file to which the service writes its errors.',
-  unit: 'The systemd unit.',
-  options: 'Further options for the commands of the recipe.',
-};
 
 function recipes(): readonly Recipe[] {
   const all = [...shippedRecipes.names].sort().map((name) => shippedRecipes.read(name));
@@ -87,7 +78,7 @@ function code(spec: CommandSpec, programs: readonly string[]): string {
 function section({ name, settings }: Recipe): string {
   const rows = [...settings].map(([setting, { fallback, help }]) => {
     const value = fallback === undefined ? 'required' : fallback === '' ? '' : `\`${fallback}\``;
-    return line([`\`${setting}\``, value, help || (COMMON[setting] ?? '')]);
+    return line([`\`${setting}\``, value, help || (COMMON_SETTINGS[setting] ?? '')]);
   });
   if (rows.length === 0) return `### ${name}\nIt has no settings.\n`;
   return `### ${name}\n| setting | default | |\n|---|---|---|\n${rows.join('')}`;

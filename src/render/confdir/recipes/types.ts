@@ -44,6 +44,15 @@ export interface Setting {
   readonly help: string;
 }
 
+/** Descriptions of the settings that all recipes share. */
+export const COMMON_SETTINGS: Readonly<Record<string, string>> = {
+  config: 'The main file.',
+  pid_file: 'The file that contains the PID of the main process.',
+  log_file: 'The file to which the service writes its errors.',
+  unit: 'The systemd unit.',
+  options: 'Further options for the commands of the recipe.',
+};
+
 /** What one resource or group says about its service. */
 export interface ServiceDeclaration {
   readonly recipe: Recipe;

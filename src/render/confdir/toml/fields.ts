@@ -1,8 +1,9 @@
 import { constants } from 'node:os';
 import { parseDuration } from '../../../lib/index.js';
 import type { CommandSpec } from '../../../lib/subprocess/index.js';
-import { closestMatch, invalidUtf8Position, type TextPosition } from '../../../lib/text/index.js';
+import { invalidUtf8Position, type TextPosition } from '../../../lib/text/index.js';
 import type { Position, Problem } from '../types.js';
+import { closestKey } from './closest-key.js';
 import { parseToml, type TomlTable } from './parse.js';
 import { type KeyPath, Positions } from './positions.js';
 
@@ -10,7 +11,7 @@ const UNKNOWN_POSITION: TextPosition = { line: 0, column: 0 };
 /** Further problems of the same file aren't reported. */
 const MAX_PROBLEMS = 50;
 /** Node.js timers overflow after 24.8 days, and no command needs that long. */
-const MAX_DURATION_MS = 24 * 3_600_000;
+export const MAX_DURATION_MS = 24 * 3_600_000;
 
 interface TomlDocument {
   readonly root: Fields;
@@ -43,7 +44,7 @@ export function openDocument(bytes: Buffer, file: string, problems: Problem[]): 
 
 /**
  * Typed access to the keys of one table. An invalid value is reported as a {@link Problem} that says what was expected,
- * and is returned as undefined, as is a missing key.
+ * and is returned as undefined, as is a missing key. schema/recording-fields.ts has the JSON Schema of each type.
  */
 export class Fields {
   readonly #table: TomlTable;
@@ -255,7 +256,7 @@ export class Fields {
   rejectUnknown(misplacedHint?: (key: string) => string | undefined): void {
     for (const key of Object.keys(this.#table)) {
       if (this.#known.has(key) || this.#problems.length >= MAX_PROBLEMS) continue;
-      const closest = closestMatch(key, this.#known);
+      const closest = closestKey(key, this.#known);
       const hint =
         misplacedHint?.(key) ??
         (closest === undefined

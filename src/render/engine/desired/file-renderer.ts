@@ -171,6 +171,9 @@ export class FileRenderer {
 }
 
 /** Templates in both languages find the item of a for_each in their environment. */
-export function environmentOf({ item }: Resource, env: RenderContext['env']): RenderContext['env'] {
+export function environmentOf(
+  { item }: Pick<Resource, 'item'>,
+  env: RenderContext['env'],
+): RenderContext['env'] {
   return item === undefined ? env : { ...env, CONFETD_ITEM: item.key, CONFETD_NAME: item.name };
 }

@@ -14,8 +14,8 @@ describe('a problem', () => {
     ['mode = "0888"', '4:8 error mode is the text "0888": expected octal text such as mode = "0644"'],
     ['mode = "644"', '4:8 warning mode = "644" is read as octal: write mode = "0644"'],
     [
-      'reload_command = "x"',
-      /^4:1 error unknown key reload_command: known keys are src, dest, prefix, prefix_mode, keys, /,
+      'permissions = "x"',
+      /^4:1 error unknown key permissions: known keys are src, dest, prefix, prefix_mode, keys, /,
     ],
     ['check_cmmd = "x"', '4:1 error unknown key check_cmmd: did you mean check_cmd?'],
     ['  "é\\n" = 1', /^4:3 error unknown key é\\n: /],
@@ -50,7 +50,7 @@ describe('a problem', () => {
     ['check_cmd_timeout = -1', /^4:21 error check_cmd_timeout is -1: expected a duration/],
     ['check_cmd_timeout = "25h"', '4:21 error check_cmd_timeout is longer than the maximum of 24h'],
     ['wait = "5s"', /^4:8 error wait is the text "5s": expected a table such as wait = \{ min/],
-    ['wait = { max = "5s" }', /^4:1 error wait has no min/],
+    ['wait = { max = "5s" }', /^4:1 error min is missing: write wait = /],
     ['wait = { min = "5s", max = "1s" }', '4:28 error max is shorter than min: raise max or lower min'],
     ['debounce = "soon"', /^4:12 error debounce is the text "soon": expected a duration such as/],
     [

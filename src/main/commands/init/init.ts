@@ -1,0 +1,112 @@
+// `confetd init KIND` copies starters/KIND/ and starters/common/ of the package, and prints starters/KIND.txt.
+
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { ConfetdError, PACKAGE_ROOT } from '../../../lib/index.js';
+import { didYouMean, shellOperand } from '../../../lib/text/index.js';
+import { SCHEMA_FILE, schemaText } from '../schema.js';
+import { simpleCommand } from '../simple-command.js';
+import { ownCommand, serviceCommand } from './programs.js';
+
+const STARTERS = join(PACKAGE_ROOT, 'starters');
+const KINDS = ['nginx', 'haproxy', 'env', 'hook'];
+
+const USAGE = `confetd init writes a small working configuration, and says what to type next.
+
+Usage:
+  confetd init nginx [DIRECTORY]    a load balancer with nginx, whose servers are keys
+  confetd init haproxy [DIRECTORY]  the same with HAProxy
+  confetd init env [DIRECTORY]      a file from environment variables, as in a container
+  confetd init hook [DIRECTORY]     a script that runs when keys change
+
+DIRECTORY defaults to the current one. Several kinds can share it, and no file is overwritten.
+The configuration runs as an ordinary user, and writes only to DIRECTORY/out.
+`;
+
+/** Contents by relative path. */
+type Files = ReadonlyMap<string, string>;
+
+export const initSubcommand = simpleCommand({
+  name: 'init',
+  usage: USAGE,
+  flags: {},
+  suggestions: KINDS,
+  async run(_flags, [kind, directory = '.', extra], env) {
+    if (kind === undefined || !KINDS.includes(kind)) {
+      const given = kind === undefined ? '' : `, not ${JSON.stringify(kind)}${didYouMean(kind, KINDS)}`;
+      throw new ConfetdError('usage', `expected one of ${KINDS.join(', ')}${given}`);
+    }
+    if (extra !== undefined) throw new ConfetdError('usage', `unexpected argument ${JSON.stringify(extra)}`);
+    const own = readTree(join(STARTERS, kind));
+    rejectConflicts(directory, own);
+    const schema = await schemaText(directory);
+    const files = new Map([...own, ...readTree(join(STARTERS, 'common')), [SCHEMA_FILE, schema]]);
+    return `${writeMissing(directory, files)}\n${nextSteps(kind, directory, env.PATH)}`;
+  },
+});
+
+function readTree(root: string): Files {
+  const names = readdirSync(root, { recursive: true, encoding: 'utf8' })
+    .filter((name) => statSync(join(root, name)).isFile())
+    .sort();
+  return new Map(names.map((name) => [name, readFileSync(join(root, name), 'utf8')]));
+}
+
+/** Also true for a symbolic link that leads nowhere. */
+function isTaken(path: string): boolean {
+  return lstatSync(path, { throwIfNoEntry: false }) !== undefined;
+}
+
+/** A resource and its template belong together, so none of them is written if one exists with other contents. */
+function rejectConflicts(directory: string, files: Files): void {
+  if (existsSync(directory) && !statSync(directory).isDirectory())
+    throw new ConfetdError('config', `${directory} is not a directory: name another one`);
+  for (const [name, text] of files) {
+    const path = join(directory, name);
+    if (!isTaken(path)) continue;
+    if (statSync(path, { throwIfNoEntry: false })?.isFile() && readFileSync(path, 'utf8') === text) continue;
+    throw new ConfetdError(
+      'config',
+      `${path} exists, so nothing was written: move it away, or name another directory after the kind`,
+    );
+  }
+}
+
+/** Returns a line for each file. */
+function writeMissing(directory: string, files: Files): string {
+  let report = '';
+  for (const [name, text] of files) {
+    const path = join(directory, name);
+    const isNew = !isTaken(path);
+    if (isNew) {
+      mkdirSync(dirname(path), { recursive: true });
+      writeFileSync(path, text, { flag: 'wx' });
+    }
+    report += `${isNew ? 'created' : 'kept   '} ${path}\n`;
+  }
+  return report;
+}
+
+/** In the text, `{{cd}}` stands for the command that enters the directory, and any other `{{name}}` for a program. */
+function nextSteps(kind: string, directory: string, path: string | undefined): string {
+  const isHere = resolve(directory) === process.cwd();
+  const missing = new Set<string>();
+  const steps = readFileSync(join(STARTERS, `${kind}.txt`), 'utf8')
+    .replace(/^ *\{\{cd\}\}\n/gm, (line) => (isHere ? '' : line))
+    .replace(/\{\{(\w+)\}\}/g, (_placeholder, name: string) => {
+      if (name === 'cd') return `cd ${shellOperand(directory)}`;
+      if (name === 'confetd' || name === 'confetctl') return ownCommand(name, PACKAGE_ROOT, directory, path);
+      const command = serviceCommand(name, path);
+      if (command === undefined) missing.add(name);
+      return command ?? name;
+    });
+  return [...[...missing].map((name) => `${name} wasn't found: install it first.\n`), steps].join('\n');
+}

@@ -1,0 +1,72 @@
+// The interface of the npm package, as `import { render, validate } from 'confetd'` sees it. The build copies this file,
+// so it must not import anything.
+
+/** Keys by their full names, such as `{ '/app/port': 80 }`, or nested as in a YAML file: `{ app: { port: 80 } }`. */
+export interface Keys {
+  readonly [name: string]: KeyValue;
+}
+
+/** A map or a list stands for the keys below its name. For a key whose value is JSON, use `JSON.stringify`. */
+export type KeyValue = string | number | boolean | null | Keys | readonly KeyValue[];
+
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+export interface TemplateText {
+  readonly text: string;
+  /** Default: `handlebars`. */
+  readonly language?: 'handlebars' | 'go';
+  readonly file?: never;
+}
+
+export interface TemplateFile {
+  /** `*.hbs` is Handlebars, and any other name is a Go template. */
+  readonly file: string;
+  /** The templates directory, which has the partials and includes. Default: the directory of `file`. */
+  readonly directory?: string;
+  readonly text?: never;
+}
+
+export interface RenderInput {
+  readonly keys?: Keys;
+  /** The variables for `getenv`. Default: `process.env`. */
+  readonly env?: Environment;
+  /** For the template of a `for_each`: the key of the item, such as `/sites/shop`. */
+  readonly item?: string;
+  /** Receives the warnings about keys that a function such as `validGets` has skipped. */
+  readonly onWarning?: (message: string) => void;
+}
+
+export type RenderOptions = (TemplateText | TemplateFile) & RenderInput;
+
+/** A position is 0 if it is unknown. Lines start at 1. Columns start at 1 too, but at 0 in Go templates, as in Go. */
+export interface Position {
+  readonly file: string;
+  readonly line: number;
+  readonly column: number;
+}
+
+export interface TemplateError extends Error, Position {
+  readonly name: 'TemplateError';
+}
+
+export interface Problem extends Position {
+  readonly severity: 'error' | 'warning';
+  readonly message: string;
+}
+
+export interface ValidateOptions {
+  /** The variables for `${NAME}` in conf.d. Default: `process.env`. */
+  readonly env?: Environment;
+}
+
+/**
+ * Renders a template with these keys, and returns the text. Rejects with a {@link TemplateError} if the template can't
+ * be read or fails, and with a TypeError if the options are invalid.
+ */
+export function render(options: RenderOptions): Promise<string>;
+
+/**
+ * Checks the directory that contains conf.d and templates, as `confetd validate` does, and returns its problems. Runs
+ * no command.
+ */
+export function validate(confdir: string, options?: ValidateOptions): Promise<Problem[]>;

@@ -1,0 +1,114 @@
+// Entry point of the npm package; api.d.ts documents it. It runs in other people's processes, so it must not print,
+// handle signals or leave anything running.
+
+import { basename, dirname, extname, posix, resolve } from 'node:path';
+import { codeOf, messageOf, positionOf } from '../../lib/index.js';
+import { silentLog } from '../../lib/io/index.js';
+import { NodeClock } from '../../lib/node/index.js';
+import { flatten, LocalRevisions, Mirror } from '../../render/backends/index.js';
+import { BUILT_IN_DEFAULTS } from '../../render/confdir/index.js';
+import { environmentOf, LOOKUP_TIMEOUT_MS, MirrorView, TextDisk } from '../../render/engine/index.js';
+import { validateConfdir } from '../../render/preview/index.js';
+import { renderWithLookups, type TemplateDisk } from '../../render/template/index.js';
+import { renderDeps } from '../adapters/render-deps.js';
+import type * as api from './api.js';
+
+export const render: typeof api.render = async (options) => {
+  const { path, directory, disk } = locateTemplate(options);
+  const keys = new MirrorView(mirrorOf(options.keys ?? {}), { prefix: '', subtrees: [''] });
+  const item =
+    options.item === undefined
+      ? undefined
+      : { of: '', key: options.item, name: posix.basename(options.item) };
+  const clock = new NodeClock();
+  const deps = renderDeps(clock, silentLog);
+  const engine = await deps.engine(extname(path), disk);
+  if (engine === undefined) throw new TypeError(`${path}: name a Handlebars template *.hbs`);
+  try {
+    const template = await engine.compile(path, directory);
+    // There is no memory budget: it would count the heap of the whole process, and force garbage collections in it.
+    const context = {
+      keys,
+      env: environmentOf({ item }, options.env ?? deps.env),
+      src: posix.relative(directory, path),
+      dest: '',
+      ...(item && { item }),
+      nowMs: clock.wallMs(),
+      deadlineMs: clock.monotonicMs() + BUILT_IN_DEFAULTS.renderTimeoutMs,
+      maxBytes: BUILT_IN_DEFAULTS.maxOutputBytes,
+      monotonicMs: () => clock.monotonicMs(),
+    };
+    const limits = { clock, timeoutMs: LOOKUP_TIMEOUT_MS };
+    const { text, warnings } = await renderWithLookups(template, context, deps.resolver, limits);
+    for (const warning of warnings) options.onWarning?.(warning);
+    return text;
+  } catch (error) {
+    throw codeOf(error) === 'template' ? new TemplateError(error, path) : error;
+  }
+};
+
+export const validate: typeof api.validate = async (confdir, { env = process.env } = {}) => {
+  const { problems } = await validateConfdir({
+    deps: { ...renderDeps(new NodeClock(), silentLog), env },
+    confdir: resolve(confdir),
+    loadOptions: { env },
+    resourceFile: '',
+    checksDests: false,
+    checkBackend: undefined,
+    checkMock: undefined,
+  });
+  return problems.map(({ severity, file, line, column, message }) => ({
+    severity,
+    file,
+    line,
+    column,
+    message,
+  }));
+};
+
+class TemplateError extends Error implements api.TemplateError {
+  override readonly name = 'TemplateError';
+  readonly file: string;
+  readonly line: number;
+  readonly column: number;
+
+  constructor(error: unknown, path: string) {
+    super(messageOf(error));
+    const { file = path, line = 0, column = 0 } = positionOf(error) ?? {};
+    // Go templates name a file by its base name.
+    this.file = file === basename(path) ? path : file;
+    this.line = line;
+    this.column = column;
+  }
+}
+
+/** A text becomes the only file of a disk in memory. The checks are for callers without types. */
+function locateTemplate(options: api.RenderOptions): {
+  path: string;
+  directory: string;
+  disk?: TemplateDisk;
+} {
+  if (typeof options?.file === 'string' && options.text === undefined) {
+    const path = resolve(options.file);
+    return { path, directory: resolve(options.directory ?? dirname(path)) };
+  }
+  if (typeof options?.text !== 'string' || options.file !== undefined)
+    throw new TypeError("expected either a text or a file, as in render({ file: 'app.hbs', keys })");
+  const { text, language = 'handlebars' } = options;
+  if (language !== 'handlebars' && language !== 'go')
+    throw new TypeError("language must be 'handlebars' or 'go'");
+  const path = language === 'go' ? 'template.tmpl' : 'template.hbs';
+  return { path, directory: '.', disk: new TextDisk(new Map([[path, text]])) };
+}
+
+function mirrorOf(keys: api.Keys): Mirror {
+  const values = new Map<string, string>();
+  try {
+    flatten(keys, values);
+  } catch (error) {
+    throw new TypeError(`keys: ${messageOf(error)}`);
+  }
+  const revisions = new LocalRevisions('library');
+  revisions.update(values);
+  return new Mirror(revisions.snapshot());
+}

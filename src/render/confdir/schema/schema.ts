@@ -1,0 +1,89 @@
+// The JSON Schema of a file in conf.d, for editors. It is derived by running the code that reads such a file, so it has
+// the same keys and types. Rules that involve several keys are left to that code.
+
+import { readDefinitions } from '../file.js';
+import type { Recipes } from '../recipes/recipes.js';
+import { COMMON_SETTINGS, type Recipe } from '../recipes/types.js';
+import { BUILT_IN_DEFAULTS } from '../reloading.js';
+import type { FileContext } from '../resource.js';
+import { describeKey } from './descriptions.js';
+import type { JsonSchema } from './json-schema.js';
+import { RecordingFields } from './recording-fields.js';
+
+/** The name of any systemd unit. */
+const UNIT = { type: 'string', pattern: '\\.service$' } as const;
+
+export function confdSchema(recipes: Recipes): JsonSchema {
+  const context: FileContext = {
+    file: '',
+    name: '',
+    templates: '',
+    cwd: '',
+    prefix: undefined,
+    prefixMode: 'replace',
+    selection: 'paths',
+    env: {},
+    defaults: BUILT_IN_DEFAULTS,
+    recipes,
+  };
+  const root = new RecordingFields();
+  // Once for [template], and once for [[template]].
+  for (const template of [{}, []]) readDefinitions(root, { template }, context);
+  return {
+    $schema: 'http://json-schema.org/draft-07/schema#',
+    title: 'A file in conf.d of confetd',
+    ...root.schema(),
+    definitions: { service: serviceSchema(recipes) },
+  };
+}
+
+/** `service` is a name, or a table with a name and the settings of that recipe. */
+function serviceSchema(recipes: Recipes): JsonSchema {
+  const find = (name: string): Recipe[] => [recipes.find(name)].flatMap((one) => ('error' in one ? [] : one));
+  const named = recipes.names.flatMap(find);
+  const complete = named.filter((recipe) => requiredSettings(recipe).length === 0);
+  const namesOf = (list: readonly Recipe[]): JsonSchema => ({ enum: list.map(({ name }) => name) });
+  // Editors complete only the keys that are listed without a condition.
+  const allSettings = named.flatMap(({ settings }) => [...settings.keys()]);
+  const describe = (setting: string): string =>
+    COMMON_SETTINGS[setting] ??
+    named
+      .flatMap(({ name, settings }) =>
+        settings.has(setting) ? `${name}: ${settings.get(setting)?.help}` : [],
+      )
+      .join('\n\n');
+  return {
+    description: describeKey('template', 'service'),
+    type: ['string', 'object'],
+    anyOf: [namesOf(complete), UNIT, { type: 'object' }],
+    properties: {
+      name: { description: describeKey('service', 'name'), type: 'string', anyOf: [namesOf(named), UNIT] },
+      ...Object.fromEntries(
+        allSettings.map((setting) => [setting, { description: describe(setting), type: 'string' }]),
+      ),
+    },
+    required: ['name'],
+    allOf: [
+      ...named.map((recipe) => settingsOf(recipe, namesOf([recipe]))),
+      ...find('any.service').map((recipe) => settingsOf(recipe, { ...UNIT, not: namesOf(named) })),
+    ],
+  };
+}
+
+/** A table whose `name` matches may have only the settings of this recipe. */
+function settingsOf(recipe: Recipe, name: JsonSchema): JsonSchema {
+  const required = requiredSettings(recipe);
+  return {
+    if: { properties: { name }, required: ['name'] },
+    // biome-ignore lint/suspicious/noThenProperty: a keyword of JSON Schema
+    then: {
+      properties: Object.fromEntries(['name', ...recipe.settings.keys()].map((key) => [key, {}])),
+      ...(required.length > 0 && { required }),
+      additionalProperties: false,
+    },
+  };
+}
+
+function requiredSettings({ settings }: Recipe): readonly string[] {
+  return [...settings].flatMap(([name, { fallback }]) => (fallback === undefined ? name : []));
+}

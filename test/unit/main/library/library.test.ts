@@ -1,0 +1,91 @@
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { render, validate } from '../../../../src/main/library/library.js';
+import { scratch, writeFiles } from '../../../support/daemon.js';
+
+function directoryWith(files: Readonly<Record<string, string>>): string {
+  const directory = scratch();
+  writeFiles(directory, files);
+  return directory;
+}
+
+describe('render', () => {
+  test.each(['handlebars', 'go'] as const)(
+    'takes flat and nested keys, and variables: %s',
+    async (language) => {
+      const text = '{{getv "/a/b"}} {{getv "/c/d/1"}} {{getenv "E"}}';
+      const keys = { '/a/b': 0, c: { d: ['x', true] } };
+      expect(await render({ text, language, keys, env: { E: 'é' } })).toBe('0 true é');
+    },
+  );
+
+  test('finds partials next to the file, or in the given directory', async () => {
+    const directory = directoryWith({ 'part.hbs': 'top', 'web/part.hbs': 'web', 'web/a.hbs': '{{> part}}' });
+    const file = join(directory, 'web/a.hbs');
+    expect([await render({ file }), await render({ file, directory })]).toEqual(['web', 'top']);
+  });
+
+  test('renders the item of a for_each', async () => {
+    const text = '{{@item}} {{@name}} {{getenv "CONFETD_NAME"}}';
+    expect(await render({ text, item: '/sites/shop' })).toBe('/sites/shop shop shop');
+  });
+
+  test('reports skipped keys', async () => {
+    const warnings: string[] = [];
+    const text = '{{validGetv "/port" "port" "80"}}';
+    expect(await render({ text, keys: { port: 'x' }, onWarning: (one) => warnings.push(one) })).toBe('80');
+    expect(warnings).toEqual([expect.stringContaining('/port')]);
+  });
+
+  test.each([
+    ['a.hbs', '\n  {{getv "/a"}}', 2, 5],
+    ['a.hbs', '\n{{nothing 1}}', 2, 3],
+    ['a.tmpl', '\n  {{getv "/a"}}', 2, 4],
+    ['a.tmpl', '\n{{if}}', 2, 0],
+  ])('an error in %s has its position: %j', async (name, text, line, column) => {
+    const file = join(directoryWith({ [name]: text }), name);
+    await expect(render({ file })).rejects.toMatchObject({ name: 'TemplateError', file, line, column });
+  });
+
+  test.each(['a.hbs', 'a.tmpl'])('a missing %s is an error of the template', async (name) => {
+    const file = join(scratch(), name);
+    const message = expect.stringContaining('no such file');
+    await expect(render({ file })).rejects.toMatchObject({ name: 'TemplateError', file, message });
+  });
+
+  test.each([
+    undefined,
+    'text',
+    {},
+    { text: '', file: 'a' },
+    { text: '', language: 'jinja' },
+    { text: '', keys: 'a' },
+  ])('rejects the options %j', async (options) => {
+    await expect(render(options as never)).rejects.toThrow(TypeError);
+  });
+});
+
+describe('validate', () => {
+  const resource = `[template]\nsrc = "a.hbs"\ndest = "\${OUT}/a"\n`;
+
+  test('returns the problems of conf.d and of the templates', async () => {
+    const directory = directoryWith({ 'conf.d/a.toml': resource, 'templates/a.hbs': '\n{{nothing 1}}' });
+    const at = (name: string, line: number, column: number, text: string) => ({
+      severity: 'error',
+      file: join(directory, name),
+      line,
+      column,
+      message: expect.stringContaining(text),
+    });
+    expect(await validate(directory, { env: {} })).toEqual([
+      at('conf.d/a.toml', 3, 8, 'OUT'),
+      at('templates/a.hbs', 2, 3, 'nothing'),
+    ]);
+  });
+
+  test('returns none for a valid directory, and one for a wrong directory', async () => {
+    const directory = directoryWith({ 'conf.d/a.toml': resource, 'templates/a.hbs': 'a' });
+    expect(await validate(directory, { env: { OUT: '/srv' } })).toEqual([]);
+    expect(await validate(join(directory, 'conf.d'))).toHaveLength(1);
+  });
+});
