@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { checkServerIdentity } from 'node:tls';
 import type { ClientDuplexStream, Client as GrpcClient, Metadata, ServiceError } from '@grpc/grpc-js';
-import { ConfetdError } from '../lib/index.js';
+import { ConfetdError, codeOf } from '../lib/index.js';
 import type { Clock } from '../lib/io/index.js';
 import { AuthService, MaintenanceService } from '../proto/generated/etcd_rpc.js';
 import type { Endpoint } from './endpoint.js';
@@ -111,6 +111,8 @@ export class Connection {
     for (;;) {
       const current = channel.getConnectivityState(true);
       if (current === state.READY) return;
+      // The server that comes back may have been restored: see `discardBadToken`.
+      this.#token = undefined;
       if (current === state.TRANSIENT_FAILURE || current === state.SHUTDOWN)
         throw await this.#connectionError(timeoutMs);
       const changed = await new Promise<boolean>((resolve) => {
@@ -139,9 +141,9 @@ export class Connection {
     try {
       return await this.#call(method, request, options);
     } catch (error) {
+      if (this.#token === token) this.discardBadToken(error);
       // Tokens expire on the server, which rejects such a call before it does anything, so it can be repeated.
-      if (token === undefined || !isTokenRejected(error)) throw error;
-      if (this.#token === token) this.#token = undefined;
+      if (this.#credentials === undefined || !isTokenRejected(error)) throw error;
       await this.ready(options.timeoutMs, options.signal);
       return await this.#call(method, request, options);
     }
@@ -179,13 +181,14 @@ export class Connection {
   }
 
   /**
-   * Discards the token if a stream's error says that the server rejected it, and returns whether it did.
-   * {@link ready} then logs in again.
+   * Discards the token if it may have caused an error, so that {@link ready} logs in again. That includes timeouts: etcd
+   * doesn't respond to a token until its log has reached the index of the login, and a restore sets the log back.
+   * Returns whether the server has rejected the token.
    */
-  discardRejectedToken(error: unknown): boolean {
-    if (this.#token === undefined || !isTokenRejected(error)) return false;
-    this.#token = undefined;
-    return true;
+  discardBadToken(error: unknown): boolean {
+    const isRejected = this.#token !== undefined && isTokenRejected(error);
+    if (isRejected || codeOf(error) === 'deadline_exceeded') this.#token = undefined;
+    return isRejected;
   }
 
   /** Opens a bidirectional stream; the server ends it if the member loses its leader. */

@@ -48,7 +48,7 @@ export async function keepAlive(
     } catch (error) {
       if (signal.aborted) break;
       // Tokens expire on the server, so a single rejection doesn't count as an outage.
-      if (connection?.discardRejectedToken(error) === true && !hasRetriedLogin) {
+      if (connection?.discardBadToken(error) === true && !hasRetriedLogin) {
         hasRetriedLogin = true;
         continue;
       }

@@ -125,6 +125,7 @@ export class ResumingWatch implements WatchHandle {
         return;
       } catch (error) {
         if (signal.aborted) return;
+        connection?.discardBadToken(error);
         if (connection !== undefined) this.#pool.failOver(connection);
         if (!this.#isLost) {
           this.#isLost = true;

@@ -1,7 +1,7 @@
 import type { Client } from '../client/index.js';
-import { type KeyRange, toBytes, withoutReserved } from '../lib/index.js';
+import { type KeyRange, toBytes } from '../lib/index.js';
 import { ChangesRequest, HistoryService } from '../proto/generated/history.js';
-import { keyRanges } from '../render/backends/index.js';
+import { readSubtreeRanges } from './subtree-ranges.js';
 
 /**
  * Finds the newest change that a host must have applied to be up to date at a revision. Results are cached by key
@@ -24,16 +24,13 @@ export class NewestChanges {
    * The newest revision, from `since` to `revision`, that changed a key under one of these paths; 0 if there is none.
    */
   async in(subtrees: readonly string[]): Promise<number> {
-    // The reserved keys, such as the reports themselves, affect no host's files.
-    const revisions = keyRanges(subtrees)
-      .flatMap(withoutReserved)
-      .map((range) => {
-        const cacheKey = JSON.stringify(range);
-        const cached = this.#cache.get(cacheKey) ?? this.#newest(range);
-        this.#cache.set(cacheKey, cached);
-        return cached;
-      });
-    const newest = Math.max(0, ...(await Promise.all(revisions)));
+    const revisions = await readSubtreeRanges(subtrees, (range) => {
+      const cacheKey = JSON.stringify(range);
+      const cached = this.#cache.get(cacheKey) ?? this.#newest(range);
+      this.#cache.set(cacheKey, cached);
+      return cached;
+    });
+    const newest = Math.max(0, ...revisions);
     return newest < this.#since ? 0 : newest;
   }
 

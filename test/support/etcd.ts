@@ -13,8 +13,8 @@ export interface RealEtcd {
   readonly dataDir: string;
   /** Kills it (SIGKILL), keeping its data and port. */
   kill(): Promise<void>;
-  /** Starts it again after {@link kill}; with `wipe`, as a new cluster on the same port. */
-  restart(wipe?: { token: string }): Promise<void>;
+  /** Starts it again after {@link kill}; with `token`, as a new cluster; with `endpoint`, for clients at that address. */
+  restart(options?: { token?: string; endpoint?: string }): Promise<void>;
   /** Kills it and removes its data. */
   stop(): Promise<void>;
 }
@@ -46,15 +46,15 @@ export async function startEtcdProgram(program: string, ...extra: readonly strin
   const endpoint = `127.0.0.1:${client}`;
   let child: ChildProcess | undefined;
 
-  const start = async (token: string): Promise<void> => {
+  const start = async (token: string, address = endpoint): Promise<void> => {
     const urls = (port: number) => `http://127.0.0.1:${port}`;
     const argv = ['--data-dir', dataDir, '--log-level', 'error', '--logger', 'zap'];
-    argv.push('--listen-client-urls', urls(client), '--advertise-client-urls', urls(client));
+    argv.push('--listen-client-urls', `http://${address}`, '--advertise-client-urls', urls(client));
     argv.push('--listen-peer-urls', urls(peerPort), '--initial-advertise-peer-urls', urls(peerPort));
     argv.push('--initial-cluster', `default=${urls(peerPort)}`, '--initial-cluster-token', token, ...extra);
     child = spawn(program, argv, { stdio: 'ignore' });
     const until = Date.now() + 15_000;
-    while (!(await healthy(endpoint))) {
+    while (!(await healthy(address))) {
       if (Date.now() > until || child.exitCode !== null) {
         throw new Error(`etcd did not start on ${endpoint}`);
       }
@@ -75,10 +75,10 @@ export async function startEtcdProgram(program: string, ...extra: readonly strin
     endpoint,
     dataDir,
     kill,
-    async restart(wipe) {
+    async restart({ token, endpoint: address } = {}) {
       await kill();
-      if (wipe !== undefined) await rm(dataDir, { recursive: true, force: true });
-      await start(wipe?.token ?? 'first');
+      if (token !== undefined) await rm(dataDir, { recursive: true, force: true });
+      await start(token ?? 'first', address);
     },
     async stop() {
       await kill();

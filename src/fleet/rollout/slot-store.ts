@@ -1,8 +1,8 @@
-import { toBytes, withoutReserved } from '../../lib/index.js';
+import { toBytes } from '../../lib/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
-import { keyRanges } from '../../render/backends/index.js';
 import type { RegistrationStore } from '../registration/store.js';
 import { type KeysAndLeases, registrationStore } from '../registration/store.js';
+import { readSubtreeRanges } from '../subtree-ranges.js';
 
 /** The store operations that rollouts need. */
 export interface SlotStore extends RegistrationStore {
@@ -28,8 +28,7 @@ export function slotStore(api: Pick<SlotStore, 'watch'> & KeysAndLeases): SlotSt
     async hasSameKeys(subtrees, { observedRevision, keyCount }, revision) {
       const later = Math.max(observedRevision, revision);
       const minModRevision = Math.min(observedRevision, revision) + 1;
-      const ranges = keyRanges(subtrees).flatMap(withoutReserved);
-      const counts = ranges.map(async ({ key, end }) => {
+      const counts = await readSubtreeRanges(subtrees, async ({ key, end }) => {
         const range = { key: toBytes(key), rangeEnd: toBytes(end) };
         const [all, modified] = await Promise.all([
           api.range(RangeRequest.fromPartial({ ...range, revision, countOnly: true })),
@@ -40,7 +39,7 @@ export function slotStore(api: Pick<SlotStore, 'watch'> & KeysAndLeases): SlotSt
         return modified.kvs.length > 0 ? Number.NaN : all.count;
       });
       // If no key was put in between and the counts are equal, none was deleted either.
-      return (await Promise.all(counts)).reduce((sum, count) => sum + count, 0) === keyCount;
+      return counts.reduce((sum, count) => sum + count, 0) === keyCount;
     },
   };
 }

@@ -48,6 +48,8 @@ export {
   keyOfChange,
   keyRanges,
   outermostSubtrees,
+  revisionOfChange,
+  slashlessRanges,
   textPrefix,
 } from './subtree.js';
 export { nodeTlsOptions, openTls, type TlsFiles } from './tls.js';

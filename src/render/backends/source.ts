@@ -54,7 +54,7 @@ export interface ChangeOrigin {
 
 /**
  * The changes up to and including `revision`. A batch contains whole revisions in order, and several may be merged into
- * one.
+ * one. One exception: if etcd reports the creation and the deletion of a key late, both are in a later batch.
  */
 export interface ChangeBatch {
   readonly revision: number;

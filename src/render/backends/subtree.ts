@@ -1,4 +1,4 @@
-import { ALL_KEYS, type KeyRange, utf8ToByteString } from '../../lib/index.js';
+import { ALL_KEYS, assert, type KeyRange, utf8ToByteString } from '../../lib/index.js';
 import type { Change, Subtree } from './source.js';
 
 /**
@@ -30,6 +30,10 @@ const AFTER_SLASH = '0';
 
 export function keyOfChange(change: Change): string {
   return change.type === 'put' ? change.pair.key : change.key;
+}
+
+export function revisionOfChange(change: Change): number {
+  return change.type === 'put' ? change.pair.modRevision : change.modRevision;
 }
 
 /** Whether a subtree (a path and everything below it) contains a key, after {@link cleanKey}. */
@@ -84,33 +88,43 @@ export function combinedSubtrees(
 
 /**
  * Returns non-overlapping etcd ranges that cover the subtrees: for each, the key itself and everything under `key/`.
+ * See also {@link slashlessRanges}.
  */
 export function keyRanges(subtrees: readonly Subtree[]): readonly KeyRange[] {
-  return outermostSubtrees(subtrees).flatMap((subtree) => {
-    if (subtree === '') return [ALL_KEYS];
-    const path = utf8ToByteString(subtree);
-    return [
-      { key: path, end: '' },
-      { key: `${path}/`, end: `${path}${AFTER_SLASH}` },
-    ];
-  });
+  return subtrees.includes('') ? [ALL_KEYS] : outermostSubtrees(subtrees).flatMap(rangesOfPath);
 }
 
-/** Returns the smallest single range that contains all of the subtrees. */
-export function spanningRange(subtrees: readonly Subtree[]): KeyRange {
-  if (subtrees.includes('')) return ALL_KEYS;
-  const paths = subtrees.map(utf8ToByteString);
-  const [first = ''] = [...paths].sort();
-  // The last subtree needn't have the greatest end: `/a-b` sorts after `/a`, but before `/a0`, the end of `/a`.
-  const end = paths.map((path) => `${path}${AFTER_SLASH}`).reduce((a, b) => (a > b ? a : b), '');
-  return { key: first, end };
+/**
+ * Returns the ranges of the keys that belong to the subtrees but lack the leading slash, such as `web/1` for `/web`.
+ * They don't overlap with {@link keyRanges}. Nobody needs permission for them: a reader skips those that it may not read.
+ */
+export function slashlessRanges(subtrees: readonly Subtree[]): readonly KeyRange[] {
+  return subtrees.includes('')
+    ? []
+    : outermostSubtrees(subtrees).flatMap((path) => rangesOfPath(path.slice(1)));
 }
 
-/** Whether a key, without being cleaned, is in one of the subtrees, that is, in the ranges of {@link keyRanges}. */
+function rangesOfPath(path: string): readonly KeyRange[] {
+  const key = utf8ToByteString(path);
+  return [
+    { key, end: '' },
+    { key: `${key}/`, end: `${key}${AFTER_SLASH}` },
+  ];
+}
+
+/** Returns the smallest range that contains all of these ranges, which must be sorted and must not overlap. */
+export function spanningRange(ranges: readonly KeyRange[]): KeyRange {
+  const [first, last] = [ranges[0], ranges.at(-1)];
+  assert(first !== undefined && last !== undefined, 'there are no ranges to span');
+  return first === last ? first : { key: first.key, end: last.end || `${last.key}\0` };
+}
+
+/** Whether a key, without being cleaned, is in the {@link keyRanges} or the {@link slashlessRanges} of the subtrees. */
 export function inKeyRanges(subtrees: readonly Subtree[], key: string): boolean {
+  const path = key.charCodeAt(0) === SLASH ? key : `/${key}`;
   return subtrees.some(
     (subtree) =>
       subtree === '' ||
-      (key.startsWith(subtree) && (key.length === subtree.length || key[subtree.length] === '/')),
+      (path.startsWith(subtree) && (path.length === subtree.length || path[subtree.length] === '/')),
   );
 }

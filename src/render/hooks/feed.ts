@@ -1,7 +1,7 @@
 import { RESERVED_DIRECTORY } from '../../lib/index.js';
 import { wellFormed } from '../../lib/text/index.js';
 import type { Change, ChangeBatch, Pair, Snapshot, SourceListener } from '../backends/index.js';
-import { cleanKey, inSubtrees, keyOfChange } from '../backends/index.js';
+import { cleanKey, inSubtrees, keyOfChange, revisionOfChange } from '../backends/index.js';
 import type { Checkpoint } from './checkpoints.js';
 import type { Gap, HookBatch } from './input.js';
 
@@ -33,6 +33,8 @@ export class HookFeed implements Omit<SourceListener, 'connected' | 'disconnecte
   #unconfirmed = 0;
   /** The store's revision at the first snapshot. Keys that an edit has added to the hook count only after it. */
   #startedAt = 0;
+  /** The checkpoint's revision at the last snapshot. If that was older, the source repeats the changes up to it. */
+  #seenUntil = 0;
 
   constructor(options: HookFeedOptions) {
     this.#options = options;
@@ -52,6 +54,10 @@ export class HookFeed implements Omit<SourceListener, 'connected' | 'disconnecte
     const { origin, revision, pairs } = snapshot;
     const previous = this.#checkpoint;
     const known = this.#known;
+    // After a restore, a revision can have other keys than it had before.
+    const isRewritten =
+      known !== undefined && revision === this.#sourceRevision && differences(snapshot, known, 0).length > 0;
+    this.#seenUntil = previous?.revision ?? 0;
     this.#known = new Map(pairs.map((pair) => [pair.key, versionOf(pair)]));
     this.#sourceRevision = revision;
     this.#unconfirmed = 0;
@@ -62,6 +68,7 @@ export class HookFeed implements Omit<SourceListener, 'connected' | 'disconnecte
     else if (previous.origin !== origin) this.#restart(origin, 'replaced');
     else if (!this.#options.canResume)
       this.#emit(previous, revision, differences(snapshot, known, previous.revision));
+    else if (isRewritten) this.#restart(origin, 'replaced');
     else if (revision > previous.revision)
       this.#emit(previous, revision, differences(snapshot, known, previous.revision), 'compacted');
     else {
@@ -92,14 +99,15 @@ export class HookFeed implements Omit<SourceListener, 'connected' | 'disconnecte
   #restart(origin: string, cause?: Gap['cause']): void {
     const revision = this.#sourceRevision;
     this.#startedAt = revision;
+    this.#seenUntil = revision;
     this.#emit({ origin, revision, subtrees: this.#options.subtrees }, revision, [], cause);
   }
 
   #emit(previous: Checkpoint, revision: number, changes: readonly Change[], cause?: Gap['cause']): void {
     const { subtrees, canResume, onBatch } = this.#options;
     const isNew = (change: Change): boolean =>
-      revisionOf(change) > previous.revision &&
-      (revisionOf(change) > this.#startedAt || inSubtrees(previous.subtrees, keyOfChange(change)));
+      revisionOfChange(change) > this.#seenUntil &&
+      (revisionOfChange(change) > this.#startedAt || inSubtrees(previous.subtrees, keyOfChange(change)));
     const batch = toHookBatch({ revision, changes: canResume ? changes.filter(isNew) : changes }, subtrees);
     this.#checkpoint = {
       origin: previous.origin,
@@ -134,10 +142,6 @@ function differences(
 
 function versionOf({ modRevision, value }: Pair): Version {
   return modRevision === 0 ? value : modRevision;
-}
-
-function revisionOf(change: Change): number {
-  return change.type === 'put' ? change.pair.modRevision : change.modRevision;
 }
 
 /** Whether a hook gets the changes of a key. It never gets confetd's own keys, among which is its own position. */

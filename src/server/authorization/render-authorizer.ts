@@ -38,17 +38,18 @@ export function memberRenderAuthorizer(
 }
 
 /**
- * A subtree consists of two ranges: a key, and everything below it. Permission for one range is enough if the other has
- * never had a key. History counts, because the diffs of earlier changes would reveal it.
+ * A subtree consists of a key and everything below it, each with and without the leading slash. Permission for one of
+ * these ranges is enough if the others have never had a key. History counts, because the diffs of earlier changes would
+ * reveal it.
  */
 function subtreeRanges(subtree: string, access: KeyAccess['access']): readonly KeyAccess[] {
   if (subtree === '') return [{ key: '\0', end: FROM_KEY_END, access }];
-  const key = utf8ToByteString(subtree);
-  // '0' follows '/' in byte order.
-  return [
+  const path = utf8ToByteString(subtree);
+  return [path, path.slice(1)].flatMap((key) => [
     { key, end: '', access },
+    // '0' follows '/' in byte order.
     { key: `${key}/`, end: `${key}0`, access },
-  ];
+  ]);
 }
 
 /** Represents the local callers that may control this daemon; compared by identity. */

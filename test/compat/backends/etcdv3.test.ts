@@ -2,8 +2,10 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Client } from '../../../src/client/client.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../src/lib/node/random.js';
+import { Event } from '../../../src/proto/generated/etcd_kv.js';
 import type { RequestOp } from '../../../src/proto/generated/etcd_rpc.js';
 import { WatchPosition } from '../../../src/render/backends/etcdv3/position.js';
+import { readNewest } from '../../../src/render/backends/etcdv3/read.js';
 import { EtcdV3Source } from '../../../src/render/backends/etcdv3/source.js';
 import { type RealEtcd, startEtcd } from '../../support/etcd.js';
 import { peer } from '../../support/peers.js';
@@ -124,11 +126,35 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
     ['deleted', () => client.deleteRange({ key: bytes('/behind/a') })],
   ])('does not skip ahead of a watch that has yet to report a %s key', async (_, change) => {
     await putAll(client, [['/behind/a', '1']]);
-    const snapshot = await source.load(['/behind'], signal());
-    const position = new WatchPosition(['/behind'], snapshot, new Recorder());
-    expect(await position.unchangedUntil(client, signal())).toBe(snapshot.revision);
+    const deps = { ...ports, client, listener: new Recorder(), onError: () => {}, signal: signal() };
+    const position = new WatchPosition(['/behind'], await readNewest(deps, ['/behind'], signal()), deps);
+    await putAll(client, [['/elsewhere', '1']]);
+    const unchangedAt = await client.newestRevision();
+    await position.advanceToNewest();
+    expect(position.revision).toBe(unchangedAt);
     await change();
-    expect(await position.unchangedUntil(client, signal())).toBeUndefined();
+    await position.advanceToNewest();
+    expect(position.revision).toBe(unchangedAt);
+  });
+
+  test('waits for the watcher that has the other half of a transaction, also if that is compacted', async () => {
+    const listener = new Recorder();
+    const deps = { ...ports, client, listener, onError: () => {}, signal: signal() };
+    const position = new WatchPosition(['/half'], await readNewest(deps, ['/half'], signal()), deps);
+    const keys = ['/half/a', 'half/b'];
+    const { header } = await client.txn({ success: keys.map((key) => put(key, 'v')) });
+    const report = async (index: number): Promise<void> => {
+      const [kv] = (await client.range({ key: bytes(keys[index] ?? '') })).kvs;
+      const watcher = position.watchers[index];
+      if (watcher !== undefined) await position.events(watcher, [Event.create({ kv })]);
+    };
+    await putAll(client, [['/elsewhere', '1']]);
+    await client.compact({ revision: (header?.revision ?? 0) + 1 });
+    await report(0);
+    await position.advanceToNewest();
+    expect(listener.batches).toEqual([]);
+    await report(1);
+    expect([...listener.state.keys()]).toEqual(keys);
   });
 
   test('a subscription delivers whole revisions in order, filtered to the subtrees', async () => {

@@ -8,7 +8,7 @@ import type {
   SourceSubscription,
 } from '../../../src/render/backends/source.js';
 import { Subscriptions } from '../../../src/render/backends/source.js';
-import { spanningRange } from '../../../src/render/backends/subtree.js';
+import { keyRanges, spanningRange } from '../../../src/render/backends/subtree.js';
 import type { StoreEvent } from '../../../src/store/mvcc/types.js';
 import { rangeRequest } from '../clients/requests.js';
 import type { ClusterApi } from './api.js';
@@ -31,7 +31,7 @@ export class KeySource implements Source {
   }
 
   async load(): Promise<Snapshot> {
-    const { key, end } = spanningRange([this.#directory]);
+    const { key, end } = spanningRange(keyRanges([this.#directory]));
     const { header, kvs } = await this.#api.range(rangeRequest(key, end));
     const pairs = kvs.map((kv) => ({
       key: kv.key.toString(),
@@ -71,7 +71,7 @@ export class KeySource implements Source {
         listener.changes({ revision, changes, committedAtMs: undefined });
       };
       const watch = this.#api.follow({
-        range: spanningRange([this.#directory]),
+        range: spanningRange(keyRanges([this.#directory])),
         from: delivered + 1,
         maxLagMs: MAX_LAG_MS,
         deliver: ({ revision, events }) => publish(revision, events.map(toChange)),

@@ -1,4 +1,9 @@
-import { status as grpcStatus, type ServerDuplexStream, type sendUnaryData } from '@grpc/grpc-js';
+import {
+  status as grpcStatus,
+  type ServerDuplexStream,
+  type ServerUnaryCall,
+  type sendUnaryData,
+} from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import {
   AuthenticateResponse,
@@ -67,6 +72,24 @@ test('a lease is renewed with a new login if the server rejects the token', asyn
   await expect(renew()).rejects.toThrow('invalid auth token');
   rejected.length = 0;
   await expect(renew()).resolves.toBe('renewed');
+});
+
+test('logs in again after a timeout, because a restored etcd never responds to an old token', async () => {
+  const tokens = ['old', 'new'];
+  const authenticate = (_call: unknown, callback: sendUnaryData<AuthenticateResponse>) =>
+    callback(null, AuthenticateResponse.create({ token: tokens.shift() ?? 'none' }));
+  const put = (call: ServerUnaryCall<unknown, PutResponse>, callback: sendUnaryData<PutResponse>) => {
+    if (call.metadata.get('token')[0] === 'new') callback(null, PutResponse.create());
+  };
+  const server = await serve([
+    [AuthService, { authenticate }],
+    [KVService, { put }],
+  ]);
+  closeLater(server);
+  const credentials = { username: 'root', password: 'pw' };
+  const client = createClient([server.endpoint], { requestTimeoutMs: 1_000, credentials });
+  await expect(client.put({ key: KEY })).rejects.toThrow('did not respond');
+  await expect(client.put({ key: KEY })).resolves.toMatchObject({ prevKv: undefined });
 });
 
 test('an error of etcd keeps its reason, by which callers can tell a wrong password', async () => {

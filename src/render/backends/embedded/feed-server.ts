@@ -9,7 +9,7 @@ import {
 import type { Clock, Timer } from '../../../lib/io/index.js';
 import { byteText } from '../../../lib/text/index.js';
 import type { Change, ChangeOrigin, Pair, SourcePosition } from '../source.js';
-import { inKeyRanges, keyRanges } from '../subtree.js';
+import { inKeyRanges, keyRanges, slashlessRanges } from '../subtree.js';
 import type {
   EmbeddedFeed,
   FeedBatch,
@@ -232,7 +232,7 @@ class Subscription implements FeedSink {
       revision = Math.min(this.#resumeFrom.revision, currentRevision);
     }
     let limit = PAGE_PAIRS;
-    for (const range of keyRanges(this.#subtrees)) {
+    for (const range of [...keyRanges(this.#subtrees), ...slashlessRanges(this.#subtrees)]) {
       for (let { key } = range; ; ) {
         if (this.#closed) return;
         const page = await this.#feed.page({ key, end: range.end }, revision, limit);

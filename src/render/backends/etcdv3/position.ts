@@ -1,31 +1,70 @@
 import type { Client } from '../../../client/index.js';
-import { type KeyRange, mapConcurrently, storeOrigin, toBytes } from '../../../lib/index.js';
+import {
+  ALL_KEYS,
+  type Backoff,
+  backoffMs,
+  ConfetdError,
+  codeOf,
+  mapConcurrently,
+  storeOrigin,
+} from '../../../lib/index.js';
+import { type Clock, sleep } from '../../../lib/io/index.js';
 import { byteText } from '../../../lib/text/index.js';
 import { type Event, Event_EventType } from '../../../proto/generated/etcd_kv.js';
-import type { Change, ChangeBatch, Snapshot, SourceListener, Subtree } from '../source.js';
-import { inKeyRanges, keyRanges } from '../subtree.js';
+import type { RangeRequest } from '../../../proto/generated/etcd_rpc.js';
+import type { Change, Pair, SourceListener, Subtree } from '../source.js';
+import { inKeyRanges, revisionOfChange } from '../subtree.js';
 import { withLease } from './decode.js';
+import type { ClusterSnapshot } from './read.js';
+import { MAX_CONCURRENT_RANGES, rangeFields, type Span } from './spans.js';
 
-export const MAX_CONCURRENT_RANGES = 8;
+/** With more changes than this waiting for one watcher, the watchers that are ahead of it are paused. */
+const MAX_PENDING_CHANGES = 10_000;
+const LAGGING_WATCHER_BACKOFF: Backoff = { initialMs: 5, maxMs: 1_000 };
+
+export interface WatchPositionDeps {
+  readonly client: Pick<Client, 'range'>;
+  readonly clock: Clock;
+  readonly listener: Pick<SourceListener, 'changes'>;
+  /** Called if a read has failed. Changes may then stay undelivered, so the watch must start again. */
+  readonly onError: (error: unknown) => void;
+  /** Aborts when the watch has ended. Nothing is delivered afterwards. */
+  readonly signal: AbortSignal;
+}
+
+/** What the watcher of one span has reported: everything up to `revision`, at which there were `count` keys. */
+export interface Watcher {
+  readonly span: Span;
+  revision: number;
+  count: number;
+}
 
 /**
- * Tracks the revision that one watch has reached since its snapshot, and delivers each newer revision to the listener
- * once.
+ * Merges the events of several watchers into whole revisions, and delivers each to the listener once.
+ *
+ * etcd doesn't order the events of different watchers, so a revision is complete only when each watcher has reached it,
+ * or a read shows that its keys haven't changed. A progress request would be cheaper than that read, but older versions
+ * of etcd respond to it ahead of pending events, and its gRPC proxy doesn't respond at all.
  */
 export class WatchPosition {
+  readonly origin: string;
+  readonly watchers: readonly Watcher[];
   readonly #subtrees: readonly Subtree[];
-  readonly #listener: Pick<SourceListener, 'changes'>;
-  readonly #origin: string;
+  readonly #deps: WatchPositionDeps;
   #delivered: number;
-  /** The revision of the newest event, and the number of keys in the subtrees at that revision. */
-  #watched: { readonly revision: number; readonly count: number };
+  /** The listener's pairs, by their keys. */
+  readonly #pairs = new Map<string, Pair>();
+  #pending: Change[] = [];
+  /** The revision that is being completed by reads. */
+  #completing: { readonly revision: number; readonly done: Promise<void> } | undefined;
 
-  constructor(subtrees: readonly Subtree[], snapshot: Snapshot, listener: Pick<SourceListener, 'changes'>) {
+  constructor(subtrees: readonly Subtree[], { snapshot, spans }: ClusterSnapshot, deps: WatchPositionDeps) {
+    this.origin = snapshot.origin;
+    this.watchers = spans.map((span) => ({ span, revision: snapshot.revision, count: span.count }));
     this.#subtrees = subtrees;
-    this.#listener = listener;
-    this.#origin = snapshot.origin;
+    this.#deps = deps;
     this.#delivered = snapshot.revision;
-    this.#watched = { revision: snapshot.revision, count: snapshot.pairs.length };
+    for (const pair of snapshot.pairs) this.#pairs.set(pair.key, pair);
   }
 
   /** The newest revision that has been delivered to the listener. */
@@ -33,64 +72,136 @@ export class WatchPosition {
     return this.#delivered;
   }
 
-  /**
-   * Delivers the events of a watch response. Revisions that touch none of the subtrees become batches without changes,
-   * because callers may be waiting for them.
-   */
-  events(events: readonly Event[]): void {
-    const changes: Change[] = [];
-    let { revision, count } = this.#watched;
+  /** Whether the listener has exactly these pairs. */
+  hasDelivered(pairs: readonly Pair[]): boolean {
+    return (
+      pairs.length === this.#pairs.size &&
+      pairs.every(({ key, value, modRevision }) => {
+        const known = this.#pairs.get(key);
+        return known?.modRevision === modRevision && known.value === value;
+      })
+    );
+  }
+
+  /** Takes the events of a watch response. If it returns a promise, the watcher must wait for that. */
+  events(watcher: Watcher, events: readonly Event[]): Promise<void> | undefined {
     for (const { type, kv } of events) {
       if (kv === undefined) continue;
       const { modRevision } = kv;
       const key = byteText(kv.key);
-      revision = Math.max(revision, modRevision);
       if (!inKeyRanges(this.#subtrees, key)) continue;
       if (type === Event_EventType.DELETE) {
-        changes.push({ type: 'delete', key, modRevision });
-        count--;
+        this.#pending.push({ type: 'delete', key, modRevision });
+        watcher.count--;
       } else {
         const pair = withLease({ key, value: byteText(kv.value), modRevision }, kv.lease);
-        changes.push({ type: 'put', pair });
-        if (kv.createRevision === modRevision) count++;
+        this.#pending.push({ type: 'put', pair });
+        if (kv.createRevision === modRevision) watcher.count++;
       }
     }
-    this.#watched = { revision, count };
-    this.#deliver({ revision, changes, committedAtMs: undefined });
+    this.progress(watcher, events.at(-1)?.kv?.modRevision ?? 0);
+    if (this.#completing === undefined) this.#completePending().catch(this.#deps.onError);
+    const isAhead = this.#completing !== undefined && watcher.revision >= this.#completing.revision;
+    return isAhead && this.#pending.length > MAX_PENDING_CHANGES ? this.#completing?.done : undefined;
   }
 
-  /** Advances the listener to `revision` without any changes, as for a watch progress notification. */
-  progress(revision: number): void {
-    this.#deliver({ revision, changes: [], committedAtMs: undefined });
+  /** Records that a watcher has reported everything up to `revision`. */
+  progress(watcher: Watcher, revision: number): void {
+    watcher.revision = Math.max(watcher.revision, revision);
+    this.#deliver(Math.min(...this.watchers.map((each) => each.revision)));
+  }
+
+  /** Delivers the store's newest revision, unless a watcher has yet to report a change. */
+  async advanceToNewest(): Promise<void> {
+    await this.#deliverIfComplete(await this.#newestRevision());
+  }
+
+  async #completePending(): Promise<void> {
+    const { clock, signal } = this.#deps;
+    let minimum = 0;
+    while (this.#pending.length > 0 && !signal.aborted) {
+      const revision = Math.max(minimum, this.#delivered, ...this.watchers.map((each) => each.revision));
+      this.#completing = { revision, done: this.#complete(revision) };
+      try {
+        await this.#completing.done;
+      } catch (error) {
+        if (codeOf(error) !== 'out_of_range') throw error;
+        // The revision has been compacted, but any later one will do.
+        await sleep(clock, LAGGING_WATCHER_BACKOFF.initialMs, signal);
+        minimum = await this.#newestRevision();
+      }
+    }
+    this.#completing = undefined;
+  }
+
+  async #complete(revision: number): Promise<void> {
+    const { clock, signal } = this.#deps;
+    for (let attempt = 0; !signal.aborted && !(await this.#deliverIfComplete(revision)); attempt++)
+      await sleep(clock, backoffMs(attempt, LAGGING_WATCHER_BACKOFF), signal);
+  }
+
+  async #deliverIfComplete(revision: number): Promise<boolean> {
+    const behind = this.watchers.filter((watcher) => watcher.revision < revision);
+    const before = behind.map((watcher) => ({ ...watcher }));
+    const isUnchanged = await mapConcurrently(before, MAX_CONCURRENT_RANGES, (watcher) =>
+      this.#isUnchanged(watcher, revision),
+    );
+    // A read says nothing about a watcher that has moved meanwhile.
+    const isComplete = behind.every(
+      (watcher, index) =>
+        watcher.revision >= revision || (isUnchanged[index] && watcher.revision === before[index]?.revision),
+    );
+    if (isComplete) this.#deliver(revision);
+    return isComplete;
+  }
+
+  /** Whether the keys at `revision` are those that the watcher has reported: none is newer, and there are as many. */
+  async #isUnchanged({ span, count, revision: reported }: Watcher, revision: number): Promise<boolean> {
+    // The past is the same on all members, so these reads need no quorum.
+    const past = { revision, serializable: true };
+    // Most stores have no keys without a leading slash, which one request shows.
+    if (
+      count === 0 &&
+      (await this.#read({ ...rangeFields(span.bounds), ...past, countOnly: true })).count === 0
+    )
+      return true;
+    const newer = { ...past, minModRevision: reported + 1, keysOnly: true, limit: 1 };
+    const responses = await mapConcurrently(span.ranges, MAX_CONCURRENT_RANGES, (range) =>
+      this.#read({ ...rangeFields(range), ...newer }),
+    );
+    // The count of a response is that of the whole range, without the filter.
+    const total = responses.reduce((sum, response) => sum + response.count, 0);
+    return total === count && responses.every(({ kvs }) => kvs.length === 0);
+  }
+
+  async #newestRevision(): Promise<number> {
+    const { key } = rangeFields(this.watchers[0]?.span.bounds ?? ALL_KEYS);
+    return (await this.#read({ key, countOnly: true })).header.revision;
+  }
+
+  async #read(request: Partial<RangeRequest>) {
+    const { client, signal } = this.#deps;
+    const { header, count, kvs } = await client.range(request, { signal, requireLeader: true });
+    if (header === undefined || storeOrigin(header.clusterId, header.raftTerm) !== this.origin)
+      throw new ConfetdError('unavailable', 'another cluster responds');
+    return { header, count, kvs };
   }
 
   /**
-   * Returns the store's newest revision if the keys are still those that the watch has reported: none has been modified
-   * since, and there are as many. A progress request would be cheaper, but older versions of etcd respond to it ahead
-   * of pending events.
+   * Delivers the changes up to a complete revision, even if there are none: callers may be waiting for it. Reads don't
+   * show a key that was created and deleted in between, so its events may be older than the previous batch.
    */
-  async unchangedUntil(client: Pick<Client, 'range'>, signal: AbortSignal): Promise<number | undefined> {
-    const watched = this.#watched;
-    const options = { signal, requireLeader: true };
-    const bounds = ({ key, end }: KeyRange) => ({ key: toBytes(key), rangeEnd: toBytes(end) });
-    const ranges = keyRanges(this.#subtrees);
-    if (ranges[0] === undefined) return undefined;
-    const { header } = await client.range({ ...bounds(ranges[0]), countOnly: true }, options);
-    if (header === undefined || storeOrigin(header.clusterId, header.raftTerm) !== this.#origin)
-      return undefined;
-    const { revision } = header;
-    const modified = { revision, minModRevision: watched.revision + 1, keysOnly: true, limit: 1 };
-    // The count of a response is that of the whole range, without the filter.
-    const responses = await mapConcurrently(ranges, MAX_CONCURRENT_RANGES, (range) =>
-      client.range({ ...bounds(range), ...modified }, options),
-    );
-    const count = responses.reduce((sum, response) => sum + response.count, 0);
-    return count === watched.count && responses.every(({ kvs }) => kvs.length === 0) ? revision : undefined;
-  }
-
-  #deliver(batch: ChangeBatch): void {
-    if (batch.revision <= this.#delivered) return;
-    this.#delivered = batch.revision;
-    this.#listener.changes(batch);
+  #deliver(revision: number): void {
+    if (revision < this.#delivered || this.#deps.signal.aborted) return;
+    const changes = this.#pending.filter((change) => revisionOfChange(change) <= revision);
+    if (revision === this.#delivered && changes.length === 0) return;
+    this.#pending = this.#pending.filter((change) => revisionOfChange(change) > revision);
+    this.#delivered = revision;
+    changes.sort((a, b) => revisionOfChange(a) - revisionOfChange(b));
+    for (const change of changes) {
+      if (change.type === 'put') this.#pairs.set(change.pair.key, change.pair);
+      else this.#pairs.delete(change.key);
+    }
+    this.#deps.listener.changes({ revision, changes, committedAtMs: undefined });
   }
 }

@@ -1,52 +1,29 @@
-import {
-  Client,
-  type ClientOptions,
-  type UserCredentials,
-  type WatchEnd,
-  type WatchHandle,
-} from '../../../client/index.js';
-import {
-  type Backoff,
-  backoffMs,
-  byteStringToUtf8,
-  ConfetdError,
-  codeOf,
-  type KeyRange,
-  mapConcurrently,
-  messageOf,
-  storeOrigin,
-  toBytes,
-} from '../../../lib/index.js';
+import { once } from 'node:events';
+import { Client, type ClientOptions, type UserCredentials } from '../../../client/index.js';
+import { type Backoff, backoffMs, ConfetdError, codeOf, messageOf } from '../../../lib/index.js';
 import { sleep, unlessAborted } from '../../../lib/io/index.js';
 import { bytesOf } from '../../../lib/text/index.js';
-import { KVService, RangeRequest } from '../../../proto/generated/etcd_rpc.js';
 import {
   configuredBackoff,
   type History,
-  type Pair,
   type Snapshot,
   type Source,
   type SourceListener,
-  type SourcePosition,
   type SourceSubscription,
   Subscriptions,
   type Subtree,
 } from '../source.js';
-import { keyRanges, spanningRange } from '../subtree.js';
-import { decodePage, type PairsPage } from './decode.js';
-import { MAX_CONCURRENT_RANGES, WatchPosition } from './position.js';
+import { outermostSubtrees } from '../subtree.js';
+import { WatchPosition } from './position.js';
+import { type ClusterSnapshot, readAt, readAtPosition, readNewest, readResumed } from './read.js';
+import { rangeFields } from './spans.js';
 
-/** etcd's notation for the newest revision. */
-const NEWEST = 0;
-const RANGE_PAIRS = { ...KVService.range, responseDeserialize: decodePage };
-/** Used when there are no subtrees: a read that finds nothing still returns the revision. */
-const NO_KEY: KeyRange = { key: '\0', end: '' };
-/** Chosen by measurement: for each page, etcd walks the whole remaining range to count it. */
-const PAGE_SIZE = 25_000;
 /** Longer than it takes to detect a hung member, so that time remains to try the next one. */
 const REQUEST_TIMEOUT_MS = 15_000;
-const MAX_READ_ATTEMPTS = 10;
 const WATCH_BACKOFF: Backoff = { initialMs: 50, maxMs: 5_000 };
+/** Limit for one subscription. Each watcher costs a stream, and a read for each change that another one reports. */
+const MAX_WATCHERS = 64;
+const MAX_NAMED_SUBTREES = 10;
 
 export interface EtcdV3Options extends ClientOptions {
   /** Maximum number of pairs per request; 25,000 by default. */
@@ -146,96 +123,9 @@ interface Cluster extends EtcdV3Options {
   readonly client: Client;
 }
 
-interface ClusterSnapshot {
-  readonly snapshot: Snapshot;
-  readonly clusterId: bigint;
-  readonly raftTerm: number;
-}
-
 /**
- * Reads subtrees at the newest revision. Starts over if the revision is compacted, or the cluster replaced, during the
- * read.
- */
-async function readNewest(
-  cluster: Cluster,
-  subtrees: readonly Subtree[],
-  signal: AbortSignal,
-): Promise<ClusterSnapshot> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await readAt(cluster, subtrees, NEWEST, signal);
-    } catch (error) {
-      if (codeOf(error) !== 'out_of_range' || attempt >= MAX_READ_ATTEMPTS) throw error;
-    }
-  }
-}
-
-/** Reads subtrees at a position, or at the newest revision if the cluster's history doesn't contain it. */
-async function readResumed(
-  cluster: Cluster,
-  subtrees: readonly Subtree[],
-  from: SourcePosition | undefined,
-  signal: AbortSignal,
-): Promise<ClusterSnapshot> {
-  const newest = await readNewest(cluster, subtrees, signal);
-  const { origin, revision: currentRevision } = newest.snapshot;
-  if (from?.origin !== origin || from.revision >= currentRevision) return newest;
-  try {
-    const earlier = await readAt(cluster, subtrees, from.revision, signal);
-    return { ...earlier, snapshot: { ...earlier.snapshot, currentRevision } };
-  } catch (error) {
-    if (codeOf(error) === 'out_of_range') return newest;
-    throw error;
-  }
-}
-
-/**
- * Reads subtrees at one revision, in pages.
- * @throws `out_of_range` if the revision is compacted or in the future, or if another cluster responds to a later page.
- */
-async function readAt(
-  { client, clock, pageSize: limit = PAGE_SIZE }: Cluster,
-  subtrees: readonly Subtree[],
-  requestedRevision: number,
-  signal: AbortSignal,
-): Promise<ClusterSnapshot> {
-  const page = ({ key, end }: KeyRange, revision: number): Promise<PairsPage> => {
-    const request = RangeRequest.fromPartial({ key: toBytes(key), rangeEnd: toBytes(end), limit, revision });
-    // Doesn't read from a partitioned member: that could block, or return older data than was seen before.
-    return client.call(RANGE_PAIRS, request, 'read', { signal, requireLeader: true });
-  };
-  const [first = NO_KEY, ...others] = keyRanges(subtrees);
-  // The revision of the first page applies to all others.
-  const firstPage = await page(first, requestedRevision);
-  const { clusterId, raftTerm } = firstPage.header;
-  const revision = requestedRevision === NEWEST ? firstPage.header.revision : requestedRevision;
-  const read = async (range: KeyRange, startPage: PairsPage): Promise<Pair[][]> => {
-    const pages: Pair[][] = [];
-    let current = startPage;
-    for (let from = current.nextKey; from !== undefined; from = current.nextKey) {
-      const next = page({ key: from.toString('latin1'), end: range.end }, revision);
-      // Decodes this page while the next one is in flight. Yielding first lets that request be sent.
-      const decoded = clock.yield().then(current.pairs);
-      const [pairs, nextPage] = await Promise.all([decoded, next]);
-      if (nextPage.header.clusterId !== clusterId)
-        throw new ConfetdError('out_of_range', 'another cluster responded');
-      pages.push(pairs);
-      current = nextPage;
-    }
-    pages.push(current.pairs());
-    return pages;
-  };
-  const start = { header: firstPage.header, pairs: () => [] };
-  const parts = await mapConcurrently(others, MAX_CONCURRENT_RANGES, (range) =>
-    read(range, { ...start, nextKey: toBytes(range.key) }),
-  );
-  const pairs = (await read(first, firstPage)).concat(...parts).flat();
-  return { snapshot: { origin: storeOrigin(clusterId, raftTerm), revision, pairs }, clusterId, raftTerm };
-}
-
-/**
- * Runs one subscription: loads a snapshot, then watches the range that spans the subtrees, and starts over when the
- * watch can't continue. `onWatch` gets the position of each watch, and undefined when it has ended.
+ * Runs one subscription: loads a snapshot, and watches its spans. When a watcher breaks, all of them start again where
+ * the listener is. `onWatch` gets the position of each watch, and undefined when it has ended.
  */
 async function listAndWatch(
   cluster: Cluster,
@@ -258,59 +148,81 @@ async function listAndWatch(
     listener.disconnected(reason, undefined, ETCD_AUTH_ERROR.exec(message)?.[0]);
   }
 
-  /** Resolves with the reason when the watch can't continue, or with undefined if it was closed. */
-  async function watch({ snapshot, clusterId, raftTerm }: ClusterSnapshot): Promise<WatchEnd | undefined> {
-    if (signal.aborted) return undefined;
-    const { revision } = snapshot;
-    const position = new WatchPosition(subtrees, snapshot, listener);
-    onWatch(position);
-    const { key, end } = spanningRange(subtrees);
-    let handle: WatchHandle | undefined;
-    const ended = new Promise<WatchEnd>((resolve) => {
-      handle = client.watch(
+  /** Returns the state to watch from, and delivers it as a snapshot unless the listener has it already. */
+  async function load(previous: WatchPosition | undefined): Promise<ClusterSnapshot> {
+    // After a restore, the cluster may have the same revisions with other keys. Only the keys themselves show that.
+    const same = previous && (await readAtPosition(cluster, subtrees, previous, signal));
+    if (same !== undefined && previous?.hasDelivered(same.snapshot.pairs) === true) return same;
+    const loaded = await readResumed(cluster, subtrees, listener.resumeFrom?.(), signal);
+    signal.throwIfAborted();
+    listener.snapshot(loaded.snapshot);
+    // The read was linearizable, so this is the store's newest revision.
+    listener.newest?.(loaded.snapshot.currentRevision ?? loaded.snapshot.revision);
+    return loaded;
+  }
+
+  /** Watches until a watcher breaks or the subscription is closed, and returns the position that it has reached. */
+  async function watch(loaded: ClusterSnapshot): Promise<WatchPosition> {
+    const { snapshot, clusterId, raftTerm, spans } = loaded;
+    const ended = new AbortController();
+    const fail = (reason: string): void => {
+      if (!ended.signal.aborted) reportOutage(reason);
+      ended.abort();
+    };
+    const onError = (error: unknown): void => fail(messageOf(error));
+    const position = new WatchPosition(subtrees, loaded, {
+      client,
+      clock,
+      listener,
+      onError,
+      signal: ended.signal,
+    });
+    if (spans.length > MAX_WATCHERS) {
+      fail(
+        `the user's permissions split the keys into more than ${MAX_WATCHERS} ranges to watch: grant read access to a common prefix`,
+      );
+      return position;
+    }
+    let uncreated = spans.length;
+    const handles = position.watchers.map((watcher) =>
+      client.watch(
         {
-          key: toBytes(key),
-          rangeEnd: toBytes(end),
-          startRevision: revision + 1,
+          ...rangeFields(watcher.span.bounds),
+          startRevision: snapshot.revision + 1,
           progressNotify: true,
           clusterId,
-          seen: { revision, raftTerm },
+          seen: { revision: snapshot.revision, raftTerm },
         },
         {
           created: (_response, endpoint) => {
+            if (--uncreated > 0) return;
             outage = undefined;
             listener.connected(endpoint);
           },
-          events: ({ events }) => {
-            position.events(events);
-          },
+          events: ({ events }) => position.events(watcher, events),
           // Progress notifications advance an idle watch, so that its revision isn't compacted.
-          progress: ({ header }) => position.progress(header?.revision ?? 0),
-          lost: reportOutage,
-          ended: resolve,
+          progress: ({ header }) => position.progress(watcher, header?.revision ?? 0),
+          lost: fail,
+          // A compaction isn't an outage, because the keys can be loaded again.
+          ended: ({ kind, reason }) => (kind === 'compacted' ? ended.abort() : fail(reason)),
         },
-      );
-    });
-    const reason = await unlessAborted(ended, signal);
+      ),
+    );
+    onWatch(position);
+    await unlessAborted(once(ended.signal, 'abort'), signal);
+    ended.abort();
     onWatch(undefined);
-    if (reason === undefined) handle?.close();
-    return reason;
+    for (const handle of handles) handle.close();
+    return position;
   }
 
+  let position: WatchPosition | undefined;
   for (let attempt = 0; !signal.aborted; attempt++) {
     try {
-      const loaded = await readResumed(cluster, subtrees, listener.resumeFrom?.(), signal);
-      if (signal.aborted) return;
-      listener.snapshot(loaded.snapshot);
-      // The read was linearizable, so this is the store's newest revision.
-      listener.newest?.(loaded.snapshot.currentRevision ?? loaded.snapshot.revision);
+      const loaded = await load(position);
       const startMs = clock.monotonicMs();
-      const end = await watch(loaded);
-      if (end === undefined) return;
+      position = await watch(loaded);
       if (clock.monotonicMs() - startMs > WATCH_BACKOFF.maxMs) attempt = 0;
-      // A compaction isn't an outage, because the keys can be loaded again. Any other reason means that the store may
-      // have been replaced.
-      if (end.kind !== 'compacted') reportOutage(end.reason);
     } catch (error) {
       if (signal.aborted) return;
       reportOutage(messageOf(error));
@@ -323,7 +235,7 @@ async function listAndWatch(
  * Implements {@link SourceSubscription.catchUp}. `position` returns the position of the current watch, if there is one.
  */
 async function catchUp(
-  { client, clock, random }: Cluster,
+  { clock, random }: Cluster,
   position: () => WatchPosition | undefined,
   revision: number,
   signal: AbortSignal,
@@ -334,8 +246,11 @@ async function catchUp(
     const current = position();
     if (signal.aborted || (current?.revision ?? 0) >= revision) return;
     // Errors are ignored here, because the watch reports it if the cluster can't be reached.
-    const newest = await current?.unchangedUntil(client, signal).catch(() => undefined);
-    if (newest !== undefined && current === position()) current?.progress(newest);
+    if (current !== undefined)
+      await unlessAborted(
+        current.advanceToNewest().catch(() => {}),
+        signal,
+      );
   }
 }
 
@@ -360,10 +275,13 @@ function explainAuthError(
   return `${user} needs a role with read access to ${describeAccess(subtrees)} (${reason})`;
 }
 
-/** Describes the range that is watched, with the command that grants access to it. */
+/** Describes the keys that must be readable, with the command that grants access to them. */
 function describeAccess(subtrees: readonly Subtree[]): string {
-  const { key, end } = spanningRange(subtrees);
-  if (subtrees.includes('')) return 'all keys: confetctl role grant-permission ROLE read --prefix ""';
-  const [from, to] = [key, end].map((bound) => JSON.stringify(byteStringToUtf8(bound)));
-  return `the keys of its templates: confetctl role grant-permission ROLE read ${from} ${to}`;
+  const [first = '', ...others] = outermostSubtrees(subtrees);
+  if (first === '') return 'all keys: confetctl role grant-permission ROLE read --prefix ""';
+  const range = `${JSON.stringify(first)} ${JSON.stringify(`${first}0`)}`;
+  const named = others.slice(0, MAX_NAMED_SUBTREES);
+  if (others.length > named.length) named.push(`${others.length - named.length} more`);
+  const more = named.length === 0 ? '' : `, and the same for ${named.join(', ')}`;
+  return `the keys of its templates: confetctl role grant-permission ROLE read ${range}${more}`;
 }

@@ -6,6 +6,7 @@ import {
   inSubtree,
   keyRanges,
   outermostSubtrees,
+  slashlessRanges,
   spanningRange,
 } from '../../../../src/render/backends/subtree.js';
 import { anyText } from '../../../support/any-text.js';
@@ -45,9 +46,12 @@ describe('ranges of subtrees', () => {
         // etcd has no empty key.
         fc.pre(wanted !== '');
         const bytes = utf8ToByteString(wanted);
-        const found = keyRanges(subtrees).filter((range) => inRange(range, bytes)).length;
+        const ranges = [...keyRanges(subtrees), ...slashlessRanges(subtrees)].sort((a, b) =>
+          a.key < b.key ? -1 : 1,
+        );
+        const found = ranges.filter((range) => inRange(range, bytes)).length;
         expect(found).toBe(inKeyRanges(subtrees, wanted) ? 1 : 0);
-        if (found > 0) expect(inRange(spanningRange(subtrees), bytes)).toBe(true);
+        if (found > 0) expect(inRange(spanningRange(ranges), bytes)).toBe(true);
       }),
       { numRuns: 500 },
     );

@@ -78,3 +78,24 @@ test('a hook on all keys doesn’t get confetd’s own', () => {
   const changes = [{ type: 'put', pair: pair('/_confetd/hooks/positions/a', '', 5) }] as const;
   expect(toHookBatch({ revision: 5, changes }, ['']).events).toEqual([]);
 });
+
+test('other keys at the same revision are a gap: the store was restored', () => {
+  const { seen, snapshot } = setup(true);
+  snapshot(5, pair('/a/1', 'v', 3), pair('/a/2', 'v', 5));
+  snapshot(5, pair('/a/1', 'v', 3), pair('/a/2', 'v', 5));
+  expect(seen).toEqual([]);
+  snapshot(5, pair('/a/1', 'v', 3));
+  expect(seen).toEqual(['replaced']);
+});
+
+test('a change that the source reports late is delivered', () => {
+  const { seen, feed, snapshot, put } = setup(true);
+  snapshot(5);
+  put('/a/8', 8);
+  const changes = [
+    { type: 'put', pair: pair('/a/brief', 'v', 6) },
+    { type: 'delete', key: '/a/brief', modRevision: 7 },
+  ] as const;
+  feed.changes({ revision: 8, changes, committedAtMs: undefined });
+  expect(seen).toEqual(['/a/8', '/a/brief', '/a/brief']);
+});

@@ -172,6 +172,11 @@ describe('in a cluster with users', () => {
     expect(files.map(({ diff }) => diff)).toEqual(['+1', '', '+1', '+1']);
   });
 
+  test('a file is hidden if it may contain a key without a leading slash that the user may not read', async () => {
+    await member.put(PutRequest.fromPartial({ key: Buffer.from('web/password') }));
+    expect((await methods.status({}, as('web'))).resources).toEqual([]);
+  });
+
   test('access to one key is enough for a file only while the history has no others', async () => {
     for (const user of ['key', 'below']) member.authRules.set(user, []);
     member.authRules.allows = (user, accesses) =>

@@ -50,7 +50,7 @@ async function fleet(hosts: Readonly<Record<string, Partial<HostReport>>>, ...ar
     { request }: { readonly request: ChangesRequest },
     done: sendUnaryData<ChangesResponse>,
   ): void => {
-    const revision = request.key.toString().startsWith('/old') ? OLD : REVISION;
+    const revision = /^\/?old/.test(request.key.toString()) ? OLD : REVISION;
     done(null, ChangesResponse.fromPartial({ changes: [KeyChange.fromPartial({ revision })] }));
   };
   const server = await serve([

@@ -121,6 +121,19 @@ describe('the embedded source', () => {
     expect(newest()).toEqual([{ type: 'newest', id: 1, revision: 2 }]);
   });
 
+  it('delivers the keys of a subtree that lack the leading slash', async () => {
+    const channel = new Channel();
+    channel.store.put({ 'user.rpc/1': 'a', 'user.rpcs/1': 'x' });
+    channel.subscribe('/user.rpc');
+    await runEventLoop();
+    channel.store.put({ 'user.rpc/2': 'b', 'user.rpcs/2': 'x' });
+    await runEventLoop();
+    expect(channel.actual('')).toEqual([
+      ['/user.rpc/1', 'a'],
+      ['/user.rpc/2', 'b'],
+    ]);
+  });
+
   it('delivers a snapshot at one revision in pages, and then every change, decoded as UTF-8', async () => {
     const channel = new Channel();
     const many = Object.fromEntries(Array.from({ length: 2500 }, (_, at) => [`/s/${at}`, `v${at}`]));

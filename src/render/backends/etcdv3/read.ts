@@ -1,0 +1,141 @@
+import type { Client } from '../../../client/index.js';
+import { ConfetdError, codeOf, type KeyRange, mapConcurrently, storeOrigin } from '../../../lib/index.js';
+import type { Clock } from '../../../lib/io/index.js';
+import { KVService, RangeRequest } from '../../../proto/generated/etcd_rpc.js';
+import type { Pair, Snapshot, SourcePosition, Subtree } from '../source.js';
+import { keyRanges } from '../subtree.js';
+import { decodePage, type PairsPage } from './decode.js';
+import { findSpans, MAX_CONCURRENT_RANGES, rangeFields, type Span } from './spans.js';
+
+/** etcd's notation for the newest revision. */
+const NEWEST = 0;
+const RANGE_PAIRS = { ...KVService.range, responseDeserialize: decodePage };
+/** Used when there are no subtrees: a read that finds nothing still returns the revision. */
+const NO_KEY: KeyRange = { key: '\0', end: '' };
+/** Chosen by measurement: for each page, etcd walks the whole remaining range to count it. */
+const PAGE_SIZE = 25_000;
+const MAX_READ_ATTEMPTS = 10;
+
+export interface ReadDeps {
+  readonly client: Pick<Client, 'call' | 'range'>;
+  readonly clock: Clock;
+  readonly pageSize?: number;
+}
+
+export interface ClusterSnapshot {
+  readonly snapshot: Snapshot;
+  readonly clusterId: bigint;
+  readonly raftTerm: number;
+  /** Where the pairs are from, and how many are from each span. */
+  readonly spans: readonly (Span & { readonly count: number })[];
+}
+
+/**
+ * Reads subtrees at the newest revision. Starts over if the revision is compacted, or the cluster replaced, during the
+ * read.
+ */
+export async function readNewest(
+  deps: ReadDeps,
+  subtrees: readonly Subtree[],
+  signal: AbortSignal,
+): Promise<ClusterSnapshot> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await readAt(deps, subtrees, NEWEST, signal);
+    } catch (error) {
+      if (codeOf(error) !== 'out_of_range' || attempt >= MAX_READ_ATTEMPTS) throw error;
+    }
+  }
+}
+
+/** Reads subtrees at a position. Returns undefined if the cluster's history doesn't contain it. */
+export async function readAtPosition(
+  deps: ReadDeps,
+  subtrees: readonly Subtree[],
+  { origin, revision }: SourcePosition,
+  signal: AbortSignal,
+): Promise<ClusterSnapshot | undefined> {
+  try {
+    const loaded = await readAt(deps, subtrees, revision, signal);
+    return loaded.snapshot.origin === origin ? loaded : undefined;
+  } catch (error) {
+    if (codeOf(error) === 'out_of_range') return undefined;
+    throw error;
+  }
+}
+
+/** Reads subtrees at a position, or at the newest revision if the cluster's history doesn't contain it. */
+export async function readResumed(
+  deps: ReadDeps,
+  subtrees: readonly Subtree[],
+  from: SourcePosition | undefined,
+  signal: AbortSignal,
+): Promise<ClusterSnapshot> {
+  const newest = await readNewest(deps, subtrees, signal);
+  const { origin, revision: currentRevision } = newest.snapshot;
+  if (from?.origin !== origin || from.revision >= currentRevision) return newest;
+  const earlier = await readAtPosition(deps, subtrees, from, signal);
+  return earlier === undefined ? newest : { ...earlier, snapshot: { ...earlier.snapshot, currentRevision } };
+}
+
+/**
+ * Reads subtrees at one revision, in pages.
+ * @throws `out_of_range` if the revision is compacted or in the future, or if another cluster responds to a later page.
+ */
+export async function readAt(
+  { client, clock, pageSize: limit = PAGE_SIZE }: ReadDeps,
+  subtrees: readonly Subtree[],
+  requestedRevision: number,
+  signal: AbortSignal,
+): Promise<ClusterSnapshot> {
+  // Doesn't read from a partitioned member: that could block, or return older data than was seen before.
+  const options = { signal, requireLeader: true };
+  const call = (request: Partial<RangeRequest>): Promise<PairsPage> =>
+    client.call(RANGE_PAIRS, RangeRequest.fromPartial(request), 'read', options);
+
+  // The revision of the first response applies to all other requests.
+  const [{ key } = NO_KEY] = keyRanges(subtrees);
+  const { header } = await call({
+    ...rangeFields({ key, end: '' }),
+    revision: requestedRevision,
+    countOnly: true,
+  });
+  const { clusterId, raftTerm } = header;
+  const revision = requestedRevision === NEWEST ? header.revision : requestedRevision;
+
+  async function page(range: KeyRange): Promise<PairsPage> {
+    const response = await call({ ...rangeFields(range), limit, revision });
+    if (response.header.clusterId !== clusterId)
+      throw new ConfetdError('out_of_range', 'another cluster responded');
+    return response;
+  }
+
+  async function read(range: KeyRange): Promise<Pair[]> {
+    const pages: Pair[][] = [];
+    let current = await page(range);
+    for (let from = current.nextKey; from !== undefined; from = current.nextKey) {
+      const next = page({ key: from.toString('latin1'), end: range.end });
+      // Decodes this page while the next one is in flight. Yielding first lets that request be sent.
+      const decoded = clock.yield().then(current.pairs);
+      const [pairs, nextPage] = await Promise.all([decoded, next]);
+      pages.push(pairs);
+      current = nextPage;
+    }
+    pages.push(current.pairs());
+    return pages.flat();
+  }
+
+  const found = await findSpans(subtrees, async (range) => {
+    const { count } = await client.range({ ...rangeFields(range), revision, countOnly: true }, options);
+    return count;
+  });
+  const parts: Pair[][] = [];
+  for (const { ranges, isEmpty } of found)
+    parts.push(isEmpty ? [] : (await mapConcurrently(ranges, MAX_CONCURRENT_RANGES, read)).flat());
+  return {
+    snapshot: { origin: storeOrigin(clusterId, raftTerm), revision, pairs: parts.flat() },
+    clusterId,
+    raftTerm,
+    spans: found.map((span, index) => ({ ...span, count: parts[index]?.length ?? 0 })),
+  };
+}

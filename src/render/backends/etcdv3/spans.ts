@@ -1,0 +1,62 @@
+import { codeOf, type KeyRange, mapConcurrently, toBytes } from '../../../lib/index.js';
+import type { RangeRequest } from '../../../proto/generated/etcd_rpc.js';
+import type { Subtree } from '../source.js';
+import { keyRanges, slashlessRanges, spanningRange } from '../subtree.js';
+
+export const MAX_CONCURRENT_RANGES = 8;
+
+/** Neighboring ranges that one watcher can follow, because the user may also read the keys between them. */
+export interface Span {
+  readonly bounds: KeyRange;
+  readonly ranges: readonly KeyRange[];
+  /** Whether there was no key at all within the bounds. */
+  readonly isEmpty: boolean;
+}
+
+/**
+ * Covers the subtrees with as few spans as the user's permissions allow: a span that is denied is split in halves.
+ * Keys with and without a leading slash never share a span, which would contain most of the store. `count` returns the
+ * number of keys in a range.
+ * @throws `permission_denied` if one of the {@link keyRanges} is denied.
+ */
+export async function findSpans(
+  subtrees: readonly Subtree[],
+  count: (range: KeyRange) => Promise<number>,
+): Promise<readonly Span[]> {
+  const required = new Set(keyRanges(subtrees));
+  const optional = slashlessRanges(subtrees);
+  const spans: Span[] = [];
+
+  /** Adds the span of the ranges, or returns the parts to try instead. */
+  async function probe(ranges: readonly KeyRange[]): Promise<readonly (readonly KeyRange[])[]> {
+    const bounds = spanningRange(ranges);
+    try {
+      spans.push({ bounds, ranges, isEmpty: (await count(bounds)) === 0 });
+      return [];
+    } catch (error) {
+      if (codeOf(error) !== 'permission_denied' || required.has(bounds)) throw error;
+      const middle = Math.floor(ranges.length / 2);
+      return middle === 0 ? [] : [ranges.slice(0, middle), ranges.slice(middle)];
+    }
+  }
+
+  let candidates: readonly (readonly KeyRange[])[] = [
+    optional.filter(({ key }) => key < '/'),
+    [...required],
+    optional.filter(({ key }) => key > '/'),
+  ]
+    .filter((ranges) => ranges.length > 0)
+    .map((ranges) => ranges.sort(byKey));
+  while (candidates.length > 0)
+    candidates = (await mapConcurrently(candidates, MAX_CONCURRENT_RANGES, probe)).flat();
+  return spans.sort((a, b) => byKey(a.bounds, b.bounds));
+}
+
+function byKey(a: KeyRange, b: KeyRange): number {
+  return a.key < b.key ? -1 : 1;
+}
+
+/** Converts a range to the fields of a request. */
+export function rangeFields({ key, end }: KeyRange): Pick<RangeRequest, 'key' | 'rangeEnd'> {
+  return { key: toBytes(key), rangeEnd: toBytes(end) };
+}
