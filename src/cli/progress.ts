@@ -126,6 +126,13 @@ export function formatElapsed(elapsedMs: number): string {
   return seconds < 60 ? `${seconds} s` : `${Math.floor(seconds / 60)} min ${seconds % 60} s`;
 }
 
+const BAR_COLUMNS = 20;
+
+/** Draws a fraction between 0 and 1, such as `[#####---------------]`. */
+export function progressBar(fraction: number): string {
+  return `[${'#'.repeat(Math.floor(fraction * BAR_COLUMNS)).padEnd(BAR_COLUMNS, '-')}]`;
+}
+
 /** Lists at most three names, and how many more there are. */
 export function abbreviateList(names: readonly string[]): string {
   return truncatedList(names, 3);

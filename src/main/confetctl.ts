@@ -1,4 +1,5 @@
 // Entry point of confetctl, which can also be run as etcdctl: connects the commands in cli/ to this process.
+import { createReadStream } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { isatty } from 'node:tty';
@@ -24,6 +25,7 @@ const deps: CliDeps = {
   isTerminal: process.stdout.isTTY === true,
   status: statusStream(process.stderr),
   readFile: (path) => readFile(path),
+  streamFile: (path) => createReadStream(path),
   snapshots: async () => (await import('./adapters/snapshot-files.js')).snapshotFiles,
   // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
   serviceHost: async () => (await import('../render/service/linux/host.js')).linuxHost(clock),

@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process';
+import { createReadStream } from 'node:fs';
 import type { CliDeps, CommandExit } from '../../src/cli/confetctl/deps.js';
 import { runConfetctl } from '../../src/cli/confetctl/run.js';
 import { NodeClock } from '../../src/lib/node/clock.js';
@@ -100,6 +101,7 @@ export class RunningCommand {
       },
       isTerminal: false,
       readFile: () => Promise.reject(Object.assign(new Error('ENOENT'), { code: 'ENOENT' })),
+      streamFile: (path) => createReadStream(path),
       snapshots: async () => (await import('../../src/main/adapters/snapshot-files.js')).snapshotFiles,
       services: async () => {
         const { serviceDeps } = await import('../../src/main/adapters/service-deps.js');

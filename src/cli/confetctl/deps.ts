@@ -77,6 +77,8 @@ export interface CliDeps {
   readonly status?: StatusStream;
   /** Reads a small file (certificates). */
   readFile(path: string): Promise<Buffer>;
+  /** Reads a file of any size in chunks. */
+  streamFile(path: string): AsyncIterable<Buffer>;
   /** `snapshots`, `services` and `serviceHost` load their modules on first use. */
   snapshots(): Promise<SnapshotFiles>;
   services(): Promise<RegisterDeps>;

@@ -26,6 +26,7 @@ Usage: confetctl [flags] <command> [args…]
 const MAIN_COMMANDS: Sections = {
   Keys: [
     ['get, put, del, watch', 'read, store, delete and follow keys'],
+    ['export, apply', 'print keys as a file; check such a file, and store it'],
     ['history, rollback', 'show who changed a key; restore an earlier revision'],
   ],
   'Rendered files': [

@@ -3,6 +3,7 @@ import type { Invocation } from './command.js';
 import { GLOBAL_FLAGS } from './globals.js';
 
 const alarm = () => import('./cluster/alarm.js');
+const apply = () => import('./keys/apply/apply.js');
 const auth = () => import('./access/auth.js');
 const certs = () => import('./certificates/commands.js');
 const compaction = () => import('./keys/compaction.js');
@@ -14,6 +15,7 @@ const downgrade = () => import('./cluster/downgrade.js');
 const elect = () => import('./leases/elect.js');
 const endpoint = () => import('./cluster/endpoint.js');
 const execWatch = () => import('./keys/exec-watch.js');
+const exportKeys = () => import('./keys/export.js');
 const fleetStatus = () => import('./hosts/status.js');
 const fleetWait = () => import('./hosts/wait.js');
 const fleetWhy = () => import('./hosts/why.js');
@@ -44,6 +46,7 @@ const watch = () => import('./keys/watch.js');
 export const COMMANDS: Readonly<Record<string, CommandEntry<Invocation>>> = {
   'alarm disarm': lazyCommand(alarm, 'alarmDisarm', 'clears the alarms that are raised, such as NOSPACE'),
   'alarm list': lazyCommand(alarm, 'alarmList', 'shows which alarms are raised, and for which member'),
+  apply: lazyCommand(apply, 'apply', 'checks the keys of a file, and stores them in one transaction'),
   'auth disable': lazyCommand(auth, 'authDisable', 'lets clients in without credentials again'),
   'auth enable': lazyCommand(auth, 'authEnable', 'starts to require credentials and to enforce roles'),
   'auth status': lazyCommand(auth, 'authStatus', 'shows whether authentication is enabled'),
@@ -76,6 +79,7 @@ export const COMMANDS: Readonly<Record<string, CommandEntry<Invocation>>> = {
   'endpoint health': lazyCommand(endpoint, 'endpointHealth', 'checks the health of each endpoint'),
   'endpoint status': lazyCommand(endpoint, 'endpointStatus', 'shows the state of each endpoint'),
   'exec-watch': lazyCommand(execWatch, 'execWatch', 'runs a command when keys change, one run at a time'),
+  export: lazyCommand(exportKeys, 'exportKeys', 'prints keys as a YAML or JSON file'),
   'fleet forget': lazyCommand(
     forget,
     'fleetForget',

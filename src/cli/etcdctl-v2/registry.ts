@@ -4,6 +4,7 @@ import { badArguments } from './errors.js';
 import { GLOBAL_FLAGS } from './globals.js';
 
 const clusterHealth = () => import('./commands/cluster-health.js');
+const exportKeys = () => import('./commands/export.js');
 const member = () => import('./commands/member.js');
 const read = () => import('./commands/read.js');
 const write = () => import('./commands/write.js');
@@ -18,10 +19,11 @@ const COMMANDS: Readonly<Record<string, CommandEntry<Invocation>>> = {
   ),
   'cluster-health': lazyCommand(clusterHealth, 'clusterHealth', 'checks the health of each member'),
   'exec-watch': lazyCommand(watch, 'execWatch', 'runs a command for each change to a key or a directory'),
+  export: lazyCommand(exportKeys, 'exportKeys', 'prints keys as a YAML or JSON file'),
   get: lazyCommand(read, 'get', 'reads a key'),
   import: unsupported(
-    'not supported; use `set`',
-    'import is not supported: store the keys with `set`, or restore a snapshot with `snapshot restore FILE`',
+    'not supported; use `apply`',
+    'import is not supported: store a file of keys with `apply FILE`, or restore a snapshot with `snapshot restore FILE`',
   ),
   ls: lazyCommand(read, 'ls', 'lists a directory'),
   'member list': lazyCommand(member, 'memberList', 'shows the members, their URLs and which one leads'),

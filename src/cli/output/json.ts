@@ -116,7 +116,7 @@ function eventJson({ type, kv, prevKv }: Event): GoJsonObject {
   return omitEmpty({ type, kv: kv && keyValueJson(kv), prev_kv: prevKv && keyValueJson(prevKv) });
 }
 
-function putJson({ header, prevKv }: PutResponse): GoJsonObject {
+export function putJson({ header, prevKv }: PutResponse): GoJsonObject {
   return { header: headerJson(header), prev_kv: prevKv && keyValueJson(prevKv) };
 }
 
@@ -124,11 +124,11 @@ function rangeJson({ header, kvs, more, count }: RangeResponse): GoJsonObject {
   return omitEmpty({ header: headerJson(header), kvs: kvs.map(keyValueJson), more, count });
 }
 
-function deleteRangeJson({ header, deleted: count, prevKvs }: DeleteRangeResponse): GoJsonObject {
+export function deleteRangeJson({ header, deleted: count, prevKvs }: DeleteRangeResponse): GoJsonObject {
   return omitEmpty({ header: headerJson(header), deleted: count, prev_kvs: prevKvs.map(keyValueJson) });
 }
 
-function txnJson({ header, succeeded, responses }: TxnResponse): GoJsonObject {
+export function txnJson({ header, succeeded, responses }: TxnResponse): GoJsonObject {
   const operations = responses.map((op) => ({ Response: operationJson(op) }));
   return omitEmpty({ header: headerJson(header), succeeded, responses: operations });
 }

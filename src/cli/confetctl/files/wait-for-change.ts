@@ -1,9 +1,10 @@
 import { formatDuration } from '../../../lib/index.js';
+import type { GoJsonObject } from '../../../lib/text/index.js';
 import type { RenderWaitResponse } from '../../../proto/generated/render.js';
 import { failure } from '../../exit-error.js';
-import { jsonLine } from '../../output/json-line.js';
 import { formatMilliseconds } from '../../output/time.js';
 import type { Invocation } from '../command.js';
+import type { Report } from '../report.js';
 import { ifImplemented } from '../request.js';
 import { deliveredLines } from './hooks.js';
 import { printProblems, problemJson } from './problems.js';
@@ -12,6 +13,7 @@ import { awaitRender, fileLines, filesJson } from './renderer.js';
 /** Waits until the daemon has rendered a revision, and prints the files that changed. */
 export async function waitForRender(
   invocation: Invocation,
+  report: Report,
   key: Buffer,
   revision: number,
   timeoutMs: number,
@@ -20,11 +22,7 @@ export async function waitForRender(
     awaitRender(invocation, revision, timeoutMs, key),
     STORED_WITHOUT_RENDERER,
   );
-  await invocation.print(
-    invocation.globals['write-out'] === 'json'
-      ? formatJson(response)
-      : formatText(response, key.toString('utf8')),
-  );
+  await report(formatText(response, key.toString('utf8')), formatJson(response));
   // The notices may concern other keys, so they don't fail the command.
   await printProblems(invocation, response.problems, response.notices);
   if (response.moreNotices > 0)
@@ -49,13 +47,20 @@ function formatText(
   return `no file changed: none depends on ${key || 'these keys'}, or their contents are the same  ${formatMilliseconds(latencyMs)}\n`;
 }
 
-function formatJson({ files, hooks, problems, notices, timedOut, latencyMs }: RenderWaitResponse): string {
-  return jsonLine({
+function formatJson({
+  files,
+  hooks,
+  problems,
+  notices,
+  timedOut,
+  latencyMs,
+}: RenderWaitResponse): GoJsonObject {
+  return {
     files: filesJson(files),
     hooks: hooks.length === 0 ? undefined : hooks,
     latency_ms: latencyMs,
     timed_out: timedOut,
     errors: problems.map(problemJson),
     warnings: notices.map(problemJson),
-  });
+  };
 }

@@ -2,6 +2,7 @@ import type { Client } from '../../../client/index.js';
 import { type FleetHost, parseHosts, type ReportedReason } from '../../../fleet/index.js';
 import { ConfetdError, RESERVED_DIRECTORY, toBytes } from '../../../lib/index.js';
 import { byteText, type GoJson } from '../../../lib/text/index.js';
+import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
 import { failure } from '../../exit-error.js';
 import { prefixRange } from '../arguments.js';
 
@@ -11,6 +12,11 @@ export const RESERVED_RANGE = prefixRange(toBytes(RESERVED_DIRECTORY));
 /** Reads the last status report of every host. */
 export async function readHosts(client: Pick<Client, 'range'>): Promise<readonly FleetHost[]> {
   const { kvs } = await client.range(RESERVED_RANGE).catch(explainDenial);
+  return parseHostReports(kvs);
+}
+
+/** Extracts the hosts from the keys of {@link RESERVED_RANGE}. */
+export function parseHostReports(kvs: readonly KeyValue[]): readonly FleetHost[] {
   return parseHosts(new Map(kvs.map(({ key, value }) => [byteText(key), byteText(value)])));
 }
 

@@ -8,6 +8,7 @@ import { INDENT, labeled, wrap } from '../../output/layout.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
 import { revisionArgument } from '../arguments.js';
 import { command, type Invocation } from '../command.js';
+import { type Report, withReport } from '../report.js';
 import { explainDenial, NO_HOSTS, readHosts } from './reports.js';
 
 const POLL_INTERVAL_MS = 300;
@@ -26,7 +27,10 @@ export const fleetWait = command({
     const requested = revisionArgument(invocation, 'fleet wait');
     const client = await invocation.client();
     const revision = requested ?? (await client.newestRevision());
-    if (!(await awaitHosts(invocation, { revision }, timeout))) throw failure(NO_HOSTS);
+    const hasHosts = await withReport(invocation, (report) =>
+      awaitHosts(invocation, report, { revision }, timeout),
+    );
+    if (!hasHosts) throw failure(NO_HOSTS);
   },
 });
 
@@ -36,6 +40,7 @@ export const fleetWait = command({
  */
 export async function awaitHosts(
   invocation: Invocation,
+  report: Report,
   { revision, since }: { readonly revision: number; readonly since?: number },
   timeoutMs: number,
 ): Promise<boolean> {
@@ -73,7 +78,13 @@ export async function awaitHosts(
       wrap(`warning: ${dest}: ${reason.message}`, INDENT),
     ),
   ]);
-  await invocation.print(lines.map((line) => `${printableLine(line)}\n`).join(''));
+  await report(lines.map((line) => `${printableLine(line)}\n`).join(''), {
+    hosts: results.map((result) => ({
+      name: result.host.name,
+      state: result.progress,
+      message: describeProgress(result),
+    })),
+  });
   const behind = results.filter((result) => result.progress !== 'up_to_date');
   const hasProblem = behind.some(
     ({ host, progress }) => progress !== 'pending' || (host.report?.errors.length ?? 0) > 0,

@@ -1,9 +1,11 @@
 import { type FlagValues, flag } from '../../../lib/flags/index.js';
 import { sleep } from '../../../lib/io/index.js';
 import type { DeleteRangeRequest } from '../../../proto/generated/etcd_rpc.js';
+import { deleteRangeJson } from '../../output/json.js';
 import { goQuote } from '../../output/text.js';
 import { keyRange, RANGE_FLAGS, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
+import { withReport } from '../report.js';
 import { ANY_KEY, validateWaitFlags, WAIT_FLAGS, waitIfRequested } from './wait-flags.js';
 
 /** As in etcdctl, the user gets time to cancel the deletion of a range, because a second argument is often a mistake. */
@@ -44,13 +46,10 @@ export const del = command({
     const printer = await invocation.printer();
     const client = await invocation.client();
     const response = await client.deleteRange(request);
-    await invocation.print(printer.del(response));
-    const isSingleKey = request.rangeEnd.length === 0;
-    await waitIfRequested(
-      invocation,
-      flags,
-      response.header?.revision ?? 0,
-      isSingleKey ? request.key : ANY_KEY,
-    );
+    const key = request.rangeEnd.length === 0 ? request.key : ANY_KEY;
+    await withReport(invocation, async (report) => {
+      await report(printer.del(response), deleteRangeJson(response));
+      await waitIfRequested(invocation, report, flags, response.header?.revision ?? 0, key);
+    });
   },
 });

@@ -14,6 +14,7 @@ import { hexId } from '../../output/columns.js';
 import { jsonLine } from '../../output/json-line.js';
 import { table } from '../../output/table.js';
 import { asLines, goQuote, hexBytes } from '../../output/text.js';
+import { excerpts, quotedIfNeeded } from '../../output/value-change.js';
 import { keyRange, onlyArgument, utf8 } from '../arguments.js';
 import { command } from '../command.js';
 import { ifImplemented } from '../request.js';
@@ -93,11 +94,6 @@ interface HistoryEnd {
   readonly compactRevision: number;
 }
 
-/** Longer values are truncated to this many bytes. */
-const MAX_VALUE_BYTES = 60;
-/** Number of bytes that are shown before the first difference between two long values. */
-const CONTEXT_BYTES = 15;
-
 const TITLES = ['revision', 'time', 'author', 'key', 'change'];
 const KEY_COLUMN = TITLES.indexOf('key');
 
@@ -169,13 +165,6 @@ function changeRow(change: KeyChange, { hex, withKeys }: ChangeOptions): string[
   ];
 }
 
-/** Quotes only keys that contain unprintable characters. */
-function quotedIfNeeded(key: Buffer): string {
-  const text = key.toString();
-  const quoted = goQuote(key);
-  return quoted === `"${text}"` ? text : quoted;
-}
-
 function namedAuthor(origin: ChangeOrigin): NamedAuthor {
   return {
     ...origin,
@@ -198,37 +187,4 @@ function describeChange(
   if (kind === KeyChange_Kind.PUT) return before === undefined ? `created: ${after}` : `${before} → ${after}`;
   const deleted = kind === KeyChange_Kind.LEASE_END ? 'deleted (lease ended)' : 'deleted';
   return before === undefined ? deleted : `${deleted}: ${before}`;
-}
-
-/** Extracts the parts of two values around their first difference. Short values are shown whole. */
-function excerpts(
-  before: Buffer | undefined,
-  after: Buffer | undefined,
-  format: (bytes: Buffer) => string,
-): { before: string | undefined; after: string | undefined } {
-  const isLong = Math.max(before?.length ?? 0, after?.length ?? 0) > MAX_VALUE_BYTES;
-  const common =
-    isLong && before !== undefined && after !== undefined ? commonPrefixLength(before, after) : 0;
-  const excerpt = (value: Buffer | undefined): string | undefined => {
-    if (value === undefined) return undefined;
-    const from = characterStart(value, Math.max(0, common - CONTEXT_BYTES));
-    const to =
-      value.length - from <= MAX_VALUE_BYTES ? value.length : characterStart(value, from + MAX_VALUE_BYTES);
-    const text = `${from > 0 ? '…' : ''}${format(value.subarray(from, to))}${to < value.length ? '…' : ''}`;
-    return from > 0 || to < value.length ? `${text} (${value.length} bytes)` : text;
-  };
-  return { before: excerpt(before), after: excerpt(after) };
-}
-
-function commonPrefixLength(a: Buffer, b: Buffer): number {
-  let length = 0;
-  while (length < a.length && length < b.length && a[length] === b[length]) length++;
-  return length === a.length && length === b.length ? 0 : length;
-}
-
-/** Returns the offset of the UTF-8 character that contains this byte. */
-function characterStart(bytes: Buffer, offset: number): number {
-  let start = offset;
-  while (start > 0 && offset - start < 3 && ((bytes[start] ?? 0) & 0xc0) === 0x80) start--;
-  return start;
 }

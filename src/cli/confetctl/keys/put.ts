@@ -1,8 +1,10 @@
 import { buffer } from 'node:stream/consumers';
 import { type FlagValues, flag } from '../../../lib/flags/index.js';
 import type { PutRequest } from '../../../proto/generated/etcd_rpc.js';
+import { putJson } from '../../output/json.js';
 import { parseLeaseId, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
+import { withReport } from '../report.js';
 import { validateWaitFlags, WAIT_FLAGS, waitIfRequested } from './wait-flags.js';
 
 /** Flags that are also valid for a put inside a transaction. */
@@ -51,20 +53,29 @@ export const put = command({
   flags: {
     ...PUT_FLAGS,
     ttl: flag.seconds('delete the key after this time, by attaching it to a new lease; 0: never'),
+    check: flag.boolean('first show how files would change, and store the key only if their checks pass'),
     ...WAIT_FLAGS,
   },
   async run(invocation, flags) {
     validateWaitFlags(flags);
+    if (flags.check && flags['ignore-value'])
+      throw badArguments('--check needs a value: remove --ignore-value');
     const request = await putRequest(invocation.args.map(utf8), flags, () => buffer(invocation.deps.stdin));
     if (flags.ttl < 0) throw badArguments('--ttl must not be negative');
     if (flags.ttl > 0 && (request.lease !== 0n || request.ignoreLease))
       throw badArguments('--ttl creates a lease, so it can’t be used with --lease or --ignore-lease');
     const printer = await invocation.printer();
     const client = await invocation.client();
-    const lease =
-      flags.ttl > 0 ? (await client.leaseGrant({ TTL: Math.ceil(flags.ttl / 1_000) })).ID : request.lease;
-    const response = await client.put({ ...request, lease });
-    await invocation.print(printer.put(response));
-    await waitIfRequested(invocation, flags, response.header?.revision ?? 0, request.key);
+    const choosesLease = flags.ttl > 0 || request.lease !== 0n || request.ignoreLease;
+    await withReport(invocation, async (report) => {
+      const writer = flags.check
+        ? await (await import('./apply/checked-put.js')).reviewPut(invocation, report, request, choosesLease)
+        : client;
+      const lease =
+        flags.ttl > 0 ? (await client.leaseGrant({ TTL: Math.ceil(flags.ttl / 1_000) })).ID : request.lease;
+      const response = await writer.put({ ...request, lease });
+      await report(printer.put(response), putJson(response));
+      await waitIfRequested(invocation, report, flags, response.header?.revision ?? 0, request.key);
+    });
   },
 });

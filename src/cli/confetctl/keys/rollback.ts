@@ -1,15 +1,16 @@
 import type { Client } from '../../../client/index.js';
 import { flag } from '../../../lib/flags/index.js';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
-import type { RangeResponse } from '../../../proto/generated/etcd_rpc.js';
 import { deleteOp, modifiedAt, putOp } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
-import { jsonLine } from '../../output/json-line.js';
-import { onlyArgument, prefixRange, type RangeSelector, utf8 } from '../arguments.js';
-import { badArguments, command, type Invocation } from '../command.js';
+import { onlyArgument, prefixRange, utf8 } from '../arguments.js';
+import { badArguments, command } from '../command.js';
+import { type Report, withReport } from '../report.js';
+import { MAX_TXN_OPS_FLAG, readRanges, revisionsText, splitIntoTransactions } from './bulk.js';
 import { ANY_KEY, validateWaitFlags, WAIT_FLAGS, waitIfRequested } from './wait-flags.js';
 
-const MAX_KEYS = 1_000_000;
+/** Limit for the keys and values of one transaction; etcd rejects requests of more than 1.5 MiB. */
+const MAX_TXN_BYTES = 1024 * 1024;
 
 export const rollback = command({
   synopsis: 'PREFIX --revision N',
@@ -18,10 +19,7 @@ export const rollback = command({
     'Stops if a key changes meanwhile. More keys than --max-txn-ops take several revisions. Keys whose lease is gone are not restored.',
   flags: {
     revision: flag.integer('the revision to restore'),
-    'max-txn-ops': flag.integer('maximum number of keys per transaction; the server has a limit, too', {
-      default: 128,
-      min: 1,
-    }),
+    ...MAX_TXN_OPS_FLAG,
     'dry-run': flag.boolean('print the changes without making them'),
     ...WAIT_FLAGS,
   },
@@ -31,9 +29,9 @@ export const rollback = command({
     validateWaitFlags(flags);
     const client = await invocation.client();
     const range = prefixRange(utf8(prefix));
-    const latest = await readRange(client, range, 0);
-    const earlier = await readRange(client, range, flags.revision);
-    const { changes, leased } = planRollback(earlier, latest);
+    const latest = await readRanges(client, [range]);
+    const earlier = await readRanges(client, [range], flags.revision);
+    const { changes, leased } = planRollback(earlier.pairs, latest.pairs);
     for (const key of leased)
       await invocation.deps.stderr(
         `${key.toString('utf8')} was attached to a lease that is gone: it is not restored\n`,
@@ -46,25 +44,13 @@ export const rollback = command({
       return;
     }
     const revisions = await applyChanges(client, changes, flags['max-txn-ops']);
-    await printSummary(invocation, changes, revisions);
-    const last = revisions.at(-1);
-    if (last !== undefined) await waitIfRequested(invocation, flags, last, ANY_KEY, revisions[0]);
+    await withReport(invocation, async (report) => {
+      await reportSummary(report, changes, revisions);
+      const last = revisions.at(-1);
+      if (last !== undefined) await waitIfRequested(invocation, report, flags, last, ANY_KEY, revisions[0]);
+    });
   },
 });
-
-/** Reads all key-value pairs of a range at one revision; 0 means the newest. */
-async function readRange(
-  client: Client,
-  range: RangeSelector,
-  revision: number,
-): Promise<readonly KeyValue[]> {
-  const pairs: KeyValue[] = [];
-  for await (const kvs of readPages(client, range, revision)) {
-    for (const pair of kvs) pairs.push(pair);
-    if (pairs.length > MAX_KEYS) throw failure(`more than ${MAX_KEYS} keys: use a longer prefix`);
-  }
-  return pairs;
-}
 
 /** Applies the changes and returns the revisions that it created. */
 async function applyChanges(
@@ -74,7 +60,7 @@ async function applyChanges(
 ): Promise<number[]> {
   const revisions: number[] = [];
   let restoredCount = 0;
-  for (const batch of splitIntoTransactions(changes, maxOps, restorationBytes)) {
+  for (const batch of splitIntoTransactions(changes, { maxOps, maxBytes: MAX_TXN_BYTES }, restorationBytes)) {
     const { succeeded, header } = await client.txn({
       compare: batch.map(({ key, modRevision }) => modifiedAt(key, modRevision)),
       success: batch.map(restorationOp),
@@ -101,65 +87,18 @@ function restorationOp({ key, put }: Restoration) {
     : putOp({ key, value: put.value, ignoreLease: put.keepsLease });
 }
 
-async function printSummary(
-  invocation: Invocation,
+function reportSummary(
+  report: Report,
   changes: readonly Restoration[],
   revisions: readonly number[],
 ): Promise<void> {
   const put = changes.filter(({ put: restored }) => restored !== undefined).length;
   const deleted = changes.length - put;
-  if (invocation.globals['write-out'] === 'json') {
-    await invocation.print(jsonLine({ put, deleted, revisions: [...revisions] }));
-    return;
-  }
-  const [first, last] = [revisions[0], revisions.at(-1)];
-  if (first === undefined) {
-    await invocation.print('nothing to do: the keys already match that revision\n');
-    return;
-  }
-  const where = first === last ? `revision ${first}` : `revisions ${first} to ${last}`;
-  await invocation.print(`${where}: ${put} put, ${deleted} deleted\n`);
-}
-
-const PAGE_KEYS = 1_000;
-/** Limit for the keys and values of one transaction; etcd rejects requests of more than 1.5 MiB. */
-const MAX_TXN_BYTES = 1024 * 1024;
-
-/** Reads a range page by page, all at one revision; 0 means the newest. */
-async function* readPages(
-  client: Pick<Client, 'range'>,
-  { key, rangeEnd }: RangeSelector,
-  revision = 0,
-): AsyncGenerator<RangeResponse['kvs'], void> {
-  let [startKey, pinnedRevision] = [key, revision];
-  for (;;) {
-    const page = await client.range({ key: startKey, rangeEnd, revision: pinnedRevision, limit: PAGE_KEYS });
-    pinnedRevision ||= page.header?.revision ?? 0;
-    yield page.kvs;
-    const last = page.kvs.at(-1);
-    if (!page.more || last === undefined) return;
-    startKey = Buffer.concat([last.key, Buffer.of(0)]);
-  }
-}
-
-/** Divides changes, in order, into as few transactions as possible. */
-function* splitIntoTransactions<Change>(
-  changes: Iterable<Change>,
-  maxOps: number,
-  sizeInBytes: (change: Change) => number,
-): Generator<Change[], void> {
-  let batch: Change[] = [];
-  let bytes = 0;
-  for (const change of changes) {
-    const size = sizeInBytes(change);
-    if (batch.length > 0 && (batch.length >= maxOps || bytes + size > MAX_TXN_BYTES)) {
-      yield batch;
-      [batch, bytes] = [[], 0];
-    }
-    batch.push(change);
-    bytes += size;
-  }
-  if (batch.length > 0) yield batch;
+  const text =
+    revisions.length === 0
+      ? 'nothing to do: the keys already match that revision'
+      : `${revisionsText(revisions)}: ${put} put, ${deleted} deleted`;
+  return report(`${text}\n`, { put, deleted, revisions });
 }
 
 /** The change that restores one key. */

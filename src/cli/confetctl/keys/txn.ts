@@ -6,8 +6,10 @@ import {
   Compare_CompareTarget as Target,
 } from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError } from '../../exit-error.js';
+import { txnJson } from '../../output/json.js';
 import { badArguments, command } from '../command.js';
 import { readLines } from '../lines.js';
+import { withReport } from '../report.js';
 import { goUnquote, parseTokens, tokenize } from '../tokenize.js';
 import { DEL_FLAGS, delRequest } from './del.js';
 import { GET_FLAGS, getRequest } from './get.js';
@@ -40,8 +42,10 @@ export const txn = command({
     const failure = await parseRequests(await readSection(lines));
     const client = await invocation.client();
     const response = await client.txn({ compare, success, failure });
-    await invocation.print(printer.txn(response));
-    await waitIfRequested(invocation, flags, response.header?.revision ?? 0, ANY_KEY);
+    await withReport(invocation, async (report) => {
+      await report(printer.txn(response), txnJson(response));
+      await waitIfRequested(invocation, report, flags, response.header?.revision ?? 0, ANY_KEY);
+    });
   },
 });
 

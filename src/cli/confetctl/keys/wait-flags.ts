@@ -1,5 +1,6 @@
 import { type FlagSet, type FlagValues, flag } from '../../../lib/flags/index.js';
 import { badArguments, type Invocation } from '../command.js';
+import type { Report } from '../report.js';
 
 /** Flags of all commands that change keys. */
 export const WAIT_FLAGS = {
@@ -25,16 +26,18 @@ export function validateWaitFlags({ fleet, wait, 'wait-timeout': timeoutMs }: Wa
  */
 export async function waitIfRequested(
   invocation: Invocation,
+  report: Report,
   { wait, fleet, 'wait-timeout': timeoutMs }: WaitFlags,
   revision: number,
   key: Buffer,
   since = revision,
 ): Promise<void> {
   if (!wait) return;
+  const reportWait: Report = (text, fields) => report(text, { wait: fields });
   if (fleet) {
     const { awaitHosts } = await import('../hosts/wait.js');
-    if (await awaitHosts(invocation, { revision, since }, timeoutMs)) return;
+    if (await awaitHosts(invocation, reportWait, { revision, since }, timeoutMs)) return;
   }
   const { waitForRender } = await import('../files/wait-for-change.js');
-  await waitForRender(invocation, key, revision, timeoutMs);
+  await waitForRender(invocation, reportWait, key, revision, timeoutMs);
 }

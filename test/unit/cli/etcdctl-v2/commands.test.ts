@@ -105,7 +105,7 @@ test('commands that only etcd has name the alternative', async () => {
     exitCode: 1,
     stderr: expect.stringContaining('snapshot save FILE'),
   });
-  expect((await confetctl(['import'])).stderr).toContain('`set`');
+  expect((await confetctl(['import'])).stderr).toContain('`apply FILE`');
 });
 
 test.each(['user add bob:b', 'role grant --path /a --read web', 'auth enable'])(

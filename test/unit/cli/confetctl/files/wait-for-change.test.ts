@@ -120,9 +120,12 @@ describe('a daemon that renders', () => {
       key: Buffer.from('/services/web/a'),
       reveal: true,
     });
-    expect((await run('put', '--wait', '--wait-timeout=2s', 'k', 'v', '-w', 'json')).stdout).toContain(
-      '{"files":[{"dest":"out/nginx.conf","revision":7,"latency_ms":1.7}',
-    );
+    const { stdout: json } = await run('put', '--wait', '--wait-timeout=2s', 'k', 'v', '-w', 'json');
+    const { header, wait } = JSON.parse(json);
+    expect([header.revision, wait.files[0]]).toEqual([
+      7,
+      { dest: 'out/nginx.conf', revision: 7, latency_ms: 1.7 },
+    ]);
     expect(lastRequest?.timeoutMs).toBe(2_000);
   });
 

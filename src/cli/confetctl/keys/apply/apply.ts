@@ -1,0 +1,98 @@
+import { flag } from '../../../../lib/flags/index.js';
+import { codeOf, messageOf } from '../../../../lib/index.js';
+import { plural } from '../../../../lib/text/index.js';
+import { failure } from '../../../exit-error.js';
+import { textOrJson } from '../../../output/printer.js';
+import { progressBar } from '../../../progress.js';
+import { onlyArgument } from '../../arguments.js';
+import { badArguments, command, type Invocation } from '../../command.js';
+import { withReport } from '../../report.js';
+import { MAX_TXN_OPS_FLAG, rangesUnder, revisionsText } from '../bulk.js';
+import { ANY_KEY, validateWaitFlags, WAIT_FLAGS, waitIfRequested } from '../wait-flags.js';
+import { readInput } from './input.js';
+import { type Plan, planChanges } from './plan.js';
+import { review } from './review.js';
+import { undoAdvice } from './undo.js';
+import { explainError, type Transactions, toTransactions, transactionLimits, write } from './write.js';
+
+export const apply = command({
+  synopsis: 'FILE|- [--prefix P [--prune]] [--dry-run] [--wait]',
+  description:
+    'Stores the keys of a YAML or JSON file, such as `export` writes. First shows how the keys and the rendered files would\n' +
+    "change, and has the host at the endpoint run the services' checks on them. Writes nothing if a check fails, or if a key\n" +
+    'is changed meanwhile; otherwise writes all keys in one transaction.',
+  flags: {
+    prefix: flag.string('the path under which all keys of the file must be'),
+    prune: flag.boolean('delete the other keys under --prefix, except leased ones'),
+    'dry-run': flag.boolean('show and check the changes without writing them'),
+    wait: flag.boolean('wait until all hosts have applied the change'),
+    'wait-timeout': WAIT_FLAGS['wait-timeout'],
+    batches: flag.boolean("write what exceeds one transaction in several, which isn't atomic"),
+    ...MAX_TXN_OPS_FLAG,
+  },
+  async run(invocation, flags) {
+    const { deps, globals } = invocation;
+    const path = onlyArgument(invocation, 'apply needs one file, or - for standard input');
+    if (flags.prune && flags.prefix === '')
+      throw badArguments('--prune needs --prefix, the path under which keys may be deleted');
+    validateWaitFlags({ ...flags, fleet: false });
+    // Fails for other formats before anything is written.
+    textOrJson(globals['write-out'], 'text', 'json');
+    const desired = await readInput(deps, path, flags.prefix);
+    const limits = transactionLimits(flags['max-txn-ops'], globals['max-request-bytes']);
+    const pruned = flags.prune ? rangesUnder(flags.prefix) : [];
+    const plan = await planChanges(await invocation.client(), desired, pruned, limits).catch(explainRead);
+
+    await withReport(invocation, async (report) => {
+      await report('', { keys: [], unchanged: plan.unchanged.length, check: null, revisions: [] });
+      if (plan.changes.length === 0)
+        return await report(`nothing to do: ${plural(plan.unchanged.length, 'key')} unchanged\n`, {});
+      const transactions = toTransactions(plan, limits, flags.batches);
+      const count = transactions.writes.length;
+      await review(invocation, report, plan.changes, limits.maxBytes);
+      if (count > 1)
+        await deps.stderr(
+          `warning: ${count} transactions are not atomic: hosts may render the states between them\n`,
+        );
+      if (flags['dry-run']) return await report(`dry run, nothing was written: ${countsText(plan)}\n`, {});
+
+      const revisions = await writeWithProgress(invocation, transactions, plan.changes.length);
+      await report(`${revisionsText(revisions)}: ${countsText(plan)}\n`, { revisions });
+      const [first = 0, last = 0] = [revisions[0], revisions.at(-1)];
+      try {
+        await waitIfRequested(invocation, report, { ...flags, fleet: true }, last, ANY_KEY, first);
+      } catch (error) {
+        const keys = plan.changes.map(({ key }) => key);
+        throw failure(`${messageOf(error)}\n${undoAdvice(keys, first - 1)}`);
+      }
+    });
+  },
+});
+
+function explainRead(error: unknown): never {
+  if (codeOf(error) === 'permission_denied')
+    throw failure(
+      `${messageOf(error)}: apply must read the keys of the file, and with --prune all under --prefix`,
+    );
+  throw codeOf(error) === 'invalid_argument' ? failure(explainError(error)) : error;
+}
+
+async function writeWithProgress(
+  invocation: Invocation,
+  transactions: Transactions,
+  total: number,
+): Promise<readonly number[]> {
+  const client = await invocation.client();
+  const progress = invocation.progress();
+  let written = 0;
+  progress.show(() => `${progressBar(written / total)} ${written} of ${plural(total, 'key')} written`);
+  return await write(client, transactions, (count) => {
+    written = count;
+  }).finally(() => progress.done());
+}
+
+function countsText({ changes, unchanged }: Plan): string {
+  const deleted = changes.filter(({ value }) => value === undefined).length;
+  const added = changes.filter(({ before }) => before === undefined).length;
+  return `${added} added, ${changes.length - added - deleted} changed, ${deleted} deleted, ${unchanged.length} unchanged`;
+}

@@ -1,0 +1,50 @@
+import { isUtf8 } from 'node:buffer';
+import { messageOf, RESERVED_DIRECTORY, systemCode } from '../../../../lib/index.js';
+import { goQuote, invalidUtf8Position } from '../../../../lib/text/index.js';
+import { MAX_STRICT_BYTES, parseKeysFile, TOO_LARGE } from '../../../../render/backends/index.js';
+import { failure } from '../../../exit-error.js';
+import type { CliDeps } from '../../deps.js';
+import { isUnder } from '../bulk.js';
+
+/** Reads the keys that `apply` is given; the path `-` is standard input. All of them must be under the prefix. */
+export async function readInput(
+  deps: Pick<CliDeps, 'stdin' | 'streamFile'>,
+  path: string,
+  prefix: string,
+): Promise<ReadonlyMap<string, string>> {
+  const name = path === '-' ? 'standard input' : path;
+  const text = await readText(path === '-' ? deps.stdin : deps.streamFile(path), name);
+  const options = { name, isJson: path.endsWith('.json'), strict: true };
+  const { keys, hasDocument, error } = await parseKeysFile(text, options);
+  if (error !== undefined) throw failure(error);
+  // This is what a failed command leaves in a pipe, and --prune would delete every key for it.
+  if (!hasDocument) throw failure(`${name} is empty: if you mean no keys, write {}`);
+  for (const key of keys.keys()) {
+    if (key.startsWith(RESERVED_DIRECTORY))
+      throw failure(`${name}: the key ${goQuote(key)} is reserved for confetd: remove it`);
+    if (!isUnder(prefix, key))
+      throw failure(
+        `${name}: the key ${goQuote(key)} is not under --prefix ${prefix}: a keys file has whole keys, including the prefix`,
+      );
+  }
+  return keys;
+}
+
+async function readText(stream: AsyncIterable<Buffer | string>, name: string): Promise<string> {
+  const chunks: Buffer[] = [];
+  let size = 0;
+  try {
+    for await (const chunk of stream) {
+      chunks.push(Buffer.from(chunk));
+      size += Buffer.byteLength(chunk);
+      if (size > MAX_STRICT_BYTES) break;
+    }
+  } catch (error) {
+    throw failure(`${name}: ${systemCode(error) === 'ENOENT' ? 'no such file' : messageOf(error)}`);
+  }
+  if (size > MAX_STRICT_BYTES) throw failure(`${name}: ${TOO_LARGE}`);
+  const bytes = Buffer.concat(chunks);
+  if (isUtf8(bytes)) return new TextDecoder().decode(bytes);
+  const { line, column } = invalidUtf8Position(bytes);
+  throw failure(`${name}:${line}:${column}: not UTF-8 text: save the file in that encoding`);
+}

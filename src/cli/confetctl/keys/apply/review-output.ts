@@ -1,0 +1,117 @@
+import { type GoJson, plural, printableLine } from '../../../../lib/text/index.js';
+import {
+  PreviewedFile_Effect as Effect,
+  type PreviewedFile,
+  type RenderPreviewResponse,
+  FileCheck_Result as Result,
+} from '../../../../proto/generated/render.js';
+import { asLines, goQuote } from '../../../output/text.js';
+import { excerpts, quotedIfNeeded } from '../../../output/value-change.js';
+import { enumJson, reasonJson } from '../../files/json.js';
+import { shortenPath } from '../../files/paths.js';
+import type { KeyChange } from './plan.js';
+
+export type CheckOutcome =
+  | { readonly type: 'checked'; readonly response: RenderPreviewResponse }
+  | { readonly type: 'skipped'; readonly reason: string };
+
+type IsMasked = (key: Buffer) => boolean;
+
+/** Formats one line for each key, such as `~ /app/port  "80" → "8080"`. */
+export function changesText(changes: readonly KeyChange[], isMasked: IsMasked): string {
+  const line = ({ key, before, value }: KeyChange): string => {
+    const sign = value === undefined ? '-' : before === undefined ? '+' : '~';
+    const values = isMasked(key) ? ['(sensitive)'] : Object.values(excerpts(before?.value, value, goQuote));
+    return `${sign} ${quotedIfNeeded(key)}  ${values.filter((text) => text !== undefined).join(' → ')}`;
+  };
+  return asLines(changes.map(line));
+}
+
+/** Keys and values are in base64, as in the output of `history`. */
+export function changesJson(changes: readonly KeyChange[], isMasked: IsMasked): GoJson {
+  return changes.map(({ key, before, value }) => ({
+    type: value === undefined ? 'delete' : 'put',
+    key,
+    ...(isMasked(key) ? { sensitive: true } : { value, prev_value: before?.value }),
+  }));
+}
+
+export function checkText(outcome: CheckOutcome): string {
+  if (outcome.type === 'skipped') return `\nnothing was checked: ${outcome.reason}\n`;
+  const { files, errors } = outcome.response;
+  const sections = [...files.map(fileLines), errors, summaryLines(outcome.response)];
+  return sections.map((lines) => (lines.length === 0 ? '' : `\n${asLines(lines)}`)).join('');
+}
+
+const EFFECTS: Readonly<Record<number, string>> = {
+  [Effect.NEW]: 'would be created',
+  [Effect.REMOVED]: 'would be removed',
+  [Effect.BLOCKED]: 'would be blocked',
+  [Effect.FAILED]: "can't be rendered",
+};
+
+const RESULTS: Readonly<Record<number, string>> = {
+  [Result.PASSED]: 'check passed',
+  [Result.FAILED]: 'check FAILED',
+};
+
+function fileLines({ dest, effect, problem, check, diff, sensitive }: PreviewedFile): string[] {
+  const result = RESULTS[check?.result ?? Result.UNCHECKED] ?? 'not checked';
+  const verdict = check?.detail ? `${result}: ${check.detail}` : result;
+  const details = [
+    sensitive
+      ? '(sensitive: no diff is shown)'
+      : (diff ?? '(too large for a diff, or not text)').replace(DIFF_HEADER, ''),
+    problem?.message ?? '',
+    effect === Effect.FAILED ? '' : verdict,
+  ];
+  return [
+    `${printableLine(shortenPath(dest))} ${EFFECTS[effect] ?? 'would change'}`,
+    ...details
+      .flatMap((text) => (text === '' ? [] : text.replace(/\n$/, '').split('\n')))
+      .map((line) => `    ${line}`),
+  ];
+}
+
+/** The two lines of a unified diff that name the file. */
+const DIFF_HEADER = /^--- .*\n\+\+\+ .*\n/;
+
+function summaryLines({ files, host, more, moreUnchecked, hidden, errors }: RenderPreviewResponse): string[] {
+  if (files.length + more + hidden + errors.length === 0)
+    return [`nothing was checked: no file on ${host} would change`];
+  const count = (result: Result): number => files.filter(({ check }) => check?.result === result).length;
+  const unchecked = count(Result.UNCHECKED) + moreUnchecked + hidden;
+  const [passed, failed] = [count(Result.PASSED), count(Result.FAILED)];
+  const counts = [
+    passed > 0 && `${passed} passed`,
+    failed > 0 && `${failed} failed`,
+    more > moreUnchecked && `${more - moreUnchecked} more checked`,
+    unchecked > 0 && `${unchecked} not checked`,
+  ].filter((text) => text !== false);
+  const isAnyChecked = passed + failed + more - moreUnchecked > 0;
+  return [
+    more > 0 && `${plural(more, 'more file')} would change`,
+    hidden > 0 && `${plural(hidden, 'file')} may change whose other keys this user may not read`,
+    isAnyChecked
+      ? `checked on ${host}: ${counts.join(', ')}; other hosts were not asked`
+      : `nothing was checked: ${host} has run no check on these files`,
+  ].filter((text) => text !== false);
+}
+
+export function checkJson(outcome: CheckOutcome): GoJson {
+  if (outcome.type === 'skipped') return { host: null, skipped: outcome.reason, files: [] };
+  const { host, files, errors, more, moreUnchecked, hidden } = outcome.response;
+  return { host, files: files.map(fileJson), errors, more, more_unchecked: moreUnchecked, hidden };
+}
+
+function fileJson({ dest, effect, diff, sensitive, problem, check }: PreviewedFile): GoJson {
+  return {
+    dest,
+    effect: enumJson(Effect, effect),
+    diff: diff || null,
+    sensitive,
+    reason: reasonJson(problem),
+    result: enumJson(Result, check?.result ?? Result.UNCHECKED),
+    detail: check?.detail ?? '',
+  };
+}

@@ -1,0 +1,94 @@
+// Reading and writing more keys than fit into one request.
+
+import type { Client } from '../../../client/index.js';
+import { flag } from '../../../lib/flags/index.js';
+import { type KeyRange, prefixEnd, toBytes, utf8ToByteString, withoutReserved } from '../../../lib/index.js';
+import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
+import { failure } from '../../exit-error.js';
+import type { RangeSelector } from '../arguments.js';
+
+const PAGE_KEYS = 1_000;
+const MAX_KEYS = 1_000_000;
+
+export const MAX_TXN_OPS_FLAG = {
+  'max-txn-ops': flag.integer('maximum number of keys per transaction; the server has a limit, too', {
+    default: 128,
+    min: 1,
+  }),
+};
+
+/** Returns the directory that a prefix stands for: `/app/` for `/app`. The empty prefix stays empty. */
+function directoryOf(prefix: string): string {
+  return prefix === '' || prefix.endsWith('/') ? prefix : `${prefix}/`;
+}
+
+/** Whether a key is the prefix or lies below it. The prefix is a path: `/app` has `/app/port`, but not `/apple`. */
+export function isUnder(prefix: string, key: string): boolean {
+  return key === prefix || key.startsWith(directoryOf(prefix));
+}
+
+/** Returns the ranges of the keys that {@link isUnder} selects, in order, without confetd's own keys. */
+export function rangesUnder(prefix: string): readonly RangeSelector[] {
+  const [path, directory] = [utf8ToByteString(prefix), utf8ToByteString(directoryOf(prefix))];
+  const below: KeyRange = { key: directory || '\0', end: prefixEnd(directory) };
+  return (path === directory ? [below] : [{ key: path, end: '' }, below])
+    .flatMap(withoutReserved)
+    .map(({ key, end }) => ({ key: toBytes(key), rangeEnd: toBytes(end) }));
+}
+
+export interface RangeContents {
+  readonly pairs: readonly KeyValue[];
+  readonly revision: number;
+}
+
+/** Reads ranges page by page, all at one revision; 0 means the newest. */
+export async function readRanges(
+  client: Pick<Client, 'range'>,
+  ranges: readonly RangeSelector[],
+  atRevision = 0,
+): Promise<RangeContents> {
+  const pairs: KeyValue[] = [];
+  let revision = atRevision;
+  for (const { key, rangeEnd } of ranges) {
+    for (let start: Buffer | undefined = key; start !== undefined; ) {
+      const page = await client.range({ key: start, rangeEnd, revision, limit: PAGE_KEYS });
+      revision ||= page.header?.revision ?? 0;
+      pairs.push(...page.kvs);
+      if (pairs.length > MAX_KEYS) throw failure(`more than ${MAX_KEYS} keys: use a longer prefix`);
+      const last = page.kvs.at(-1);
+      start = page.more && last !== undefined ? Buffer.concat([last.key, Buffer.of(0)]) : undefined;
+    }
+  }
+  return { pairs, revision };
+}
+
+export interface TransactionLimits {
+  readonly maxOps: number;
+  readonly maxBytes: number;
+}
+
+/** Divides items, in order, into as few transactions as possible. */
+export function* splitIntoTransactions<Item>(
+  items: Iterable<Item>,
+  { maxOps, maxBytes }: TransactionLimits,
+  sizeInBytes: (item: Item) => number,
+): Generator<Item[], void> {
+  let batch: Item[] = [];
+  let bytes = 0;
+  for (const item of items) {
+    const size = sizeInBytes(item);
+    if (batch.length > 0 && (batch.length >= maxOps || bytes + size > maxBytes)) {
+      yield batch;
+      [batch, bytes] = [[], 0];
+    }
+    batch.push(item);
+    bytes += size;
+  }
+  if (batch.length > 0) yield batch;
+}
+
+/** Describes the revisions of consecutive transactions, such as `revision 7` or `revisions 7 to 9`. */
+export function revisionsText(revisions: readonly number[]): string {
+  const [first, last] = [revisions[0], revisions.at(-1)];
+  return first === last ? `revision ${first}` : `revisions ${first} to ${last}`;
+}

@@ -1,0 +1,28 @@
+import { byteText, plural } from '../../../lib/text/index.js';
+import { printKeysFile } from '../../output/keys-file.js';
+import { textOrJson } from '../../output/printer.js';
+import { badArguments, command } from '../command.js';
+import { rangesUnder, readRanges } from './bulk.js';
+
+export const exportKeys = command({
+  synopsis: '[PREFIX]',
+  description:
+    'Prints the keys under a path, or all keys, as YAML; with -w json, as JSON. `confetctl apply`, the file backend and\n' +
+    '`confetd validate --mock` read the result. Leased keys and /_confetd are skipped. For the v2 keys of an etcd, set ETCDCTL_API=2.',
+  async run(invocation) {
+    const { args, deps, globals } = invocation;
+    if (args.length > 1) throw badArguments('export takes one prefix');
+    const format = textOrJson(globals['write-out'], 'yaml', 'json' as const);
+    const { pairs } = await readRanges(await invocation.client(), rangesUnder(args[0] ?? ''));
+    const permanent = pairs.filter(({ lease }) => lease === 0n);
+    if (pairs.length === 0)
+      await deps.stderr('no keys found; to export the v2 keys of an etcd, set ETCDCTL_API=2\n');
+    if (permanent.length < pairs.length)
+      await deps.stderr(`skipped ${plural(pairs.length - permanent.length, 'leased key')}\n`);
+    await printKeysFile(
+      deps,
+      new Map(permanent.map(({ key, value }) => [byteText(key), byteText(value)])),
+      format,
+    );
+  },
+});

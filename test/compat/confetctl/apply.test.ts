@@ -1,0 +1,233 @@
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { Client } from '../../../src/client/client.js';
+import { NodeClock } from '../../../src/lib/node/clock.js';
+import { NodeRandom } from '../../../src/lib/node/random.js';
+import { anyText } from '../../support/any-text.js';
+import { confetctl, RunningCommand } from '../../support/confetctl.js';
+import { scratch, writeFiles } from '../../support/daemon.js';
+import { type RealEtcd, startEtcd, startEtcdProgram } from '../../support/etcd.js';
+import { etcdWithV2, peers } from '../../support/peers.js';
+
+const ALL = { key: Buffer.of(0), rangeEnd: Buffer.of(0) };
+
+describe.skipIf(!peers('etcd'))('export and apply against a real etcd', () => {
+  let etcd: RealEtcd;
+  let client: Client;
+  beforeAll(async () => {
+    etcd = await startEtcd();
+    client = new Client({ endpoints: [etcd.endpoint], clock: new NodeClock(), random: new NodeRandom() });
+  });
+  afterAll(() => {
+    client.close();
+    return etcd.stop();
+  });
+  beforeEach(async () => void (await client.deleteRange(ALL)));
+
+  async function ctl(args: readonly string[], input: string | Buffer = '') {
+    const run = await confetctl([`--endpoints=${etcd.endpoint}`, ...args], input);
+    return { ...run, stdout: Buffer.from(run.stdout, 'latin1').toString() };
+  }
+  const apply = (input: string, ...flags: readonly string[]) => ctl(['apply', '-', ...flags], input);
+  async function put(keys: Readonly<Record<string, string>>, lease = 0n): Promise<void> {
+    for (const [key, value] of Object.entries(keys))
+      await client.put({ key: Buffer.from(key), value: Buffer.from(value), lease });
+  }
+  const newLease = async () => (await client.leaseGrant({ TTL: 600 })).ID;
+  const stored = async (encoding: BufferEncoding = 'utf8') =>
+    Object.fromEntries(
+      (await client.range(ALL)).kvs.map(({ key, value }) => [
+        key.toString(encoding),
+        value.toString(encoding),
+      ]),
+    );
+  const manyKeys = (count: number, value = 'v') =>
+    JSON.stringify({ app: Object.fromEntries(Array.from({ length: count }, (_, at) => [`k${at}`, value])) });
+
+  test('export prints a path, without leased keys and without those of confetd', async () => {
+    await put({ '/app/port': '80', '/apple': 'x', '/_confetd/hosts/a': '{}' });
+    await put({ '/app/up': '1' }, await newLease());
+    expect(await ctl(['export', '/app'])).toEqual({
+      exitCode: 0,
+      stdout: 'app:\n  port: 80\n',
+      stderr: 'skipped 1 leased key\n',
+    });
+    expect(JSON.parse((await ctl(['export', '-w', 'json'])).stdout)).toEqual({
+      app: { port: '80' },
+      apple: 'x',
+    });
+    await put({ '/app': 'root' });
+    expect((await ctl(['export', '/app'])).stderr).toContain(
+      'written in the flat form, because the key "/app" has both a value and children\n',
+    );
+  });
+
+  test('export followed by apply changes nothing, and restores any keys and bytes', async () => {
+    const bytes = fc.oneof(fc.uint8Array({ maxLength: 4 }), anyText(4)).map((data) => Buffer.from(data));
+    const path = anyText(3).map((name) => Buffer.from(`/d/${name}`));
+    const pairs = (key: fc.Arbitrary<Buffer>) =>
+      fc.array(fc.tuple(key, bytes), { minLength: 1, maxLength: 3 });
+    const keySets = fc.oneof(pairs(path), pairs(bytes.filter(({ length }) => length > 0)));
+    const property = fc.asyncProperty(keySets, fc.constantFrom('simple', 'json'), async (keys, format) => {
+      await client.deleteRange(ALL);
+      for (const [key, value] of keys) await client.put({ key, value });
+      const [before, revision] = [await stored('hex'), await client.newestRevision()];
+      const file = (await ctl(['export', '-w', format])).stdout;
+      expect((await apply(file)).stdout).toMatch(/^nothing to do/);
+      expect(await client.newestRevision()).toBe(revision);
+      await client.deleteRange(ALL);
+      await apply(file);
+      expect(await stored('hex')).toEqual(before);
+    });
+    await fc.assert(property, { numRuns: 25 });
+  });
+
+  test('apply shows the changes, says that etcd checks nothing, and writes one revision', async () => {
+    await put({ '/app/a': '1', '/app/b': '1', '/app/old': '1', '/apple': '1' });
+    await put({ '/app/up': '1' }, await newLease());
+    const [before, revision] = [await stored(), await client.newestRevision()];
+    const args = ['app: {a: 1, b: 2, c: 3}', '--prefix=/app', '--prune'] as const;
+    const review =
+      '~ /app/b  "1" → "2"\n+ /app/c  "3"\n- /app/old  "1"\n\n' +
+      'nothing was checked: this server renders no files; to check them, use the endpoint of a host that does\n';
+    const counts = '1 added, 1 changed, 1 deleted, 1 unchanged\n';
+    expect((await apply(...args, '--dry-run')).stdout).toBe(
+      `${review}dry run, nothing was written: ${counts}`,
+    );
+    expect(await stored()).toEqual(before);
+    expect(await apply(...args)).toEqual({
+      exitCode: 0,
+      stdout: `${review}revision ${revision + 1}: ${counts}`,
+      stderr: '',
+    });
+    expect(await stored()).toEqual({
+      '/app/a': '1',
+      '/app/b': '2',
+      '/app/c': '3',
+      '/app/up': '1',
+      '/apple': '1',
+    });
+  });
+
+  test('--prune never deletes the keys of confetd', async () => {
+    await put({ '/_confetd/hosts/a': '{}', '/a': '1' });
+    await apply('{}', '--prefix=/', '--prune');
+    expect(await stored()).toEqual({ '/_confetd/hosts/a': '{}' });
+  });
+
+  test('a leased key is not overwritten', async () => {
+    await put({ '/app/up': '1' }, await newLease());
+    expect((await apply('app: {up: 2, a: 1}')).stderr).toContain(
+      'a leased key would be overwritten ("/app/up")',
+    );
+    expect((await ctl(['put', '--check', '/app/up', '2'])).stderr).toContain(
+      'keep its lease with --ignore-lease',
+    );
+    expect(await stored()).toEqual({ '/app/up': '1' });
+    expect((await ctl(['put', '--check', '--ignore-lease', '/app/up', '2'])).stdout).toMatch(/\nOK\n$/);
+    expect(await stored()).toEqual({ '/app/up': '2' });
+  });
+
+  const PRUNE = ['apply', '-', '--prefix=/app', '--prune'];
+  test.each([
+    ['a key that it changes', '/app/a', ['apply', '-']],
+    ['a key that it creates', '/app/new', ['apply', '-']],
+    ['a key that already had its value', '/app/same', ['apply', '-']],
+    ['such a key, if not all fit into the transaction', '/app/same', ['apply', '-', '--max-txn-ops=2']],
+    ['a key that it prunes', '/app/old', PRUNE],
+    ['a new key under the pruned prefix', '/app/other', PRUNE],
+    ['the key of put --check', '/app/a', ['put', '--check', '/app/a', '2']],
+  ])('nothing is written after a concurrent write to %s', async (_name, key, args) => {
+    const before = { '/app/a': '1', '/app/old': '1', '/app/same': '1' };
+    await put(before);
+    // The command waits for its output to be written, which is after it has read the keys.
+    const stdout = async (output: string | Buffer) => {
+      if (output.includes('nothing was checked')) await put({ [key]: 'theirs' });
+    };
+    const command = new RunningCommand([`--endpoints=${etcd.endpoint}`, ...args], {}, { stdout });
+    command.write('app: {a: 2, new: 1, same: 1}');
+    command.end();
+    expect(await command.result).toMatchObject({
+      exitCode: 1,
+      stderr: expect.stringContaining('nothing was written, because keys were changed meanwhile'),
+    });
+    expect(await stored()).toEqual({ ...before, [key]: 'theirs' });
+  });
+
+  test('what exceeds a transaction needs --batches', async () => {
+    expect((await apply(manyKeys(129))).stderr).toMatch(
+      /^Error: 129 changes need 129 operations and .* at most 128 \(--max-txn-ops\) and 1.6 MB \(--max-request-bytes\).*--batches/,
+    );
+    expect((await apply(manyKeys(2, 'v'.repeat(800_000)))).stderr).toContain('2 operations and 1.6 MB');
+    expect((await apply(manyKeys(1, 'v'.repeat(1_600_000)), '--batches')).stderr).toContain(
+      'the value of "/app/k0" exceeds',
+    );
+    expect((await apply(manyKeys(129), '--max-txn-ops=200')).stderr).toContain(
+      "set --max-txn-ops to the server's limit",
+    );
+    expect(await stored()).toEqual({});
+
+    const { stdout, stderr } = await apply(
+      manyKeys(1_100),
+      '--batches',
+      '--prefix=/app',
+      '--prune',
+      '-w',
+      'json',
+    );
+    expect(stderr).toBe('warning: 9 transactions are not atomic: hosts may render the states between them\n');
+    expect(JSON.parse(stdout).revisions).toHaveLength(9);
+    expect(JSON.parse((await ctl(['export', '-w', 'json'])).stdout)).toEqual(JSON.parse(manyKeys(1_100)));
+    expect((await apply(manyKeys(2, 'v'.repeat(800_000)), '--batches', '--dry-run')).stdout).toContain(
+      'nothing was checked: the changes have 1.6 MB, and a check is one request',
+    );
+    // Only the changes count towards the limit.
+    expect((await apply(manyKeys(1_101))).stdout).toContain('1 added, 0 changed, 0 deleted, 1100 unchanged');
+  });
+
+  test.each([
+    ['app:\n  a: 1\n  a: 2\n', ':3:3: "a" is already in line 2'],
+    ['app: 1\napp/a: 2\n', ': the key "/app" has both a value and children'],
+    ['# nothing\n', ' is empty'],
+    ['other: 1\n', ': the key "/other" is not under --prefix /app'],
+    ['_confetd: {a: 1}\n', ': the key "/_confetd/a" is reserved'],
+  ])('the file %j is refused', async (text, message) => {
+    await put({ '/app/old': '1' });
+    const directory = scratch();
+    writeFiles(directory, { 'keys.yaml': text });
+    const path = join(directory, 'keys.yaml');
+    const { exitCode, stderr } = await ctl(['apply', path, '--prefix=/app', '--prune']);
+    expect([exitCode, stderr]).toEqual([1, expect.stringContaining(`Error: ${path}${message}`)]);
+    expect(await stored()).toEqual({ '/app/old': '1' });
+  });
+
+  test('an endless file is refused', async () => {
+    expect((await ctl(['apply', '/dev/zero'])).stderr).toMatch(/^Error: \/dev\/zero: larger than \d+ MiB/);
+  });
+});
+
+const oldEtcd = etcdWithV2();
+
+test.skipIf(oldEtcd === undefined)(
+  'ETCDCTL_API=2 exports the v2 keys of an etcd, except those that expire',
+  async ({ onTestFinished }) => {
+    const etcd = await startEtcdProgram(oldEtcd ?? '', '--enable-v2');
+    onTestFinished(() => etcd.stop());
+    const v2 = (...args: readonly string[]) =>
+      confetctl([`--endpoints=${etcd.endpoint}`, ...args], '', { ETCDCTL_API: '2' });
+    await v2('set', '/web/b', 'yes');
+    await v2('set', '/web/a/empty', '');
+    await v2('set', '/web/up', '1', '--ttl=600');
+    await v2('mkdir', '/web/session', '--ttl=600');
+    await v2('set', '/web/session/id', '1');
+    expect(await v2('export')).toEqual({
+      exitCode: 0,
+      stdout: 'web:\n  a:\n    empty: ""\n  b: "yes"\n',
+      stderr: 'skipped 2 keys with a TTL\n',
+    });
+    expect((await confetctl([`--endpoints=${etcd.endpoint}`, 'export'])).stderr).toContain(
+      'set ETCDCTL_API=2',
+    );
+  },
+);
