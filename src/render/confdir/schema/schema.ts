@@ -52,6 +52,10 @@ function serviceSchema(recipes: Recipes): JsonSchema {
         settings.has(setting) ? `${name}: ${settings.get(setting)?.help}` : [],
       )
       .join('\n\n');
+  const perRecipe = [
+    ...named.map((recipe) => settingsOf(recipe, namesOf([recipe]))),
+    ...find('any.service').map((recipe) => settingsOf(recipe, { ...UNIT, not: namesOf(named) })),
+  ];
   return {
     description: describeKey('template', 'service'),
     type: ['string', 'object'],
@@ -63,25 +67,26 @@ function serviceSchema(recipes: Recipes): JsonSchema {
       ),
     },
     required: ['name'],
-    allOf: [
-      ...named.map((recipe) => settingsOf(recipe, namesOf([recipe]))),
-      ...find('any.service').map((recipe) => settingsOf(recipe, { ...UNIT, not: namesOf(named) })),
-    ],
+    // Next to `allOf`, Taplo would complete none of the properties.
+    ...when({ type: 'object' }, { allOf: perRecipe }),
   };
 }
 
 /** A table whose `name` matches may have only the settings of this recipe. */
 function settingsOf(recipe: Recipe, name: JsonSchema): JsonSchema {
   const required = requiredSettings(recipe);
-  return {
-    if: { properties: { name }, required: ['name'] },
-    // biome-ignore lint/suspicious/noThenProperty: a keyword of JSON Schema
-    then: {
+  return when(
+    { properties: { name }, required: ['name'] },
+    {
       properties: Object.fromEntries(['name', ...recipe.settings.keys()].map((key) => [key, {}])),
       ...(required.length > 0 && { required }),
       additionalProperties: false,
     },
-  };
+  );
+}
+
+function when(condition: JsonSchema, then: JsonSchema): JsonSchema {
+  return { if: condition, then };
 }
 
 function requiredSettings({ settings }: Recipe): readonly string[] {
