@@ -58,6 +58,7 @@ interface AttemptOptions {
   /** The service as it was found after the swap. */
   readonly lookup: ProcessLookup;
   readonly isCrashLooping: boolean;
+  readonly isInOtherContainer: boolean;
   /**
    * The proof's poll, if its baseline was captured before the files were replaced: for a service that detects new files
    * by itself.
@@ -326,7 +327,7 @@ export class Attempt {
     { unit, exitedPid }: Pick<StartTask, 'unit' | 'exitedPid'>,
     signal: AbortSignal,
   ): Promise<AttemptResult> {
-    const { spec, host, state, change } = this.#options;
+    const { spec, host, state, change, isInOtherContainer } = this.#options;
     const find = () => this.#find().then(mainProcess);
     const task = {
       spec,
@@ -334,6 +335,7 @@ export class Attempt {
       unit,
       lastMain: state.lastMain,
       exitedPid,
+      isInOtherContainer,
       addresses: this.#addresses(),
       find,
     };
@@ -344,10 +346,8 @@ export class Attempt {
       if (signal.aborted) return { status: 'unverified', reason: STOPPING, output, notified: true };
       state.hasCrashed = (await this.#find()).state === 'stopped';
       // A new file isn't rolled back merely because confetd has no way to start the service.
-      const status =
-        change.purpose === 'rollback' || unit !== undefined || spec.startCmd !== undefined
-          ? 'rejected'
-          : 'stopped';
+      const canStart = unit !== undefined || (spec.startCmd !== undefined && !isInOtherContainer);
+      const status = change.purpose === 'rollback' || canStart ? 'rejected' : 'stopped';
       return { status, reason, output, notified: true };
     }
     state.lastMain = main;

@@ -49,6 +49,10 @@ export interface Processes {
   hasOpen(pid: number, path: string): Promise<boolean>;
   /** The PIDs of a process in each of its PID namespaces, from confetd's to its own. */
   namespacePids(pid: number): Promise<readonly number[]>;
+  /** Whether confetd has a PID namespace of its own, as in a container, so that there are processes that it can't see. */
+  isContained(): Promise<boolean>;
+  /** Whether a process is known to have another mount namespace than confetd. */
+  hasOtherMounts(pid: number): Promise<boolean>;
   /** How long a process has been running. */
   ageMs(process: ProcessInfo): Promise<number>;
   /** The resident memory of a process, without files and shared memory; 0 if it has exited. */

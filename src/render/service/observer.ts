@@ -10,6 +10,7 @@ export class ServiceObserver {
   readonly #crashes: CrashLoopDetector;
   /** The unit that ran the service when it was last seen, if the configuration doesn't name it. */
   #detectedUnit: string | undefined;
+  #isInOtherContainer = false;
 
   constructor(host: Host) {
     this.#host = host;
@@ -18,6 +19,11 @@ export class ServiceObserver {
 
   get isCrashLooping(): boolean {
     return this.#crashes.loop !== undefined;
+  }
+
+  /** Whether the service ran in another container than confetd when it was last seen. */
+  get isInOtherContainer(): boolean {
+    return this.#isInOtherContainer;
   }
 
   /** Fills in the detected unit, so that `start_cmd` doesn't start the service outside of it. */
@@ -33,7 +39,13 @@ export class ServiceObserver {
     lastMain: ProcessInfo | undefined,
     signal: AbortSignal,
   ): Promise<ProcessLookup> {
-    const lookup = await findMainProcess(this.withUnit(spec), this.#host, lastMain, signal);
+    const lookup = await findMainProcess(
+      this.withUnit(spec),
+      this.#host,
+      lastMain,
+      signal,
+      this.#crashes.current,
+    );
     if (lookup.state === 'running') await this.#record(spec, lookup.main, signal);
     else if (lookup.state === 'stopped' && lookup.unit?.state !== 'deactivating') this.#crashes.reset();
     return lookup;
@@ -76,6 +88,8 @@ export class ServiceObserver {
     const host = this.#host;
     const previous = this.#crashes.current;
     if (previous?.pid === main.pid && previous.started === main.started) return;
+    this.#isInOtherContainer =
+      (await host.processes.isContained()) && (await host.processes.hasOtherMounts(main.pid));
     if (spec.startCmd !== undefined && (await host.hasSystemd()))
       this.#detectedUnit = await findOwningUnit(main.pid, spec, host, signal).catch(() => this.#detectedUnit);
     const unit = await findUnit(this.withUnit(spec), host, signal);

@@ -158,6 +158,7 @@ class ManagedService implements Service {
         change,
         lookup,
         isCrashLooping,
+        isInOtherContainer: this.#observer.isInOtherContainer,
         preSwapPoll,
         signal,
       });

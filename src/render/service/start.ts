@@ -32,6 +32,8 @@ export interface StartTask {
   readonly unit: Unit | undefined;
   /** The main process when it was last seen. */
   readonly lastMain: ProcessInfo | undefined;
+  /** If so, its start command would run a second copy, in confetd's container. */
+  readonly isInOtherContainer: boolean;
   /** Finds the new main process. */
   readonly find: () => Promise<ProcessInfo | undefined>;
 }
@@ -51,6 +53,7 @@ interface StartResult {
 export async function startService(task: StartTask, signal: AbortSignal): Promise<StartResult> {
   const { spec, host, unit, lastMain } = task;
   if (unit !== undefined) return startUnit(unit, task, signal);
+  if (task.isInOtherContainer) return waitForContainer(task, signal);
   // If the orphans can't be terminated, the start command will report that the ports are in use.
   await terminateProcesses(await findOrphans(task), ORPHAN_GRACE_MS, host).catch(() => undefined);
   if (await hasSupervisor(lastMain, host)) {
@@ -68,6 +71,13 @@ export async function startService(task: StartTask, signal: AbortSignal): Promis
 export async function hasSupervisor(main: ProcessInfo | undefined, { processes }: Host): Promise<boolean> {
   const parent = await processes.find(main?.parent ?? 1);
   return parent !== undefined && (parent.pid !== 1 || SUPERVISORS.includes(parent.program));
+}
+
+async function waitForContainer(task: StartTask, signal: AbortSignal): Promise<StartResult> {
+  const main = await waitForMain(task, SUPERVISOR_TIMEOUT_MS, signal);
+  return main === undefined
+    ? { ok: false, text: `${task.spec.name} has its own container: start that`, output: '' }
+    : { ok: true, text: `its container has started process ${main.pid}`, output: '', main };
 }
 
 async function startUnit(unit: Unit, task: StartTask, signal: AbortSignal): Promise<StartResult> {

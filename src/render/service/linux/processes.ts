@@ -12,6 +12,8 @@ import { memoryLimit } from './memory.js';
 const BATCH_SIZE = 64;
 /** Linux counts start times in hundredths of a second on all architectures. */
 const TICK_MS = 10;
+/** The PID namespace of the host has a fixed inode, PROC_PID_INIT_INO. */
+const HOST_PID_NAMESPACE = 'pid:[4026531836]';
 
 /** Processes as /proc shows them. */
 export const linuxProcesses: Processes = {
@@ -54,6 +56,11 @@ export const linuxProcesses: Processes = {
     const [, pids] = /^NSpid:\s*(.*)$/m.exec(read(`/proc/${pid}/status`)) ?? [];
     return Promise.resolve(pids === undefined ? [pid] : pids.split(/\s+/).map(Number));
   },
+
+  isContained: () => Promise.resolve(!['', HOST_PID_NAMESPACE].includes(readLink('/proc/self/ns/pid'))),
+
+  hasOtherMounts: (pid) =>
+    Promise.resolve(!['', readLink('/proc/self/ns/mnt')].includes(readLink(`/proc/${pid}/ns/mnt`))),
 
   ageMs: ({ started }) => Promise.resolve(Math.max(0, sinceBootMs() - started * TICK_MS)),
 

@@ -1,6 +1,7 @@
 import { messageOf } from '../../../lib/index.js';
 import type { Host, ProcessInfo } from '../host.js';
 import type { ServiceSpec } from '../types.js';
+import { SHARE_PROCESSES, signOfOtherContainer, type UnmatchedPid } from './other-container.js';
 import { runsProgram, searchByProgram } from './search.js';
 import { describeUnit, describeUnresponsiveSystemd, findUnit, type Unit } from './systemd.js';
 
@@ -29,13 +30,14 @@ export interface NotRunning {
 
 /**
  * Finds the main process of a service: by its PID file, by systemd, or by the name of its program. `lastMain` is the
- * main process when it was last seen.
+ * main process at the last change, and `lastSeen` the latest one that is known.
  */
 export async function findMainProcess(
   spec: ServiceSpec,
   host: Host,
   lastMain: ProcessInfo | undefined,
   signal: AbortSignal,
+  lastSeen = lastMain,
 ): Promise<ProcessLookup> {
   const file = await readPidFile(spec, host);
   if (file.main !== undefined) return { state: 'running', main: file.main, hasPidFile: true };
@@ -73,8 +75,18 @@ export async function findMainProcess(
   if (unit === undefined && program !== undefined && !(await host.files.hasProgram(program))) {
     const missing = `the program ${program} isn't installed here`;
     if (!file.stale) return { state: 'stopped', reason: missing, unit, exitedPid };
-    const reason = `${file.problem}, and ${missing}: ${spec.name} seems to run in another container, where confetd can't reload it`;
+    const reason = `${file.problem}, and ${missing}: ${spec.name} seems to run in another container, where confetd can't reload it: ${SHARE_PROCESSES}`;
     return { state: 'unknown', reason };
+  }
+  const { unmatched } = file;
+  const mayBeForeign = unit === undefined && unmatched !== undefined && unmatched.pid !== lastSeen?.pid;
+  const sign = mayBeForeign ? await signOfOtherContainer(unmatched, host) : undefined;
+  if (sign !== undefined) {
+    const reason = `${file.problem}, but ${sign}: if ${spec.name} runs in another container, ${SHARE_PROCESSES}`;
+    // A file from before this container's start may be left over, and must not keep the first files from being written.
+    return file.stale
+      ? { state: 'unknown', reason }
+      : { state: 'stopped', reason, unit, exitedPid: undefined };
   }
   const hasCrashed = unit === undefined ? file.stale : unit.state === 'failed' || unit.state === 'activating';
   const pids = [...certain, ...possible].map(({ pid }) => pid).join(' or ');
@@ -109,6 +121,8 @@ interface PidFile {
   readonly stale: boolean;
   /** The PID in the file, if that process has exited. */
   readonly exitedPid?: number;
+  /** Set if the file has a PID, but no process of the service has it. */
+  readonly unmatched?: UnmatchedPid;
   /** Whether the PID matches a process in more than one container. */
   readonly isAmbiguous?: boolean;
 }
@@ -145,10 +159,11 @@ async function readPidFile(spec: ServiceSpec, host: Host): Promise<PidFile> {
         : foreign;
     const detail = named === undefined ? "which doesn't exist" : `which is ${named.program}`;
     const problem = `the PID file ${path} names process ${pid}, ${detail}`;
-    if (named !== undefined) return { problem, stale };
+    const unmatched = { pid, writtenMs: file.changedMs };
+    if (named !== undefined) return { problem, stale, unmatched };
     // The rest of this process group will be terminated before the service is started, so the file's owner must own it.
     const survivors = (await host.processes.all()).filter(({ group }) => group === pid);
-    return (await isOwnedByFileOwner(survivors)) ? { problem, stale, exitedPid: pid } : foreign;
+    return (await isOwnedByFileOwner(survivors)) ? { problem, stale, unmatched, exitedPid: pid } : foreign;
   } catch (error) {
     return { problem: `the PID file ${path} can't be read (${messageOf(error)})`, stale: false };
   }

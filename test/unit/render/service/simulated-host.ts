@@ -16,6 +16,7 @@ export interface SimulatedProcess extends ProcessInfo {
   readonly files: Set<string>;
   readonly directory?: string;
   errorFile?: string;
+  hasOtherMounts?: boolean;
   /** Root unless given. */
   readonly user?: number;
   onSignal: (signal: NodeJS.Signals) => void;
@@ -44,6 +45,9 @@ export class SimulatedHost implements Host {
   readonly ran: string[] = [];
   systemd = false;
   hasProc = true;
+  isContained = false;
+  /** The sockets of processes in another PID namespace. */
+  readonly hiddenListeners: Listener[] = [];
   #nextPid = 100;
 
   start(program: string, more: Partial<SimulatedProcess> = {}): SimulatedProcess {
@@ -144,6 +148,8 @@ export class SimulatedHost implements Host {
     errorFile: (pid) => Promise.resolve(this.running.get(pid)?.errorFile),
     hasOpen: (pid, path) => Promise.resolve(this.running.get(pid)?.files.has(path) ?? false),
     namespacePids: (pid) => Promise.resolve(this.running.get(pid)?.pids ?? [pid]),
+    isContained: () => Promise.resolve(this.isContained),
+    hasOtherMounts: (pid) => Promise.resolve(this.running.get(pid)?.hasOtherMounts === true),
     ageMs: ({ pid }) => Promise.resolve(this.clock.monotonicMs() - (this.running.get(pid)?.startedAtMs ?? 0)),
     memoryBytes: (pid) => Promise.resolve(this.running.get(pid)?.memoryBytes ?? 0),
     memoryLimitBytes: () => Promise.resolve(2 ** 30),
@@ -160,9 +166,10 @@ export class SimulatedHost implements Host {
   readonly sockets: Host['sockets'] = {
     listeners: () => {
       const open = new Set([...this.running.values()].flatMap(({ sockets }) => [...sockets]));
-      return Promise.resolve(
-        this.listeners.filter(({ inode, port }) => open.has(inode) && !this.unbindablePorts.has(port)),
-      );
+      return Promise.resolve([
+        ...this.listeners.filter(({ inode, port }) => open.has(inode) && !this.unbindablePorts.has(port)),
+        ...this.hiddenListeners,
+      ]);
     },
     openedBy: (pid) => Promise.resolve(this.running.get(pid)?.sockets ?? new Set()),
     request: async (path, text, _signal, owner) => {

@@ -221,3 +221,59 @@ test('a crashed service is started once, even if two recipes describe it', async
   expect(results.map(({ status }) => status)).toEqual(['active', 'active']);
   expect(host.ran).toEqual([`web -c ${CONFIG}`]);
 });
+
+describe('in a container', () => {
+  const PID_FILE = '/run/web.pid';
+  const advice = expect.stringContaining('shareProcessNamespace');
+  const listenOutOfSight = (address = '0.0.0.0') =>
+    host.hiddenListeners.push({ protocol: 'tcp', address, port: 8080, inode: 1 });
+  beforeEach(() => {
+    host.isContained = true;
+  });
+
+  test('a service isn’t started if a process that can’t be seen listens on a port', async () => {
+    web.crash();
+    listenOutOfSight();
+    expect(await apply('second')).toMatchObject({ status: 'rejected', reason: advice, notified: false });
+    expect(host.ran).toEqual([]);
+  });
+
+  test('a service isn’t started if its PID belongs to an older process, which gets no signal', async () => {
+    web.crash();
+    const other = host.start('node', { startedAtMs: -1_000, onSignal: () => expect.unreachable() });
+    host.texts.set(PID_FILE, `${other.pid}`);
+    expect(await apply('second')).toMatchObject({ status: 'rejected', reason: advice });
+    expect(host.ran).toEqual([]);
+  });
+
+  test('a PID file from before the container’s start doesn’t keep files from being written', async () => {
+    web.crash();
+    listenOutOfSight();
+    host.ages.set(PID_FILE, 2 * 3_600_000);
+    expect(await apply('second')).toMatchObject({ status: 'stopped', reason: advice });
+  });
+
+  test('a service that has crashed is started, also if a newer process has its PID', async () => {
+    web.crash();
+    listenOutOfSight('127.0.0.11');
+    host.texts.set(PID_FILE, `${host.start('sh').pid}`);
+    host.ages.set(PID_FILE, 1_000);
+    expect(await apply('second')).toMatchObject({ status: 'active' });
+  });
+
+  test('a service that was seen running is started beside other containers', async () => {
+    listenOutOfSight();
+    await host.finish(services(spec).health());
+    web.crash();
+    expect(await apply('second')).toMatchObject({ status: 'active' });
+  });
+
+  test('a service that was seen in another container is left to that container', async () => {
+    Object.assign(web.main ?? {}, { hasOtherMounts: true });
+    await host.finish(services(spec).health());
+    web.crash();
+    const reason = expect.stringContaining('has its own container');
+    expect(await apply('second')).toMatchObject({ status: 'stopped', reason });
+    expect(host.ran).toEqual([]);
+  });
+});

@@ -250,7 +250,7 @@ describe('a service that isn’t running', () => {
     expect(await find()).toEqual({
       state: 'unknown',
       reason:
-        "the PID file /run/web.pid names process 7, which doesn't exist, and the program web isn't installed here: web seems to run in another container, where confetd can't reload it",
+        "the PID file /run/web.pid names process 7, which doesn't exist, and the program web isn't installed here: web seems to run in another container, where confetd can't reload it: set shareProcessNamespace: true in the pod, or start confetd with docker run --pid container:NAME",
     });
   });
 });

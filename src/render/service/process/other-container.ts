@@ -1,0 +1,46 @@
+import type { Host } from '../host.js';
+
+/** Docker's name server listens in the network namespace of each container, but runs outside of it. */
+const DOCKER_DNS = '127.0.0.11';
+
+export const SHARE_PROCESSES =
+  'set shareProcessNamespace: true in the pod, or start confetd with docker run --pid container:NAME';
+
+/** What a PID file says, if that isn't a process of its service. */
+export interface UnmatchedPid {
+  readonly pid: number;
+  /** When the file was written, in milliseconds since the Unix epoch. */
+  readonly writtenMs: number;
+}
+
+/**
+ * A PID file on a shared volume holds a PID of another namespace, which here belongs to nothing or to an unrelated
+ * process. That looks like a crash. Returns what speaks against one, or undefined.
+ */
+export async function signOfOtherContainer(
+  { pid, writtenMs }: UnmatchedPid,
+  host: Host,
+): Promise<string | undefined> {
+  const { processes, clock } = host;
+  if (!(await processes.isContained())) return undefined;
+  const named = await processes.find(pid);
+  // A process that has reused the PID of a crashed service is younger than the file.
+  if (named !== undefined && (await processes.ageMs(named)) > clock.wallMs() - writtenMs)
+    return 'that process is older than the file';
+  const port = await portOfHiddenProcess(host);
+  return port === undefined ? undefined : `a process that confetd can't see listens on port ${port}`;
+}
+
+/** The containers of a pod share their ports, whether or not they share their processes. */
+async function portOfHiddenProcess({ processes, sockets }: Host): Promise<number | undefined> {
+  let listeners = (await sockets.listeners()).filter(
+    ({ protocol, address }) => protocol === 'tcp' && address !== DOCKER_DNS,
+  );
+  for (const { pid } of await processes.all()) {
+    const opened = await sockets.openedBy(pid).catch(() => undefined);
+    // Any of the ports could be this process's.
+    if (opened === undefined) return undefined;
+    listeners = listeners.filter(({ inode }) => !opened.has(inode));
+  }
+  return listeners[0]?.port;
+}
