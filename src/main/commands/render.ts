@@ -2,7 +2,13 @@ import { resolve } from 'node:path';
 import { OnetimeProgress } from '../../cli/index.js';
 import { ConfetdError } from '../../lib/index.js';
 import { NodeClock } from '../../lib/node/index.js';
-import { formatProblem, load, type Resource } from '../../render/confdir/index.js';
+import {
+  formatProblem,
+  isPrinted,
+  load,
+  type Resource,
+  resourcesFromArguments,
+} from '../../render/confdir/index.js';
 import { usesColor } from '../../render/index.js';
 import type { RenderRequest, RenderResult } from '../../render/preview/index.js';
 import {
@@ -22,6 +28,7 @@ import { withSrvNodes } from '../flags/srv.js';
 import type { Subcommand } from '../subcommands.js';
 import { messageLog } from './log.js';
 import { runPreviewCommand } from './preview-command.js';
+import { writeOutputs } from './render-outputs.js';
 import { abortOnSignals, abortOnTimeout, openCommandSource } from './source.js';
 
 const USAGE = `confetd render previews the files that conf.d describes, without writing them.
@@ -32,6 +39,7 @@ Usage:
   confetd render --at-revision N [--diff] [DEST…] render the keys of revision N
   confetd render --between N M [DEST…]            print how each file changed between revisions N and M
   confetd render --mock FILE [--diff] [DEST…]     render the keys in FILE; no store is used
+  confetd render --template IN[:OUT]              render one template without conf.d; print it, or write OUT
 
 DEST is a destination path or a file of conf.d; default: all. Only the etcdv3 and embedded backends have revisions.
 Exit codes: 0; 2 with --exit-code if a file would change; 1 if a file failed or is blocked.
@@ -50,7 +58,7 @@ function renderCommand(argv: readonly string[], env: NodeJS.ProcessEnv): Promise
   return runPreviewCommand(command, argv, env);
 }
 
-function rejectConflictingFlags({ commandFlags }: RenderCommandLine): void {
+function rejectConflictingFlags({ commandFlags, args }: RenderCommandLine): void {
   const hasRange = parseRevisionRange(commandFlags.between) !== undefined;
   const hasRevision = commandFlags['at-revision'] !== 0;
   const hasMock = commandFlags.mock !== '';
@@ -59,6 +67,9 @@ function rejectConflictingFlags({ commandFlags }: RenderCommandLine): void {
   if (hasRange && hasRevision) throw conflict('--between', '--at-revision');
   if (hasMock && hasRevision) throw conflict('--mock', '--at-revision');
   if (hasMock && hasRange) throw conflict('--mock', '--between');
+  if (commandFlags.template.length === 0) return;
+  if (commandFlags.resource !== '') throw conflict('--template', '--resource');
+  if (args[0] !== undefined) throw conflict('--template', `the argument ${args[0]}`);
 }
 
 /**
@@ -79,12 +90,19 @@ export async function runRender(
   const log = progress.log(messageLog());
   for (const warning of commandLine.warnings) log.warn({}, warning);
   const flags = mock === '' ? await withSrvNodes(commandLine.flags, log) : commandLine.flags;
-  const { resources, problems } = await load(flags.confdir, confdirOptions(flags));
+  const isFromArguments = commandFlags.template.length > 0;
+  const { resources, problems } = isFromArguments
+    ? { resources: resourcesFromArguments(commandFlags.template, confdirOptions(flags)), problems: [] }
+    : await load(flags.confdir, confdirOptions(flags));
+  const disk = commandFlags.diff || commandFlags['exit-code'];
+  if (isFromArguments && disk && resources.some(isPrinted))
+    throw new ConfetdError('usage', 'there is no file to compare with: write --template IN:OUT');
   if (!json) for (const problem of problems) log.warn({}, `${problem.severity}: ${formatProblem(problem)}`);
   const selectors = commandFlags.resource === '' ? args : [...args, commandFlags.resource];
   const select = (candidates: readonly Resource[]) => selectResources(selectors, candidates, process.cwd());
 
   const report = (result: RenderResult) => {
+    progress.done();
     const isTerminal = process.stdout.isTTY === true;
     const ok = printRenderResult(result, problems, {
       json,
@@ -92,6 +110,7 @@ export async function runRender(
       between,
       mockPath: mock,
       hasSelection: selectors.length > 0,
+      isFromArguments,
       // A user who names a file wants to see it.
       showsSensitive: args.length > 0,
       strict: flags.strict,
@@ -113,14 +132,15 @@ export async function runRender(
   const abort = new AbortController();
   const removeSignalListeners = abortOnSignals(abort);
   const timeout = abortOnTimeout(abort, clock, flags.timeout);
-  const usesLatestKeys = mock === '' && revision === 0 && between === undefined;
+  const usesSavedState = !isFromArguments && mock === '' && revision === 0 && between === undefined;
+  const deps = { ...renderDeps(clock, log), env };
   const request: RenderRequest = {
     source,
     previewer: new Previewer({
-      deps: { ...renderDeps(clock, log), env },
-      confdir: resolve(flags.confdir),
-      // The renderer's saved state describes the latest keys only.
-      stateDirectory: usesLatestKeys && flags['state-dir'] !== '' ? resolve(flags['state-dir']) : undefined,
+      deps,
+      confdir: isFromArguments ? undefined : resolve(flags.confdir),
+      // The renderer's saved state describes conf.d with the latest keys only.
+      stateDirectory: usesSavedState && flags['state-dir'] !== '' ? resolve(flags['state-dir']) : undefined,
       strict: flags.strict,
       signal: abort.signal,
       onActivity: progress.onActivity,
@@ -133,12 +153,11 @@ export async function runRender(
   };
   try {
     progress.loading(spec);
-    const result =
-      between === undefined
-        ? await renderAtRevision(request, { revision, disk: commandFlags.diff || commandFlags['exit-code'] })
-        : await renderBetweenRevisions(request, between);
+    if (between !== undefined) return report(await renderBetweenRevisions(request, between));
+    const result = await renderAtRevision(request, { revision, disk });
+    if (!isFromArguments || disk) return report(result);
     progress.done();
-    return report(result);
+    return report(await writeOutputs(result, deps, { strict: flags.strict, signal: abort.signal }));
   } finally {
     progress.done();
     timeout.cancel();

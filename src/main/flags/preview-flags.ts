@@ -36,6 +36,9 @@ const CONNECTION_FLAGS = {
 } as const;
 
 export const RENDER_FLAGS = {
+  template: flag.list(
+    'render the template IN instead of conf.d, and print it; with IN:OUT, write OUT; may be repeated',
+  ),
   diff: flag.boolean('show how the files on disk would change'),
   'at-revision': flag.integer('render the keys of this revision instead of the latest', { min: 1 }),
   between: flag.string('compare each file at two revisions, as in --between 5 9'),

@@ -114,20 +114,27 @@ function parse(
   const file = resolve(confdir, 'conf.d', name);
   const used: Record<string, string> = {};
   const { problems, ...defined } = parseFile(bytes, {
+    ...optionsContext(options),
     file,
     name: name.slice(0, -'.toml'.length),
     templates: resolve(confdir, 'templates'),
+    env: recordingEnvironment(options.env ?? process.env, used),
+    recipes,
+  });
+  if (problems.some(({ severity }) => severity === 'error')) return { problems };
+  return { problems, file: { file, name, text: bytes.toString('utf8'), env: used, ...defined } };
+}
+
+/** The part of a file's context that follows from the options. */
+export function optionsContext(options: LoadOptions) {
+  return {
     cwd: options.cwd ?? process.cwd(),
     prefix: options.prefix === undefined || options.prefix === '' ? undefined : options.prefix,
     prefixMode: options.prefixMode ?? 'replace',
     selection: options.selection ?? 'paths',
     secrets: options.secrets,
-    env: recordingEnvironment(options.env ?? process.env, used),
     defaults: options.defaults ?? BUILT_IN_DEFAULTS,
-    recipes,
-  });
-  if (problems.some(({ severity }) => severity === 'error')) return { problems };
-  return { problems, file: { file, name, text: bytes.toString('utf8'), env: used, ...defined } };
+  };
 }
 
 /** The directories that must not contain any destination of this configuration. */

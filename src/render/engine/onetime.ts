@@ -12,8 +12,8 @@ import type { Activity, RenderEvent } from './status/events.js';
 import { describeReason } from './status/messages.js';
 
 export interface OnceSettings {
-  /** CONFDIR/templates. */
-  readonly templates: string;
+  /** CONFDIR/templates; undefined if the resources don't come from a CONFDIR. */
+  readonly templates: string | undefined;
   /** Undefined if nothing is remembered across runs. */
   readonly stateDirectory: string | undefined;
   readonly options?: Partial<RenderOptions>;
@@ -53,12 +53,12 @@ export async function renderOnce(
   deps: RenderDeps,
   settings: OnceSettings,
 ): Promise<OnceResult> {
-  const { options, stateDirectory, signal, onEvent, onActivity } = settings;
+  const { templates, options, stateDirectory, signal, onEvent, onActivity } = settings;
   const mirror = new Mirror();
   const parts = assemble(deps, {
     ...{ mode: 'once', options, stateDirectory, mirror, onEvent, onActivity },
-    templates: new Templates(settings.templates, deps),
-    reserved: reservedDirectories(dirname(settings.templates), {}),
+    templates: new Templates(templates, deps),
+    reserved: templates === undefined ? [] : reservedDirectories(dirname(templates), {}),
     history: source.history,
     stopping: signal,
   });

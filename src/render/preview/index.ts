@@ -11,7 +11,7 @@
 
 export { requireHistory } from './key-changes.js';
 export { printDocument, withoutPosition } from './output.js';
-export { Previewer } from './previewer.js';
+export { Previewer, problemOf } from './previewer.js';
 export { type ProposedKey, previewProposedKeys } from './proposal.js';
 export {
   changedDests,

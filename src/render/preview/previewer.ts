@@ -12,8 +12,8 @@ export type { PreviewFile };
 
 export interface PreviewOptions {
   readonly deps: RenderDeps;
-  /** The directory that contains conf.d and templates. */
-  readonly confdir: string;
+  /** The directory that contains conf.d and templates; undefined if the resources don't come from one. */
+  readonly confdir: string | undefined;
   /** The renderer's state directory, which is only read; undefined if there is none. */
   readonly stateDirectory?: string | undefined;
   /** Whether warnings are treated as errors. */
@@ -45,7 +45,7 @@ export class Previewer {
   constructor(options: PreviewOptions) {
     this.#options = options;
     this.#deps = { ...options.deps, files: readOnly(options.deps.files) };
-    this.#templates = new Templates(join(options.confdir, 'templates'), this.#deps);
+    this.#templates = new Templates(options.confdir && join(options.confdir, 'templates'), this.#deps);
   }
 
   /** Expands the resources for a snapshot. Fails if the directory of a destination can't be read. */
@@ -57,7 +57,7 @@ export class Previewer {
       signal,
       onActivity,
       templates: this.#templates,
-      reserved: reservedDirectories(confdir, {}),
+      reserved: confdir === undefined ? [] : reservedDirectories(confdir, {}),
     };
     const run = new DryRun(snapshot, this.#deps, settings);
     return new RevisionPreview(run, this.#options.deps.files, await run.expand(declared));

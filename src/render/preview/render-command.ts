@@ -4,10 +4,10 @@ import { explainProblem } from './compare.js';
 // The work and the output of `confetd render`. Its flags are in main/commands/render.ts.
 
 import { writeStderr, writeStdout } from '../../lib/node/index.js';
-import type { Source } from '../backends/index.js';
+import type { Snapshot, Source } from '../backends/index.js';
 import { combinedSubtrees } from '../backends/index.js';
 import type { Problem, Resource } from '../confdir/index.js';
-import { isFatal } from '../confdir/index.js';
+import { isFatal, isPrinted } from '../confdir/index.js';
 import type { Difference } from './compare.js';
 import { compareRevisions, compareWithDisk } from './compare.js';
 import { documentProblems, fileDocument } from './document.js';
@@ -52,7 +52,7 @@ export interface RenderResult {
 export async function renderAtRevision(
   { source, previewer, resources, select, context, signal, onKeysLoaded }: RenderRequest,
   { revision, disk }: { readonly revision: number; readonly disk: boolean },
-): Promise<RenderResult> {
+): Promise<RenderResult & { readonly snapshot: Snapshot }> {
   const subtrees = combinedSubtrees(resources);
   const history = revision === 0 ? undefined : requireHistory(source, '--at-revision');
   const snapshot = await (history?.loadAt(subtrees, revision, signal) ?? source.load(subtrees, signal));
@@ -63,7 +63,7 @@ export async function renderAtRevision(
     file,
     difference: disk ? compareWithDisk(file, { context }) : undefined,
   }));
-  return { revision: preview.revision, files, errors: preview.errors, warnings: preview.warnings };
+  return { revision: preview.revision, files, errors: preview.errors, warnings: preview.warnings, snapshot };
 }
 
 /**
@@ -110,6 +110,8 @@ export interface RenderOutputOptions {
   readonly mockPath: string;
   /** Whether the user selected some files. Only their problems count then, not those of the rest of conf.d. */
   readonly hasSelection: boolean;
+  /** Whether the resources come from --template. Only those without an OUT are printed, without headings. */
+  readonly isFromArguments: boolean;
   /** Whether the contents of sensitive files are printed as text. */
   readonly showsSensitive: boolean;
   /** Whether warnings count as errors. */
@@ -148,7 +150,8 @@ export function printRenderResult(
   for (const warning of warnings) writeStderr(`confetd: warning: ${warning}\n`);
   for (const failure of failures) writeStderr(`confetd: ${failure}\n`);
   if (options.diff) printDifferences(result, ok, options);
-  else printContents(result, options);
+  else if (!options.isFromArguments) printContents(result, options);
+  else if (ok) for (const { file } of files) if (isPrinted(file.resource)) writeStdout(file.content ?? '');
   return ok;
 }
 

@@ -1,4 +1,4 @@
-import { extname } from 'node:path';
+import { dirname, extname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { ConfetdError, type ErrorPosition, messageOf, positionOf } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
@@ -33,7 +33,8 @@ type TemplateDeps = Pick<RenderDeps, 'files' | 'engine'>;
 
 /** The templates of one directory. Each is compiled again only when one of its files has changed. */
 export class Templates {
-  readonly #directory: string;
+  /** Where partials and includes are. If undefined, they are next to each template. */
+  readonly #directory: string | undefined;
   readonly #deps: TemplateDeps;
   readonly #kept = new Map<string, Kept>();
   /** The versions of each template's files when it was last compiled, whether or not that succeeded. */
@@ -42,7 +43,7 @@ export class Templates {
   /** Templates that were changed while confetd was stopped. */
   readonly #editedOffline = new Set<string>();
 
-  constructor(directory: string, deps: TemplateDeps) {
+  constructor(directory: string | undefined, deps: TemplateDeps) {
     this.#directory = directory;
     this.#deps = deps;
   }
@@ -64,7 +65,7 @@ export class Templates {
       // The versions are read before the files, so a file that changes meanwhile is compiled again the next time.
       const before = await this.#versionsByFile(kept?.template.files ?? [path]);
       if (before.get(path) === 'missing') throw new ConfetdError('template', `Missing template: ${path}`);
-      const template = await engine.compile(path, this.#directory);
+      const template = await engine.compile(path, this.#directory ?? dirname(path));
       const content = (await this.#deps.files.read(path))?.content;
       const isEmpty = content?.length === 0;
       if (isEmpty && this.#hadText(path)) {
@@ -160,7 +161,7 @@ export class Templates {
     if (copy === undefined) return undefined;
     try {
       const engine = await this.#deps.engine(extname(path), new TextDisk(copy.texts));
-      const template = await engine?.compile(path, this.#directory);
+      const template = await engine?.compile(path, this.#directory ?? dirname(path));
       if (template === undefined) return undefined;
       this.#kept.set(path, { template, versions: [], isEmpty: copy.texts.get(path) === '' });
       this.#copies.set(path, { template, texts: copy.texts });

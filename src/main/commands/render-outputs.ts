@@ -1,0 +1,40 @@
+import { silentLog } from '../../lib/io/index.js';
+import { writeStderr } from '../../lib/node/index.js';
+import type { Snapshot } from '../../render/backends/index.js';
+import { isPrinted } from '../../render/confdir/index.js';
+import { type RenderDeps, renderOnce, terminal } from '../../render/index.js';
+import { problemOf, type RenderResult } from '../../render/preview/index.js';
+
+/**
+ * Writes the OUT of each `--template IN:OUT` as a one-shot run would, but only if all templates have rendered. Returns
+ * the result with the errors of that run.
+ */
+export async function writeOutputs(
+  result: RenderResult & { readonly snapshot: Snapshot },
+  deps: RenderDeps,
+  { strict, signal }: { readonly strict: boolean; readonly signal: AbortSignal },
+): Promise<RenderResult> {
+  const files = result.files.map(({ file }) => file);
+  const hasFailed = files.some(
+    (file) => problemOf(file) !== undefined || (strict && file.warnings.length > 0),
+  );
+  const resources = files.map(({ resource }) => resource).filter((resource) => !isPrinted(resource));
+  if (hasFailed || resources.length === 0) return result;
+
+  const show = terminal({ write: writeStderr, color: false, cwd: process.cwd() });
+  const source = { load: () => Promise.resolve(result.snapshot), history: undefined };
+  // The caller prints the errors and warnings.
+  const written = await renderOnce(
+    resources,
+    source,
+    { ...deps, log: silentLog },
+    {
+      templates: undefined,
+      stateDirectory: undefined,
+      onEvent: (event) => event.type === 'written' && show(event),
+      signal,
+    },
+  );
+  const failed = written.files.filter(({ state }) => state !== 'UpToDate');
+  return { ...result, errors: failed.map(({ dest, error }) => `${dest}: ${error}`) };
+}
