@@ -31,9 +31,11 @@ async function startPod(overrides: Partial<PodSpec> = {}) {
   const volume = scratch();
   chmodSync(volume, 0o755);
 
+  const children: Child[] = [];
+  onTestFinished(async () => void (await Promise.all(children.map((child) => child.end('SIGKILL')))));
   const start = (program: string, args: readonly string[]): Child => {
     const child = new Child(program, args, { env: { CONFETD_CONFDIR: reader.directory } });
-    onTestFinished(async () => void (await child.end('SIGKILL')));
+    children.push(child);
     return child;
   };
   const pause = start('unshare', [...NEW_NAMESPACES, 'sh', '-c', 'echo ready; exec sleep infinity']);

@@ -81,7 +81,8 @@ function unreadable({ dest, position }: Resource, path: string, error: unknown):
   const code = systemCode(error);
   // The file system hangs or is broken, which has nothing to do with conf.d.
   if (code === 'ETIMEDOUT' || code === 'EIO' || code === 'ESTALE') return error;
-  const place = `${position.file}:${position.line}: dest ${dest}`;
+  // A resource from the command line has no line.
+  const place = position.line === 0 ? dest : `${position.file}:${position.line}: dest ${dest}`;
   if (code !== 'EISDIR') return new ConfetdError('config', `${place}: ${messageOf(error)}`, { cause: error });
   return new ConfetdError(
     'config',
