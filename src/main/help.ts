@@ -25,7 +25,7 @@ export const USAGES: readonly Row[] = [
 const MAIN_FLAGS: Sections = {
   'Render files': [
     ['--confdir DIR', `has conf.d/ and templates/; default ${DAEMON_FLAGS.confdir.default}`],
-    ['--backend NAME', 'read keys from etcdv3, consul, vault, redis, file or env instead'],
+    ['--backend NAME', 'etcdv3, consul, vault, redis, env, file, directory, command; repeatable'],
     ['--endpoints URL,…', 'where the backend listens; see also --cacert, --cert, --key, --user'],
   ],
   'Store keys': [

@@ -31,6 +31,13 @@ export type { ConnectionOwner } from './socket-owner.js';
 export { writeStderr, writeStdout } from './stdio.js';
 export { jsonLog, textLog } from './text-log.js';
 export { untrustedDirectoryWarning } from './untrusted-directory.js';
-export { type Directory, describeUser, describeWriter, isTrusted, writersOf } from './writers.js';
+export {
+  type Directory,
+  describeUser,
+  describeWriter,
+  isTrusted,
+  mayBePlanted,
+  writersOf,
+} from './writers.js';
 export { type CertificateOptions, createCertificate, generatePrivateKey, privateKeyPem } from './x509.js';
 export { ACL, attributeNames, getAttribute, setAttribute } from './xattr.js';

@@ -63,15 +63,16 @@ export class OutputPipe {
     this.#reader.on('data', onOutput).on('error', () => {});
   }
 
-  /** Passes the write end to `start`, which starts the command, and then closes this process's copy of it. */
+  /**
+   * Passes the write end to `start`, which starts the command, and then closes this process's copy of it. Call it under
+   * `withChildStartLock`.
+   */
   connect<T>(start: (writeEnd: number) => T): T {
-    return withChildStartLock(() => {
-      try {
-        return start(this.#writeEnd);
-      } finally {
-        closeSync(this.#writeEnd);
-      }
-    });
+    try {
+      return start(this.#writeEnd);
+    } finally {
+      closeSync(this.#writeEnd);
+    }
   }
 
   /** Delivers the rest of the output of a command that has exited. Later output of its background processes is discarded. */

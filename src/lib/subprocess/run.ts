@@ -5,6 +5,7 @@ import { Readable, type Writable } from 'node:stream';
 import type { Options } from 'execa';
 import { messageOf, systemCode } from '../errors.js';
 import { type Clock, unlessAborted, withTimeout } from '../io/clock.js';
+import { withChildStartLock } from '../node/child-start.js';
 import { commandEnvironment } from './environment.js';
 import type { Exit } from './exit.js';
 import { loadPipeCalls, OutputPipe } from './pipe.js';
@@ -49,16 +50,24 @@ async function run(
   if (options.signal?.aborted === true) return { type: 'cancelled' };
   const [program = '', ...args] = typeof spec === 'string' ? ['/bin/sh', '-c', spec] : spec;
   const pipe = new OutputPipe(pipeCalls, onOutput);
+  let stdoutPipe: OutputPipe | undefined;
   try {
-    const { child, failure } = pipe.connect((writeEnd) =>
+    const start = (stdout: number, stderr: number) =>
       spawn(program, args, {
         detached: true,
         cleanup: false,
         env: commandEnvironment(options.env),
         stdin: options.input === undefined ? 'ignore' : 'pipe',
         // Any descriptor works, but the types know only those up to 9.
-        stdout: writeEnd as 1,
-        stderr: writeEnd as 1,
+        stdout: stdout as 1,
+        stderr: stderr as 1,
+      });
+    const { child, failure } = withChildStartLock(() =>
+      pipe.connect((stderr) => {
+        stdoutPipe = options.onStdout && new OutputPipe(pipeCalls, options.onStdout);
+        return stdoutPipe === undefined
+          ? start(stderr, stderr)
+          : stdoutPipe.connect((stdout) => start(stdout, stderr));
       }),
     );
     if (child.pid === undefined) throw await failure();
@@ -79,6 +88,7 @@ async function run(
     if (exitCode === null) return { type: 'killed', signal: signal ?? '' };
     return { type: 'exited', code: exitCode };
   } finally {
+    stdoutPipe?.close();
     pipe.close();
   }
 }

@@ -16,6 +16,8 @@ export interface CommandOptions {
   readonly input?: string | Iterable<string>;
   /** Called with each piece of output as it arrives, untruncated, for live display. */
   readonly onOutput?: (chunk: Buffer) => void;
+  /** Receives standard output, which is then kept apart: `onOutput` and the result have only standard error. */
+  readonly onStdout?: (chunk: Buffer) => void;
   /** Ends the run early, as a timeout does. */
   readonly signal?: AbortSignal;
 }

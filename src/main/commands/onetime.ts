@@ -32,7 +32,7 @@ async function renderAll(config: Config): Promise<number> {
   for (const warning of config.warnings) log.warn({}, warning);
   const flags = await withSrvNodes(config.flags, log);
   const spec = onetimeSourceSpec(flags);
-  logSource(flags.backend, spec, log);
+  logSource(flags, spec, log);
   const [source, generation] = await Promise.all([
     openCommandSource(spec, process.env, clock),
     load(flags.confdir, confdirOptions(flags)),

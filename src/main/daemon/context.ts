@@ -11,6 +11,7 @@ import {
 } from '../../lib/node/index.js';
 import type { Config } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
+import { usesBackend } from '../flags/layers.js';
 import { logSource, sourceSpec } from '../flags/source-spec.js';
 import { withSrvNodes } from '../flags/srv.js';
 import { Lifecycle } from './lifecycle.js';
@@ -49,7 +50,7 @@ export async function createContext(given: Config): Promise<DaemonContext> {
     log.warn({}, warning);
   const systemd = connectToSystemd(process.env, clock, log, config.flags['watchdog-interval']);
   const flags = await withSrvNodes(config.flags, log);
-  if (!flags['no-render']) logSource(flags.backend, sourceSpec(flags), log);
+  if (!flags['no-render']) logSource(flags, sourceSpec(flags), log);
   const terminalFds = [0, 1, 2].filter((fd) => isatty(fd));
   // Writing to a closed terminal fails. That is ignored, because SIGHUP reports the same.
   for (const stream of [process.stdout, process.stderr]) if (stream.isTTY) stream.on('error', () => {});
@@ -71,7 +72,7 @@ export async function createContext(given: Config): Promise<DaemonContext> {
 async function openLog(flags: DaemonFlags, level: LogLevel): Promise<Log> {
   const outputs = flags['log-outputs'];
   const isTerminal = process.stderr.isTTY === true && outputs.join() === 'default';
-  const format = flags['log-format'] || (flags.backend === 'embedded' || isTerminal ? 'json' : 'text');
+  const format = flags['log-format'] || (usesBackend(flags, 'embedded') || isTerminal ? 'json' : 'text');
   if (format === 'json')
     return await createLog(level, isTerminal && flags['log-format'] === '' ? 'terminal' : outputs);
   const destination = logDestination(outputs);

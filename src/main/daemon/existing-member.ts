@@ -1,6 +1,7 @@
 // The bootstrap flags apply only to a member's first start. If the data directory already has a member that they don't
 // describe, that member is archived (moved aside) if it was never used. Otherwise it is kept, and the conflicts are
 // reported.
+
 import { join } from 'node:path';
 import { codeOf, messageOf } from '../../lib/index.js';
 import { lockDirectory } from '../../lib/node/index.js';
@@ -15,6 +16,7 @@ import type { DirectoryIdentity, StoredCluster } from '../../store/index.js';
 import { archiveUnusedMember, findUnusedMember, type UnusedMemberDeps } from '../../store/index.js';
 import type { Config } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
+import { backendNames } from '../flags/layers.js';
 import { dataDirectory } from '../flags/member-config.js';
 
 /**
@@ -60,7 +62,7 @@ export async function abandonedMemberWarnings(flags: DaemonFlags, deps: UnusedMe
     if (codeOf(error) === 'data_dir_in_use') return [];
   }
   return [
-    `${path} holds a member with data, which is neither served nor rendered, because the backend is ${flags.backend}: to use it, remove --backend and --node; if it is no longer needed, remove it from its cluster and move this directory away`,
+    `${path} holds a member with data, which is neither served nor rendered, because the backend is ${backendNames(flags)}: to use it, remove --backend and --node; if it is no longer needed, remove it from its cluster and move this directory away`,
   ];
 }
 

@@ -14,6 +14,7 @@ import {
 } from '../../server/index.js';
 import type { Config } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
+import { usesBackend } from '../flags/layers.js';
 import { requiresPeerCertificate } from '../flags/tls-settings.js';
 
 /** The access rules that all listeners share. */
@@ -81,7 +82,7 @@ function browserPolicies(flags: DaemonFlags, hostNames: readonly string[]): Acce
 export function listenAddresses({ flags, clientUrlsGiven }: Config, isProxy: boolean): ConfiguredAddress[] {
   const parse = (flag: 'listen-client-urls' | 'listen-peer-urls') =>
     flags[flag].map((url) => ({ flag: `--${flag}`, ...parseListenUrl(url) }));
-  const isMember = flags.backend === 'embedded' && !isProxy;
+  const isMember = usesBackend(flags, 'embedded') && !isProxy;
   return [
     ...(isMember ? parse('listen-peer-urls') : []),
     ...(isMember || isProxy || clientUrlsGiven ? parse('listen-client-urls') : []),

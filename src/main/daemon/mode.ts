@@ -3,6 +3,7 @@
 import { httpClient, NodeDisk, nodeDns } from '../../lib/node/index.js';
 import { probeAddress, waitForAddresses } from '../../server/index.js';
 import { lmdbStateDeps } from '../adapters/lmdb-state.js';
+import { usesBackend } from '../flags/layers.js';
 import type { MemberConfig } from '../flags/member-config.js';
 import { memberConfig, quotaBytes } from '../flags/member-config.js';
 import type { DaemonContext } from './context.js';
@@ -28,7 +29,7 @@ export type DaemonMode =
  */
 export async function chooseMode({ config, flags, clock, log }: DaemonContext): Promise<DaemonMode> {
   const deps = { ...lmdbStateDeps(new NodeDisk(), quotaBytes(flags)), clock, log };
-  if (flags.backend !== 'embedded')
+  if (!usesBackend(flags, 'embedded'))
     return { kind: 'render-only', conflicts: await abandonedMemberWarnings(flags, deps) };
   await archiveMemberIfUnused(flags, deps);
   const proxy = proxyConfig(config);

@@ -5,6 +5,7 @@ import type { Log } from '../../lib/io/index.js';
 import { untrustedDirectoryWarning } from '../../lib/node/index.js';
 import type { RenderEvent } from '../../render/index.js';
 import type { DaemonFlags } from '../flags/flags.js';
+import { usesBackend } from '../flags/layers.js';
 import { dataDirectory } from '../flags/member-config.js';
 
 /**
@@ -19,7 +20,7 @@ export function localAccessWarningListener(
     log,
   }: { readonly uid: number | undefined; readonly isAuthEnabled: () => boolean; readonly log: Log },
 ): (event: Pick<RenderEvent, 'type'>) => void {
-  const acceptsWrites = flags.backend === 'embedded' && flags.proxy !== 'readonly';
+  const acceptsWrites = usesBackend(flags, 'embedded') && flags.proxy !== 'readonly';
   const needsCertificate = (url: string) => url.startsWith('https://') && flags['trusted-ca-file'] !== '';
   const isOpen = flags['admin-group'] === '' && !flags['listen-client-urls'].every(needsCertificate);
   let shouldWarn = uid === 0 && acceptsWrites && isOpen;

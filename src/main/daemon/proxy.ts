@@ -7,6 +7,7 @@ import { findSrvUrls, parseMembers, waitForRegisteredMembers } from '../../store
 import { prepareDirectory } from '../../store/index.js';
 import type { Config } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
+import { usesBackend, withMemberAsEtcd } from '../flags/layers.js';
 import { dataDirectory } from '../flags/member-config.js';
 import { commandWithOtherPorts } from '../flags/other-ports.js';
 import { logsIn } from '../flags/source-spec.js';
@@ -31,7 +32,7 @@ export function proxyConfig(
   { flags }: Pick<Config, 'flags'>,
   exists: (path: string) => boolean = existsSync,
 ): ProxyConfig | undefined {
-  if (flags.backend !== 'embedded') return undefined;
+  if (!usesBackend(flags, 'embedded')) return undefined;
   const directory = dataDirectory(flags);
   const [isMember, isProxy] = [exists(join(directory, 'member')), exists(join(directory, 'proxy'))];
   if (isMember || (flags.proxy === 'off' && !isProxy)) return undefined;
@@ -178,12 +179,10 @@ export function flagsForRenderer(flags: DaemonFlags): DaemonFlags {
     'client-ca-keys': '',
     'client-insecure': true,
   };
-  return {
-    ...flags,
+  return withMemberAsEtcd(flags, {
     ...(isSecure ? tls : {}),
-    backend: 'etcdv3',
     node: [
       `${isSecure ? 'https' : 'http'}://${hostPort({ host: LOOPBACK_BY_WILDCARD.get(host) ?? host, port })}`,
     ],
-  };
+  });
 }

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { storeOf } from '../../render/backends/index.js';
 import { RenderApi } from '../../server/index.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { dataDirectory } from '../flags/member-config.js';
@@ -54,7 +55,7 @@ export async function createRenderOnlyServer(
 
 /** The URLs of the backend, if that is etcd. */
 function etcdUrls(flags: DaemonFlags): string[] {
-  const source = sourceSpec(flags);
+  const source = storeOf(sourceSpec(flags));
   if (source.type !== 'etcdv3') return [];
   return source.endpoints.map((endpoint) => (endpoint.includes('://') ? endpoint : `http://${endpoint}`));
 }

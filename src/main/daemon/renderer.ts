@@ -6,12 +6,14 @@ import {
   fleetHostName,
   Registrations,
 } from '../../fleet/index.js';
-import { messageOf } from '../../lib/index.js';
+import { ConfetdError, messageOf } from '../../lib/index.js';
+import { storeOf } from '../../render/backends/index.js';
 import type { RenderEvent } from '../../render/index.js';
 import { terminal } from '../../render/index.js';
 import type { RenderControl } from '../../server/index.js';
 import { memberFeed } from '../adapters/member-feed.js';
 import { memberKeys } from '../adapters/member-keys.js';
+import { backendNames, usesBackend } from '../flags/layers.js';
 import { logsIn, sourceSpec } from '../flags/source-spec.js';
 import { RendererClient } from '../threads/renderer/client.js';
 import type { DaemonContext } from './context.js';
@@ -55,7 +57,7 @@ export function createRenderer(server: DaemonServer, context: DaemonContext): Re
     flags: server.rendererFlags,
     dataDirectory: server.dataDirectory,
     feed: member && memberFeed(member),
-    servesClients: flags.backend === 'embedded',
+    servesClients: usesBackend(flags, 'embedded'),
     clock,
     log,
     logLevel: context.rendererLogLevel,
@@ -70,13 +72,22 @@ export function createRenderer(server: DaemonServer, context: DaemonContext): Re
       warnIfOpen(event);
       command?.onEvent(event);
       reports?.onEvent(event);
-      if (event.type === 'ready') announceReady(event, server, context);
+      if (event.type !== 'ready') return;
+      if (event.lacksKeys && backendNames(flags) === 'env') lifecycle.fail(missingVariablesError());
+      else announceReady(event, server, context);
     },
   });
   lifecycle.onReload(() => {
     renderer.reload().catch((error) => log.error({}, `SIGHUP: ${messageOf(error)}`));
   });
   return lifecycle.add(renderer);
+}
+
+function missingVariablesError(): ConfetdError {
+  return new ConfetdError(
+    'template',
+    "a key is missing, and the environment can't change while confetd runs: set the variable, or give the key a default in the template",
+  );
 }
 
 /** Creates the components that coordinate with other hosts: service registrations, rollouts, hooks and status reports. */
@@ -88,7 +99,7 @@ function createFleetComponents(
   const member = server.member && memberKeys(server.member);
   const name = fleetHostName(flags.name);
   const store = lifecycle.add(
-    new FleetStore({ member, source: sourceSpec(server.rendererFlags), clock, log }),
+    new FleetStore({ member, source: storeOf(sourceSpec(server.rendererFlags)), clock, log }),
   );
   const registrations = lifecycle.add(
     new Registrations({ store, runsService: config.exec !== undefined, log }),

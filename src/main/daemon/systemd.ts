@@ -4,6 +4,7 @@ import type { Clock, Log } from '../../lib/io/index.js';
 import { SdNotify } from '../../lib/node/index.js';
 import type { RenderEvent } from '../../render/index.js';
 import type { Config } from '../flags/config.js';
+import { usesBackend } from '../flags/layers.js';
 import type { RendererClient } from '../threads/renderer/client.js';
 import type { DaemonServer } from './server.js';
 
@@ -73,7 +74,7 @@ export function withStateDirectory(config: Config, env: NodeJS.ProcessEnv): Conf
   // systemd separates multiple directories with colons.
   const [directory = ''] = (env.STATE_DIRECTORY ?? '').split(':');
   if (directory === '') return config;
-  if (flags.backend !== 'embedded') {
+  if (!usesBackend(flags, 'embedded')) {
     const stateDir = flags['state-dir'] === '' ? join(directory, 'render') : flags['state-dir'];
     return { ...config, flags: { ...flags, 'state-dir': stateDir } };
   }

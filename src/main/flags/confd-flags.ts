@@ -8,7 +8,18 @@ import {
 import { COLOR_CHOICES } from '../../render/index.js';
 
 /** All supported backends; only `embedded` runs a member. */
-export const BACKENDS = ['embedded', 'etcdv3', 'etcd', 'env', 'file', 'consul', 'redis', 'vault'] as const;
+export const BACKENDS = [
+  'embedded',
+  'etcdv3',
+  'etcd',
+  'env',
+  'file',
+  'directory',
+  'command',
+  'consul',
+  'redis',
+  'vault',
+] as const;
 
 /**
  * Backends of confd and its forks that are not supported. Listed so that the error says so instead of suggesting a
@@ -73,9 +84,9 @@ export const BACKEND_FLAGS = {
 
 /** confd's flags for the source and for rendering. */
 export const CONFD_FLAGS = {
-  backend: flag.string(
-    `backend that templates read keys from: ${BACKENDS.join(', ')}; also as the first argument: confetd env --onetime`,
-    { default: 'embedded' },
+  backend: flag.list(
+    `backend that templates read keys from, as NAME[=LOCATION]: ${BACKENDS.join(', ')}; may be repeated, and the later one wins; also as the first argument: confetd env --onetime`,
+    { default: ['embedded'] },
   ),
   ...BACKEND_FLAGS,
   table: flag.string('no effect', { hidden: true }),

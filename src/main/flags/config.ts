@@ -14,6 +14,7 @@ import { CONFD_IGNORED_REASONS } from './confd-fork-flags.js';
 import { execSettings } from './config-file.js';
 import { ETCD_IGNORED_REASONS, FEATURE_GATES, parseFeatureGates } from './etcd-ignored-flags.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
+import { backendNames, usesBackend } from './layers.js';
 import { PREVIEW_ALIASES, RUN_ONCE, readDaemonSettings, withBackendAsFlag } from './settings.js';
 import { checkSnapshotFlags } from './snapshot-flags.js';
 import { TLS_FILE_FLAGS } from './tls-flags.js';
@@ -79,10 +80,10 @@ export function readConfig(argv: readonly string[], env: NodeJS.ProcessEnv): Con
       `not a valid level: ${JSON.stringify(flags['log-level'])} (--log-level): expected debug, info, warn or error`,
     );
   }
-  if (flags['no-render'] && flags.backend !== 'embedded') {
+  if (flags['no-render'] && backendNames(flags) !== 'embedded') {
     throw new ConfetdError(
       'usage',
-      `--no-render and --backend ${flags.backend} leave nothing to do: remove one of them`,
+      `--no-render and --backend ${backendNames(flags)} leave nothing to do: remove one of them`,
     );
   }
   if (flags['election-timeout'] < 5 * flags['heartbeat-interval']) {
@@ -108,7 +109,7 @@ export function readConfig(argv: readonly string[], env: NodeJS.ProcessEnv): Con
     warnings.push(`[exec] in ${path} has no effect with --no-render: no files are rendered`);
   const clientUrlsGiven = origins['listen-client-urls'] !== 'default';
   // As in etcd, a member that listens on other URLs must say where clients can reach it.
-  const isMember = flags.backend === 'embedded' && flags.proxy === 'off';
+  const isMember = usesBackend(flags, 'embedded') && flags.proxy === 'off';
   if (clientUrlsGiven && isMember && origins['advertise-client-urls'] === 'default') {
     throw new ConfetdError(
       'usage',
@@ -117,7 +118,7 @@ export function readConfig(argv: readonly string[], env: NodeJS.ProcessEnv): Con
   }
   checkSnapshotFlags(flags, origins, isMember);
   const runsOnce = RUN_ONCE.some((flag) => flags[flag]);
-  if (!runsOnce && (flags.backend === 'embedded' || clientUrlsGiven))
+  if (!runsOnce && (usesBackend(flags, 'embedded') || clientUrlsGiven))
     warnings.push(...checkTlsFlags(flags, origins));
   const peerUrlsGiven = origins['initial-advertise-peer-urls'] !== 'default';
   return { flags, logLevel, clientUrlsGiven, peerUrlsGiven, command, exec, warnings };
@@ -139,7 +140,7 @@ function resolveTlsPaths({ values, origins }: Settings<typeof DAEMON_FLAGS>): Pa
 }
 
 /** etcd's old flags, such as --peer-addr, take HOST:PORT instead of a URL. */
-function withSchemes(flags: DaemonFlags) {
+function withSchemes(flags: Omit<DaemonFlags, 'layers'>) {
   const complete = (urls: readonly string[]) =>
     urls.map((url) => (/^[^/]+:\d+$/.test(url) ? `http://${url}` : url));
   return {
@@ -151,7 +152,7 @@ function withSchemes(flags: DaemonFlags) {
   };
 }
 
-/** The backends for which confd matches a resource's keys as plain prefixes, not as paths. */
+/** The backends for which confd matches a resource's keys as plain prefixes, not as paths. Layers use paths. */
 const SELECTIONS: Readonly<Record<string, KeyMatching>> = { file: 'text', consul: 'text', env: 'variables' };
 
 /** The flags that affect how conf.d is read. */
@@ -159,8 +160,8 @@ export function confdirOptions(flags: DaemonFlags): LoadOptions {
   return {
     prefix: flags.prefix || undefined,
     prefixMode: PREFIX_MODES.find((mode) => mode === flags['prefix-mode']) ?? 'replace',
-    selection: SELECTIONS[flags.backend] ?? 'paths',
-    secrets: flags.reveal ? 'none' : flags.backend === 'vault' ? 'all' : undefined,
+    selection: SELECTIONS[backendNames(flags)] ?? 'paths',
+    secrets: flags.reveal ? 'none' : usesBackend(flags, 'vault') ? 'all' : undefined,
     defaults: {
       renderTimeoutMs: flags['render-timeout'],
       maxOutputBytes: flags['max-output-bytes'],
@@ -206,7 +207,7 @@ function ignoredFlagWarnings(
 
 function rejectNegativeDurations(flags: DaemonFlags): void {
   for (const [name, { kind }] of Object.entries(DAEMON_FLAGS)) {
-    const value = flags[name as keyof typeof DAEMON_FLAGS];
+    const value = flags[name as keyof DaemonFlags];
     if (kind === 'duration' && typeof value === 'number' && value < 0)
       throw new ConfetdError('usage', `--${name} is negative: expected a duration such as 10s`);
   }
@@ -271,7 +272,7 @@ function checkCommandIsAllowed(flags: DaemonFlags): void {
 
 /** @throws `config` if a flag asks for something that a member can't do, so that it isn't ignored silently. */
 function rejectUnsupportedFlags(flags: DaemonFlags): void {
-  if (flags.backend !== 'embedded') return;
+  if (!usesBackend(flags, 'embedded')) return;
   const discovery = (['discovery-endpoints', 'discovery-token'] as const).find((name) => flags[name] !== '');
   if (discovery !== undefined) {
     throw new ConfetdError(

@@ -4,6 +4,7 @@ import { type FlagSet, flag } from '../../lib/flags/index.js';
 import { CONFD_FLAGS } from './confd-flags.js';
 import { CONFD_FORK_FLAGS } from './confd-fork-flags.js';
 import { DISCOVERY_FLAGS, ETCD_FLAGS, PROXY_FLAGS } from './etcd-flags.js';
+import type { Layer } from './layers.js';
 import { SNAPSHOT_FLAGS } from './snapshot-flags.js';
 import { TLS_FLAGS } from './tls-flags.js';
 
@@ -116,7 +117,9 @@ export const DAEMON_FLAGS = {
   version: flag.boolean('print the version'),
 } satisfies FlagSet;
 
-export type DaemonFlags = FlagValues<typeof DAEMON_FLAGS> & {
+export type DaemonFlags = Omit<FlagValues<typeof DAEMON_FLAGS>, 'backend'> & {
+  /** The backends, lowest first. There is at least one. */
+  readonly layers: readonly Layer[];
   /** Set if the backend was the first argument, as in confd's fork, whose backend `etcd` is the v3 API. */
   readonly forkSyntax?: true;
 };

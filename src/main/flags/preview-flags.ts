@@ -30,7 +30,7 @@ const CONNECTION_FLAGS = {
   ...daemonFlags('dial-timeout', 'read-timeout'),
   backend: {
     ...backend,
-    usage: `backend to read the keys from: ${BACKENDS.join(', ')}; also as the first argument after the command; embedded: the member on this host`,
+    usage: `backend to read the keys from, as NAME[=LOCATION]: ${BACKENDS.join(', ')}; may be repeated; also as the first argument after the command; embedded: the member on this host`,
   },
   ...BACKEND_FLAGS,
 } as const;
@@ -110,7 +110,7 @@ export function parsePreviewCommandLine<Flags extends FlagSet>(
   const withBackend =
     backendName === undefined
       ? given
-      : { ...given, given: new Map([...given.given, ['backend', backendName]]) };
+      : { ...given, given: new Map([...given.given, ['backend', [backendName]]]) };
   const { values, implied, warnings } = readSettings(withBackend, env, backendName !== undefined);
   return {
     flags: withEtcdctlEndpoints({ ...values, ...implied }, env),
@@ -125,9 +125,12 @@ function withEtcdctlEndpoints(
   flags: DaemonFlags,
   { ETCDCTL_ENDPOINTS: endpoints }: NodeJS.ProcessEnv,
 ): DaemonFlags {
-  const readsEtcd = flags.backend === 'embedded' || flags.backend === 'etcdv3';
-  const hasNodes = flags.node.length > 0 || flags['srv-domain'] !== '' || flags['srv-record'] !== '';
-  return endpoints && readsEtcd && !hasNodes ? { ...flags, node: endpoints.split(',') } : flags;
+  const layers = flags.layers.map((layer) => {
+    const readsEtcd = layer.backend === 'embedded' || layer.backend === 'etcdv3';
+    const hasNodes = layer.node.length > 0 || layer['srv-domain'] !== '' || layer['srv-record'] !== '';
+    return endpoints && readsEtcd && !hasNodes ? { ...layer, node: endpoints.split(',') } : layer;
+  });
+  return { ...flags, layers };
 }
 
 /** Rewrites `--between 5 9` as `--between=5..9`, because a flag takes one value. */

@@ -8,10 +8,11 @@ import { BACKENDS, UNSUPPORTED_BACKENDS } from './confd-flags.js';
 import { type ConfigFile, readConfigFile } from './config-file.js';
 import { withoutServiceVariables } from './environment.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
+import { readLayers, usesBackend } from './layers.js';
 
 interface DaemonSettings extends Settings<typeof DAEMON_FLAGS> {
   /** The flags whose values follow from other settings. */
-  readonly implied: Pick<DaemonFlags, 'backend' | 'prefix-mode' | 'forkSyntax'>;
+  readonly implied: Pick<DaemonFlags, 'layers' | 'prefix-mode' | 'forkSyntax'>;
   /** Undefined if the configuration file doesn't exist. */
   readonly file: ConfigFile | undefined;
 }
@@ -36,7 +37,8 @@ export function readDaemonSettings(
   // The default file may be that of a confd on the same host. It has no say if ETCD_CONFIG_FILE names another.
   const isFileReplaced = Boolean(env.ETCD_CONFIG_FILE) && origins['config-file'] === 'default';
   const isOverruled = isFileReplaced && [origins.backend, origins.node].every(isFromFileOrDefault);
-  const runsStore = (implied.backend === 'embedded' || isOverruled) && !RUN_ONCE.some((name) => values[name]);
+  const runsStore =
+    (usesBackend(implied, 'embedded') || isOverruled) && !RUN_ONCE.some((name) => values[name]);
   return runsStore ? readSettings(given, env, forkSyntax, ['CONFETD_', 'ETCD_', 'CONFD_']) : settings;
 }
 
@@ -66,32 +68,34 @@ export function readSettings(
   const path = first.origins['config-file'] === 'default' ? defaultConfigFile() : first.values['config-file'];
   const file = readConfigFile(path, DAEMON_FLAGS);
   const settings = resolveSettings(DAEMON_FLAGS, given, file === undefined ? sources : { ...sources, file });
-  const { values, origins, warnings } = settings;
+  const { origins, warnings } = settings;
+  const values = { ...settings.values, ...splitLogin(settings.values) };
   const confdir =
     origins.confdir === 'default'
       ? defaultConfdir(values, path)
       : { directory: values.confdir, warnings: [] };
-  // confd's default backend is etcd: if nodes are given, they are etcd nodes, and no member is started.
-  const hasNodes = values.node.length > 0 || values['srv-domain'] !== '' || values['srv-record'] !== '';
+  const { layers, warnings: unusedFlags } = readLayers(values, origins);
   return {
     ...settings,
-    values: { ...values, ...splitLogin(values), 'config-file': path, confdir: confdir.directory },
+    values: { ...values, 'config-file': path, confdir: confdir.directory },
     implied: {
-      backend: origins.backend === 'default' && hasNodes ? 'etcd' : parseBackend(values.backend),
+      layers,
       'prefix-mode': forkSyntax && origins['prefix-mode'] === 'default' ? 'join' : values['prefix-mode'],
       ...(forkSyntax && { forkSyntax }),
     },
     file,
-    warnings: [...warnings, ...(file?.warnings ?? []), ...confdir.warnings],
+    warnings: [...warnings, ...(file?.warnings ?? []), ...confdir.warnings, ...unusedFlags],
   };
 }
 
 /** As in etcdctl, the user name may be followed by a colon and the password, unless there is a --password. */
-function splitLogin({ username, password }: DaemonFlags): Pick<DaemonFlags, 'username' | 'password'> {
+function splitLogin({ username, password }: Login): Login {
   const colon = password === '' ? username.indexOf(':') : -1;
   if (colon === -1) return { username, password };
   return { username: username.slice(0, colon), password: username.slice(colon + 1) };
 }
+
+type Login = Pick<DaemonFlags, 'username' | 'password'>;
 
 const CONFIG_FILE = 'confd.toml';
 
@@ -106,7 +110,7 @@ function defaultConfigFile(): string {
 }
 
 function defaultConfdir(
-  { demo, 'no-render': noRender }: DaemonFlags,
+  { demo, 'no-render': noRender }: Pick<DaemonFlags, 'demo' | 'no-render'>,
   configFile: string,
 ): ReturnType<typeof defaultDirectory> {
   if (demo) return { directory: PACKAGE_ROOT, warnings: [] };
@@ -117,21 +121,6 @@ function defaultConfdir(
   if (ignoredFile === configFile || !existsSync(ignoredFile)) return { directory, warnings };
   const warning = `${ignoredFile} is ignored, because the configuration file is ${configFile}: move its settings there, or select it with --config-file`;
   return { directory, warnings: [...warnings, warning] };
-}
-
-type Backend = (typeof BACKENDS)[number];
-
-/** @throws `config` (exit code 1, as in confd), listing the supported backends. */
-function parseBackend(name: string): Backend {
-  const found = BACKENDS.find((backend) => backend === name);
-  if (found !== undefined) return found;
-  const expected = `expected one of ${BACKENDS.join(', ')}`;
-  throw new ConfetdError(
-    'config',
-    UNSUPPORTED_BACKENDS.includes(name)
-      ? `Invalid backend: ${name} is not supported here: ${expected}`
-      : `Invalid backend: ${JSON.stringify(name)}: ${expected}`,
-  );
 }
 
 /**

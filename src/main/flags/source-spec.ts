@@ -3,14 +3,16 @@ import type { UserCredentials } from '../../client/index.js';
 import { ConfetdError } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import type {
+  BackendSpec,
   RelistOptions,
   SourceSpec,
   SourceTiming,
   TlsFiles,
   VaultAuth,
 } from '../../render/backends/index.js';
-import { consulVariables, sourceAddresses, vaultVariables } from '../../render/backends/index.js';
+import { consulVariables, layersOf, sourceAddresses, vaultVariables } from '../../render/backends/index.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
+import { backendNames, type Layer, withMemberAsEtcd } from './layers.js';
 
 /** Default addresses of the backends if --node isn't given. */
 const DEFAULT_NODES = {
@@ -22,11 +24,23 @@ const DEFAULT_NODES = {
   vault: ['http://127.0.0.1:8200'],
 } as const;
 
+/** The flags as one layer sees them. */
+type LayerFlags = DaemonFlags & Layer;
+
 /**
  * The key source that the flags describe.
  * @throws `usage` if a required flag is missing.
  */
 export function sourceSpec(flags: DaemonFlags, env: NodeJS.ProcessEnv = process.env): SourceSpec {
+  return layeredSpec(flags.layers.map((layer) => layerSpec({ ...flags, ...layer }, env)));
+}
+
+function layeredSpec(layers: readonly BackendSpec[]): SourceSpec {
+  const [only] = layers;
+  return only !== undefined && layers.length === 1 ? only : { type: 'layered', layers };
+}
+
+function layerSpec(flags: LayerFlags, env: NodeJS.ProcessEnv): BackendSpec {
   const spec = backendSpec(flags, env);
   const isPolled = !flags.watch && (spec.type === 'etcdv3' || spec.type === 'file');
   const isLocal = spec.type === 'embedded' || spec.type === 'env' || spec.type === 'file';
@@ -36,6 +50,10 @@ export function sourceSpec(flags: DaemonFlags, env: NodeJS.ProcessEnv = process.
 
 /** Whether a daemon without a member has credentials for its store, in which case its keys must not be shown to everyone. */
 export function logsIn(flags: DaemonFlags, env: NodeJS.ProcessEnv = process.env): boolean {
+  return flags.layers.some((layer) => hasCredentials({ ...flags, ...layer }, env));
+}
+
+function hasCredentials(flags: LayerFlags, env: NodeJS.ProcessEnv): boolean {
   const { backend, username, password } = flags;
   if (backend === 'vault') return true;
   if (backend === 'consul') {
@@ -66,7 +84,7 @@ function sourceTiming(flags: DaemonFlags, defaults: SourceTiming = {}): SourceTi
   };
 }
 
-function backendSpec(flags: DaemonFlags, env: NodeJS.ProcessEnv): SourceSpec {
+function backendSpec(flags: LayerFlags, env: NodeJS.ProcessEnv): BackendSpec {
   const { backend, username, password } = flags;
   const tls = tlsFiles(flags);
   const nodes = backendNodes(flags, env);
@@ -93,6 +111,10 @@ function backendSpec(flags: DaemonFlags, env: NodeJS.ProcessEnv): SourceSpec {
         );
       }
       return { type: 'file', paths: flags.file.map((path) => resolve(path)), filter: flags.filter };
+    case 'directory':
+      return { type: 'directory', path: resolve(flags.location), ...relistOptions(flags) };
+    case 'command':
+      return { type: 'command', command: flags.location, ...relistOptions(flags) };
     case 'consul':
       return consulSpec(flags, env);
     case 'redis':
@@ -108,7 +130,7 @@ function backendSpec(flags: DaemonFlags, env: NodeJS.ProcessEnv): SourceSpec {
       };
     case 'vault':
       return vaultSpec(flags, env);
-    default:
+    case 'embedded':
       return { type: 'embedded' };
   }
 }
@@ -124,7 +146,7 @@ function relistOptions({ interval, watch }: DaemonFlags): RelistOptions {
 }
 
 function consulSpec(
-  flags: DaemonFlags,
+  flags: LayerFlags,
   env: NodeJS.ProcessEnv,
 ): Extract<SourceSpec, { readonly type: 'consul' }> {
   const variables = consulVariables(env, tlsFiles(flags).tls);
@@ -143,7 +165,7 @@ function consulSpec(
   };
 }
 
-function vaultSpec(flags: DaemonFlags, env: NodeJS.ProcessEnv): SourceSpec {
+function vaultSpec(flags: LayerFlags, env: NodeJS.ProcessEnv): BackendSpec {
   const { address, hasAgent, token, headers, timing, tls } = vaultVariables(env, tlsFiles(flags).tls);
   const settings = {
     ...flags,
@@ -167,24 +189,18 @@ function vaultSpec(flags: DaemonFlags, env: NodeJS.ProcessEnv): SourceSpec {
  * machine.
  */
 export function onetimeSourceSpec(flags: DaemonFlags, env: NodeJS.ProcessEnv = process.env): SourceSpec {
-  const effective = flags.backend === 'embedded' ? { ...flags, backend: 'etcdv3' } : flags;
-  const isEtcd = effective.backend === 'etcd' || effective.backend === 'etcdv3';
-  // Three attempts with this timeout take as long as confd waits for an etcd that is down.
-  return sourceSpec(
-    isEtcd && effective['dial-timeout'] === 0
-      ? { ...effective, 'dial-timeout': ONETIME_DIAL_TIMEOUT_MS }
-      : effective,
-    env,
-  );
+  const layers = withMemberAsEtcd(flags).layers.map((layer) => {
+    const isEtcd = layer.backend === 'etcd' || layer.backend === 'etcdv3';
+    // Three attempts with this timeout take as long as confd waits for an etcd that is down.
+    const dialTimeoutMs = flags['dial-timeout'] || (isEtcd ? ONETIME_DIAL_TIMEOUT_MS : 0);
+    return layerSpec({ ...flags, ...layer, 'dial-timeout': dialTimeoutMs }, env);
+  });
+  return layeredSpec(layers);
 }
 
 const ONETIME_DIAL_TIMEOUT_MS = 1_000;
 
-function backendNodes(
-  { backend, node }: DaemonFlags,
-  env: NodeJS.ProcessEnv,
-  address?: string,
-): readonly string[] {
+function backendNodes({ backend, node }: Layer, env: NodeJS.ProcessEnv, address?: string): readonly string[] {
   if (node.length > 0) return node;
   if (address !== undefined) return [address];
   const peers = backend === 'etcd' ? (env.ETCDCTL_PEERS ?? '') : '';
@@ -193,16 +209,12 @@ function backendNodes(
 }
 
 /** confd requires --basic-auth for a login; here --username is enough. */
-function backendLogin({
-  username,
-  password,
-  'basic-auth': isRequired,
-}: DaemonFlags): UserCredentials | undefined {
+function backendLogin({ username, password, 'basic-auth': isRequired }: Layer): UserCredentials | undefined {
   if (isRequired && username === '') throw missingFlagError('basic-auth', 'username');
   return username === '' ? undefined : { username, password };
 }
 
-function tlsFiles(flags: DaemonFlags): { readonly tls?: TlsFiles } {
+function tlsFiles(flags: Layer): { readonly tls?: TlsFiles } {
   const { 'client-cert': certFile, 'client-key': keyFile, 'client-ca-keys': caFile } = flags;
   const hasCertificate = certFile !== '';
   if (hasCertificate && keyFile === '') throw missingFlagError('client-cert', 'client-key');
@@ -227,9 +239,9 @@ const JWT_FILE = '/var/run/secrets/kubernetes.io/serviceaccount/token';
  * The authentication method for vault that the flags describe.
  * @throws `usage` if a required flag is missing.
  */
-function vaultLogin(flags: DaemonFlags): VaultAuth {
+function vaultLogin(flags: Layer): VaultAuth {
   const token = flags['auth-token'];
-  const required = (flag: keyof DaemonFlags): string => {
+  const required = (flag: keyof Layer): string => {
     const value = String(flags[flag]);
     if (value !== '') return value;
     throw new ConfetdError('usage', `the vault backend with --auth-type ${type} needs --${flag}`);
@@ -262,9 +274,10 @@ function vaultLogin(flags: DaemonFlags): VaultAuth {
 }
 
 /** Logs the lines that confd prints at startup. */
-export function logSource(backend: string, spec: SourceSpec, log: Log): void {
+export function logSource(flags: DaemonFlags, spec: SourceSpec, log: Log): void {
   if (spec.type === 'embedded') return;
-  log.info({}, `Backend set to ${backend === 'embedded' ? spec.type : backend}`);
+  const hasMember = layersOf(spec).some(({ type }) => type === 'embedded');
+  log.info({}, `Backend set to ${backendNames(hasMember ? flags : withMemberAsEtcd(flags))}`);
   log.info({}, 'Starting confd');
   log.info({}, `Backend source(s) set to ${sourceAddresses(spec).join(', ')}`);
 }

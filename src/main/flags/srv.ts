@@ -5,8 +5,8 @@ import type { DaemonFlags } from './flags.js';
 export type LookupSrv = (record: string) => Promise<readonly SrvRecord[]>;
 
 /**
- * Returns the flags with the nodes of the SRV record if --srv-record or --srv-domain is set, preferred nodes first (RFC
- * 2782: lower priority, then higher weight).
+ * Returns the flags with the nodes of the SRV record in the layer that has --srv-record or --srv-domain, preferred nodes
+ * first (RFC 2782: lower priority, then higher weight).
  * @throws `source`, naming the record.
  */
 export async function withSrvNodes(
@@ -14,8 +14,9 @@ export async function withSrvNodes(
   log: { info(fields: object, message: string): void },
   lookup: LookupSrv = (record) => dns.resolveSrv(record),
 ): Promise<DaemonFlags> {
-  const record = srvRecordName(flags);
-  if (record === undefined) return flags;
+  const layer = flags.layers.find((one) => one['srv-record'] !== '' || one['srv-domain'] !== '');
+  if (layer === undefined) return flags;
+  const record = layer['srv-record'] || `_${layer.backend}._tcp.${layer['srv-domain'].replace(/\.$/, '')}.`;
   log.info({}, `SRV record set to ${record}`);
   let records: readonly SrvRecord[];
   try {
@@ -27,17 +28,9 @@ export async function withSrvNodes(
     throw new ConfetdError('source', `Cannot get nodes from SRV records: ${record} names none`);
   }
   const sorted = [...records].sort((a, b) => a.priority - b.priority || b.weight - a.weight);
-  const scheme = ['etcd', 'etcdv3', 'vault'].includes(flags.backend) ? `${flags.scheme}://` : '';
+  const scheme = ['etcd', 'etcdv3', 'vault'].includes(layer.backend) ? `${layer.scheme}://` : '';
   const node = sorted.map(({ name, port }) => `${scheme}${urlHost(name)}:${port}`);
-  return { ...flags, node };
-}
-
-function srvRecordName(flags: DaemonFlags): string | undefined {
-  const { backend } = flags;
-  if (['embedded', 'env', 'file'].includes(backend)) return undefined;
-  if (flags['srv-record'] !== '') return flags['srv-record'];
-  const domain = flags['srv-domain'].replace(/\.$/, '');
-  return domain === '' ? undefined : `_${backend}._tcp.${domain}.`;
+  return { ...flags, layers: flags.layers.map((one) => (one === layer ? { ...one, node } : one)) };
 }
 
 function urlHost(name: string): string {

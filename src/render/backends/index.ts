@@ -1,7 +1,7 @@
 /**
  * Where templates and hooks get their keys from. Each directory here is one backend, under the name that users give to
  * --backend; the files beside them are shared. An open backend is a `Source` (source.ts: start reading there), and the
- * renderer copies its keys into a `Mirror`.
+ * renderer copies its keys into a `Mirror`. layered/ makes one source of several.
  *
  * A source delivers a snapshot and then whole revisions in order, and reconnects by itself. It reports a key as deleted
  * only if it knows that; if the key may have been lost with the store's data, it delivers a new snapshot instead.
@@ -9,25 +9,36 @@
  * To add a backend:
  * 1. Create its directory, with the type of its settings and a class that implements `Source`. If the store can only be
  *    listed as a whole, implement the smaller `KeyStore` (relisting.ts) instead, as consul/ does.
- * 2. In registry.ts, add its settings to `SourceSpec` and a case to `openBackend`.
+ * 2. In registry.ts, add its settings to `BackendSpec` and a case to `openBackend`.
  * 3. Turn its flags into those settings in main/: see "Add a backend" in docs/CONTRIBUTING.md.
  */
 
 export type { EmbeddedFeed, FeedMessage, FeedRequest } from './embedded/feed.js';
 export { FeedServer } from './embedded/feed-server.js';
 export { EmbeddedSource } from './embedded/source.js';
+export { ENVIRONMENT, keyOfVariable, variableFor, variableOfKey } from './env/names.js';
 export { formatKeysFile } from './file/format.js';
 export { MAX_STRICT_BYTES, parseKeysFile, TOO_LARGE } from './file/keys-file.js';
 export { flatten } from './flatten.js';
 export { consulVariables, vaultVariables } from './hashicorp-variables.js';
+export { withoutRevision, withStorePairs } from './layered/stack.js';
 export { LocalRevisions } from './local-revisions.js';
 export { inByteOrder, isHiddenKey, Mirror } from './mirror.js';
-export { openSource, type SourceDeps, type SourceSpec, sourceAddresses } from './registry.js';
+export {
+  type BackendSpec,
+  layersOf,
+  openSource,
+  type SourceDeps,
+  type SourceSpec,
+  sourceAddresses,
+  storeOf,
+} from './registry.js';
 export type { RelistOptions } from './relisting.js';
 export type {
   Change,
   ChangeBatch,
   History,
+  LayerKeys,
   Pair,
   PairLease,
   Snapshot,

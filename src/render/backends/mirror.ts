@@ -2,7 +2,7 @@ import { bulkLoad } from 'sorted-btree/extended/bulkLoad.js';
 import { assert, RESERVED_DIRECTORY } from '../../lib/index.js';
 import { compareBytes, hasSurrogates } from '../../lib/text/index.js';
 import { DirectoryCache } from './directory-cache.js';
-import type { ChangeBatch, Pair, Snapshot } from './source.js';
+import type { ChangeBatch, LayerKeys, Pair, Snapshot } from './source.js';
 import { cleanKey, keyOfChange } from './subtree.js';
 
 /**
@@ -33,6 +33,7 @@ export class Mirror {
   /** The revision of the last snapshot: which keys were deleted before isn't known. */
   #since = 0;
   #epoch = 0;
+  #layers: readonly LayerKeys[] | undefined;
   /** The store's newest revision at some time since the last snapshot; undefined if the source hasn't reported it. */
   newest: number | undefined;
 
@@ -62,6 +63,11 @@ export class Mirror {
     return this.#epoch;
   }
 
+  /** The keys of each backend, lowest first. With only one, that is this mirror. */
+  get layers(): readonly LayerKeys[] {
+    return this.#layers ?? [this];
+  }
+
   /** Replaces the contents with a snapshot, which may have another origin or an earlier revision. */
   load(snapshot: Snapshot): void {
     this.#build(snapshot.pairs);
@@ -69,6 +75,7 @@ export class Mirror {
     this.#origin = snapshot.origin;
     this.#revision = snapshot.revision;
     this.#since = snapshot.revision;
+    this.#layers = snapshot.layers;
     this.#epoch++;
     this.newest = undefined;
   }
@@ -87,6 +94,7 @@ export class Mirror {
       this.#directories.invalidate(name);
     }
     this.#revision = batch.revision;
+    this.#layers = batch.layers ?? this.#layers;
     return changed;
   }
 
@@ -169,6 +177,7 @@ export class Mirror {
     copy.#origin = this.#origin;
     copy.#revision = this.#revision;
     copy.#since = this.#since;
+    copy.#layers = this.#layers;
     copy.#epoch = this.#epoch;
     copy.newest = this.newest;
     return copy;

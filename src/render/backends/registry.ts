@@ -1,7 +1,11 @@
 import { ConfetdError, systemCode } from '../../lib/index.js';
 import type { Clock, Log, Random } from '../../lib/io/index.js';
+import { commandRunner } from '../../lib/subprocess/index.js';
 import { withoutUserinfo } from '../../lib/text/index.js';
+import { programOf } from './command/program.js';
+import type { CommandBackendSpec } from './command/store.js';
 import type { ConsulSpec } from './consul/store.js';
+import type { DirectorySpec } from './directory/store.js';
 import type { EtcdSpec } from './etcd/source.js';
 import type { FileSpec, WatchPaths } from './file/source.js';
 import type { RedisSpec } from './redis/connection.js';
@@ -10,9 +14,26 @@ import type { Source, SourceTiming } from './source.js';
 import type { TlsProvider } from './tls.js';
 import type { VaultSpec } from './vault/session.js';
 
-/** The settings of one backend. They are plain data, because they are sent to the renderer's thread. */
-export type SourceSpec = CommonSpec &
-  ({ readonly type: 'embedded' | 'env' } | FileSpec | EtcdSpec | ConsulSpec | RedisSpec | VaultSpec);
+/** The settings of a source. They are plain data, because they are sent to the renderer's thread. */
+export type SourceSpec = BackendSpec | LayeredSpec;
+
+export type BackendSpec = CommonSpec &
+  (
+    | { readonly type: 'embedded' | 'env' }
+    | FileSpec
+    | DirectorySpec
+    | CommandBackendSpec
+    | EtcdSpec
+    | ConsulSpec
+    | RedisSpec
+    | VaultSpec
+  );
+
+interface LayeredSpec {
+  readonly type: 'layered';
+  /** Lowest first. At most one is a store. */
+  readonly layers: readonly BackendSpec[];
+}
 
 interface CommonSpec {
   /** If set, the `file` and `etcdv3` backends are polled at this interval instead of being watched. */
@@ -36,6 +57,11 @@ export interface SourceDeps {
  * @throws `usage` if a TLS or token file can't be used, a filter is invalid, or an optional package is missing.
  */
 export async function openSource(spec: SourceSpec, deps: SourceDeps): Promise<Source> {
+  if (spec.type === 'layered') {
+    const { LayeredSource } = await import('./layered/source.js');
+    const layers = await Promise.all(spec.layers.map((layer) => openSource(layer, deps)));
+    return new LayeredSource(layers, layers[spec.layers.findIndex(isStore)]);
+  }
   const { timing } = spec;
   const tlsFiles = 'tls' in spec ? spec.tls : undefined;
   const tls = tlsFiles && (await (await import('./tls.js')).openTls(tlsFiles, deps));
@@ -47,7 +73,7 @@ export async function openSource(spec: SourceSpec, deps: SourceDeps): Promise<So
 
 /** Has one case for each backend. Each is imported on demand, so that a run loads only the backend that it uses. */
 async function openBackend(
-  spec: SourceSpec,
+  spec: BackendSpec,
   deps: SourceDeps,
   tls: TlsProvider | undefined,
 ): Promise<Source> {
@@ -64,6 +90,14 @@ async function openBackend(
       const { FileSource, pollPaths } = await import('./file/source.js');
       const watch = pollMs === undefined ? deps.watch : pollPaths(clock, pollMs);
       return new FileSource(spec.paths, watch, spec.filter, spec.strict);
+    }
+    case 'directory': {
+      const { DirectoryStore } = await import('./directory/store.js');
+      return relistingSource(new DirectoryStore(spec.path, clock), spec, deps);
+    }
+    case 'command': {
+      const { CommandStore } = await import('./command/store.js');
+      return relistingSource(new CommandStore(spec.command, commandRunner(clock)), spec, deps);
     }
     // Also the `etcd` backend, which is `etcdv3` with a v2 client in front of it.
     case 'etcdv3': {
@@ -124,9 +158,27 @@ export async function importOptional<Module>(name: string, load: () => Promise<M
   }
 }
 
+/** The backends of a source, lowest first. */
+export function layersOf(spec: SourceSpec): readonly BackendSpec[] {
+  return spec.type === 'layered' ? spec.layers : [spec];
+}
+
+/** The layer with etcd's API, if there is one; otherwise the source itself. */
+export function storeOf(spec: SourceSpec): SourceSpec {
+  return layersOf(spec).find(isStore) ?? spec;
+}
+
+function isStore({ type }: BackendSpec): boolean {
+  return type === 'embedded' || type === 'etcdv3';
+}
+
 /** The addresses or files from which a backend reads, for messages. Credentials in URLs are removed. */
 export function sourceAddresses(spec: SourceSpec): readonly string[] {
+  if (spec.type === 'layered') return spec.layers.flatMap(sourceAddresses);
+  if (spec.type === 'embedded') return ['the member of this process'];
   if (spec.type === 'file') return spec.paths;
+  if (spec.type === 'directory') return [spec.path];
+  if (spec.type === 'command') return [programOf(spec.command)];
   if (spec.type === 'etcdv3') return spec.endpoints.map(withoutUserinfo);
   if (!('nodes' in spec)) return ['the environment'];
   return spec.nodes.map(withoutUserinfo);

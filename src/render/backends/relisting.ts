@@ -18,7 +18,7 @@ const DEBOUNCE_MS = 20;
 
 /** When a store without revisions is listed again. */
 export interface RelistOptions {
-  /** The store is listed at least this often. */
+  /** The store is listed at least this often, unless it is 0. */
   readonly intervalMs: number;
   /** Whether the store is also listed whenever it reports a change. */
   readonly watch: boolean;
@@ -52,6 +52,8 @@ export interface KeyStore {
   readonly name: string;
   /** The nodes, for messages. */
   readonly nodes: string;
+  /** Distinguishes the store from others of its kind, if `nodes` doesn't. */
+  readonly id?: string;
   /** Increases whenever a connection is lost, even if no request fails because of it. */
   readonly disconnects: number;
   /**
@@ -131,9 +133,11 @@ export class RelistingSource implements Source {
           listener.changes({ revision: revisions.revision, changes, committedAtMs: undefined });
         }
         failures = 0;
-        await untilChanged(listing, clock, intervalMs, signal).catch((error: unknown) => {
-          throw this.#sourceError(error);
-        });
+        await untilChanged(listing, clock, intervalMs || Number.POSITIVE_INFINITY, signal).catch(
+          (error: unknown) => {
+            throw this.#sourceError(error);
+          },
+        );
         // Changes often come in bursts, and each listing fetches all keys from the store.
         await sleep(clock, DEBOUNCE_MS, signal);
       } catch (error) {
@@ -201,6 +205,6 @@ async function untilChanged(
  * Returns the `Snapshot.origin` that identifies this store. It must not look like a cluster ID: another process counts
  * revisions from 1 again, which doesn't mean that the history went back.
  */
-function localOrigin({ name, nodes }: KeyStore): string {
-  return `${name}:${nodes}`;
+function localOrigin({ name, nodes, id = nodes }: KeyStore): string {
+  return `${name}:${id}`;
 }

@@ -38,6 +38,15 @@ export interface Snapshot extends SourcePosition {
   readonly pairs: readonly Pair[];
   /** If the subscription was resumed at an earlier revision: the revision that it would otherwise have started at. */
   readonly currentRevision?: number | undefined;
+  /** If there are several backends: the keys of each, lowest first. */
+  readonly layers?: readonly LayerKeys[] | undefined;
+}
+
+/** The keys of one of several backends, including those that a higher layer overrides. They never change. */
+export interface LayerKeys extends Pick<SourcePosition, 'origin'> {
+  get(name: string): Pair | undefined;
+  /** Visits the pairs whose names begin with `prefix`, in order, until `visit` returns false. */
+  scan(prefix: string, visit: (pair: Pair) => boolean | undefined): void;
 }
 
 export type Change =
@@ -54,7 +63,8 @@ export interface ChangeOrigin {
 
 /**
  * The changes up to and including `revision`. A batch contains whole revisions in order, and several may be merged into
- * one. One exception: if etcd reports the creation and the deletion of a key late, both are in a later batch.
+ * one. One exception: if etcd reports the creation and the deletion of a key late, both are in a later batch. A change
+ * in a layer beside a store has no revision: its `modRevision` is 0, and `revision` stays the store's.
  */
 export interface ChangeBatch {
   readonly revision: number;
@@ -63,6 +73,8 @@ export interface ChangeBatch {
   readonly origins?: ReadonlyMap<number, ChangeOrigin>;
   /** Clock.monotonicMs() at the newest commit in this batch, for measuring latencies; undefined if unknown. */
   readonly committedAtMs: number | undefined;
+  /** Like {@link Snapshot.layers}, after these changes. */
+  readonly layers?: readonly LayerKeys[] | undefined;
 }
 
 /**

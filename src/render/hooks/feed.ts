@@ -1,7 +1,7 @@
 import { RESERVED_DIRECTORY } from '../../lib/index.js';
 import { wellFormed } from '../../lib/text/index.js';
 import type { Change, ChangeBatch, Pair, Snapshot, SourceListener } from '../backends/index.js';
-import { cleanKey, inSubtrees, keyOfChange, revisionOfChange } from '../backends/index.js';
+import { cleanKey, inSubtrees, keyOfChange, revisionOfChange, withoutRevision } from '../backends/index.js';
 import type { Checkpoint } from './checkpoints.js';
 import type { Gap, HookBatch } from './input.js';
 
@@ -51,14 +51,14 @@ export class HookFeed implements Omit<SourceListener, 'connected' | 'disconnecte
   }
 
   snapshot(snapshot: Snapshot): void {
-    const { origin, revision, pairs } = snapshot;
+    const { origin, revision, pairs, layers } = snapshot;
     const previous = this.#checkpoint;
     const known = this.#known;
-    // After a restore, a revision can have other keys than it had before.
-    const isRewritten =
-      known !== undefined && revision === this.#sourceRevision && differences(snapshot, known, 0).length > 0;
+    // A revision can have other keys than before: after a restore, or if a layer beside the store has changed.
+    const rewritten =
+      known !== undefined && revision === this.#sourceRevision ? differences(snapshot, known, 0) : [];
     this.#seenUntil = previous?.revision ?? 0;
-    this.#known = new Map(pairs.map((pair) => [pair.key, versionOf(pair)]));
+    this.#known = new Map(pairs.map((pair) => [pair.key, versionOf(pair, layers)]));
     this.#sourceRevision = revision;
     this.#unconfirmed = 0;
     if (known === undefined) this.#startedAt = snapshot.currentRevision ?? revision;
@@ -68,12 +68,12 @@ export class HookFeed implements Omit<SourceListener, 'connected' | 'disconnecte
     else if (previous.origin !== origin) this.#restart(origin, 'replaced');
     else if (!this.#options.canResume)
       this.#emit(previous, revision, differences(snapshot, known, previous.revision));
-    else if (isRewritten) this.#restart(origin, 'replaced');
+    else if (rewritten.length > 0 && layers === undefined) this.#restart(origin, 'replaced');
     else if (revision > previous.revision)
       this.#emit(previous, revision, differences(snapshot, known, previous.revision), 'compacted');
     else {
       this.#unconfirmed = previous.revision;
-      this.#emit(previous, previous.revision, []);
+      this.#emit(previous, previous.revision, rewritten.map(withoutRevision));
     }
   }
 
@@ -83,9 +83,9 @@ export class HookFeed implements Omit<SourceListener, 'connected' | 'disconnecte
     this.#unconfirmed = 0;
   }
 
-  changes({ revision, changes }: ChangeBatch): void {
+  changes({ revision, changes, layers }: ChangeBatch): void {
     for (const change of changes) {
-      if (change.type === 'put') this.#known?.set(change.pair.key, versionOf(change.pair));
+      if (change.type === 'put') this.#known?.set(change.pair.key, versionOf(change.pair, layers));
       else this.#known?.delete(change.key);
     }
     this.#sourceRevision = revision;
@@ -106,8 +106,9 @@ export class HookFeed implements Omit<SourceListener, 'connected' | 'disconnecte
   #emit(previous: Checkpoint, revision: number, changes: readonly Change[], cause?: Gap['cause']): void {
     const { subtrees, canResume, onBatch } = this.#options;
     const isNew = (change: Change): boolean =>
-      revisionOfChange(change) > this.#seenUntil &&
-      (revisionOfChange(change) > this.#startedAt || inSubtrees(previous.subtrees, keyOfChange(change)));
+      revisionOfChange(change) === 0 ||
+      (revisionOfChange(change) > this.#seenUntil &&
+        (revisionOfChange(change) > this.#startedAt || inSubtrees(previous.subtrees, keyOfChange(change))));
     const batch = toHookBatch({ revision, changes: canResume ? changes.filter(isNew) : changes }, subtrees);
     this.#checkpoint = {
       origin: previous.origin,
@@ -123,14 +124,14 @@ export class HookFeed implements Omit<SourceListener, 'connected' | 'disconnecte
  * `since`, which reveals no deletions.
  */
 function differences(
-  { pairs, revision }: Snapshot,
+  { pairs, revision, layers }: Snapshot,
   known: ReadonlyMap<string, Version> | undefined,
   since: number,
 ): readonly Change[] {
   const present = new Set(pairs.map(({ key }) => key));
   const puts = pairs
     .filter((pair) =>
-      known === undefined ? pair.modRevision > since : known.get(pair.key) !== versionOf(pair),
+      known === undefined ? pair.modRevision > since : known.get(pair.key) !== versionOf(pair, layers),
     )
     .sort((a, b) => a.modRevision - b.modRevision);
   const deleted = [...(known?.keys() ?? [])].filter((key) => !present.has(key));
@@ -140,8 +141,9 @@ function differences(
   ];
 }
 
-function versionOf({ modRevision, value }: Pair): Version {
-  return modRevision === 0 ? value : modRevision;
+/** With layers, a value that a deletion has uncovered has another revision in that change than in a snapshot. */
+function versionOf({ modRevision, value }: Pair, layers: Snapshot['layers']): Version {
+  return modRevision === 0 || layers !== undefined ? value : modRevision;
 }
 
 /** Whether a hook gets the changes of a key. It never gets confetd's own keys, among which is its own position. */

@@ -3,8 +3,8 @@ import {
   type PreviewedFile,
   type RenderPreviewResponse,
 } from '../../proto/generated/render.js';
-import type { Pair, Snapshot, Subtree } from '../backends/index.js';
-import { combinedSubtrees, inSubtrees } from '../backends/index.js';
+import type { Snapshot, Subtree } from '../backends/index.js';
+import { combinedSubtrees, inSubtrees, withStorePairs } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
 import { encodeReason, type Reason, unifiedDiff } from '../engine/index.js';
 import { byDest, type Previewer, type PreviewFile } from './previewer.js';
@@ -39,8 +39,7 @@ export async function previewProposedKeys(
   if (affected.length === 0) return { ...NO_CHECKS, revision: 0, files: [], more: 0, errors: [] };
   const subtrees = combinedSubtrees(affected);
   const snapshot = await load(subtrees, Math.max(0, changedAt - 1));
-  const changed =
-    changedAt > 0 ? await load(subtrees, changedAt) : { ...snapshot, pairs: withKeys(snapshot.pairs, keys) };
+  const changed = changedAt > 0 ? await load(subtrees, changedAt) : withKeys(snapshot, keys);
   const before = await previewer.at(snapshot, affected);
   const after = await previewer.at(changed, affected);
   // Groups are ignored, so that each file is reported with its own problem only.
@@ -60,10 +59,10 @@ export async function previewProposedKeys(
   return { ...NO_CHECKS, revision: snapshot.revision, files, more, errors: [...after.errors] };
 }
 
-function withKeys(pairs: readonly Pair[], keys: readonly ProposedKey[]): readonly Pair[] {
+function withKeys(snapshot: Snapshot, keys: readonly ProposedKey[]): Snapshot {
   const proposed = new Set(keys.map(({ key }) => key));
   const put = keys.flatMap(({ key, value }) => (value === undefined ? [] : { key, value, modRevision: 0 }));
-  return [...pairs.filter(({ key }) => !proposed.has(key)), ...put];
+  return withStorePairs(snapshot, (pairs) => [...pairs.filter(({ key }) => !proposed.has(key)), ...put]);
 }
 
 /** Returns undefined if the file stays as it is. */

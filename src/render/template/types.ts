@@ -10,6 +10,8 @@ export interface KeyView {
   /** Whether `get` and `getv` return '' for a missing key or, by default, throw an error. */
   readonly missingKey?: 'error' | 'zero';
   get(key: string): Pair | undefined;
+  /** Called when the render is about to fail because this key doesn't exist. */
+  onMissing?(key: string): void;
   /** Returns the pairs whose key matches a path.Match glob (`*` never matches a slash), sorted by key. */
   glob(pattern: string): readonly Pair[];
   /**

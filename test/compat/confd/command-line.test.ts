@@ -61,7 +61,7 @@ describe('the command line', () => {
     const failed = await confetd(missing, ['-onetime', '-backend', 'env']);
     expect(failed.code).toBe(1);
     expect(failed.stderr).toMatch(
-      /ERROR template: app\.tmpl:1:2: executing "app\.tmpl" at <getv "\/app\/none">: error calling getv: key does not exist: \/app\/none dest=\S+\n/,
+      /ERROR template: app\.tmpl:1:2: executing "app\.tmpl" at <getv "\/app\/none">: error calling getv: key does not exist: \/app\/none; set the environment variable APP_NONE dest=\S+\n/,
     );
     expect(rendered(missing)).toBe('before\n');
     const rejected = confdir('check_cmd = "exit 3"\n', { 'app.out': 'before\n' });

@@ -194,7 +194,7 @@ describe('the page’s description of the command line', () => {
     expect(commands).toHaveLength(2);
     for (const command of commands)
       expect(readConfig([...command.split(' '), '-config-file', '/none'], {})?.flags).toMatchObject({
-        backend: 'etcdv3',
+        layers: [{ backend: 'etcdv3' }],
         prefix: '/production',
         watch: true,
       });

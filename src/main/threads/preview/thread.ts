@@ -30,7 +30,7 @@ const sourcePromise = openSource(settings.source, {
   log: silentLog,
   env,
   watch: (paths, listeners) => watchPaths(paths, { clock, ...listeners }),
-  embedded: () => embedded,
+  embedded: () => embedded.withHistory(),
 });
 
 async function preview(keys: readonly ProposedKey[], revision: number): Promise<RenderPreviewResponse> {
@@ -42,7 +42,6 @@ async function preview(keys: readonly ProposedKey[], revision: number): Promise<
   const previewer = new Previewer({ deps, confdir, strict: options.strict === true, signal });
   const loadKeys = (subtrees: readonly Subtree[], atRevision: number) => {
     if (atRevision === 0) return source.load(subtrees, signal);
-    if (settings.source.type === 'embedded') return embedded.load(subtrees, signal, atRevision);
     return requireHistory(source, 'the difference that a change has made').loadAt(
       subtrees,
       atRevision,

@@ -51,6 +51,20 @@ export class EmbeddedSource implements Source {
     }
   }
 
+  /** This source with access to earlier revisions, for previews. It doesn't search for the revision of a deletion. */
+  withHistory(): Source {
+    return {
+      name: this.name,
+      history: {
+        loadAt: (subtrees, revision, signal) => this.load(subtrees, signal, revision),
+        deletedAt: () => Promise.resolve(undefined),
+      },
+      load: (subtrees, signal) => this.load(subtrees, signal),
+      subscribe: (subtrees, listener) => this.subscribe(subtrees, listener),
+      close: () => this.close(),
+    };
+  }
+
   subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {
     return this.#subscribe(subtrees, listener, 0, () => {});
   }

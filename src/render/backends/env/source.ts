@@ -7,28 +7,29 @@ import {
   Subscriptions,
   type Subtree,
 } from '../source.js';
-import { cleanKey, inSubtrees } from '../subtree.js';
+import { inSubtrees } from '../subtree.js';
+import { ENVIRONMENT, keyOfVariable } from './names.js';
 
 /**
  * Environment variables as keys, mapped as in confd: `A_B` is `/a/b`. Read once, because the environment doesn't change
  * while a process runs.
  */
 export class EnvSource implements Source {
-  readonly name = 'env';
+  readonly name = ENVIRONMENT;
   readonly #pairs: readonly Pair[];
   readonly #subscriptions = new Subscriptions();
 
   constructor(env: Readonly<Record<string, string | undefined>> = process.env) {
     this.#pairs = Object.entries(env)
       .flatMap(([name, value]) =>
-        value === undefined ? [] : [{ key: variableToKey(name), value, modRevision: 0 }],
+        value === undefined ? [] : [{ key: keyOfVariable(name), value, modRevision: 0 }],
       )
       .sort((a, b) => (a.key < b.key ? -1 : 1));
   }
 
   load(subtrees: readonly Subtree[]): Promise<Snapshot> {
     const pairs = this.#pairs.filter(({ key }) => inSubtrees(subtrees, key));
-    return Promise.resolve({ origin: 'env', revision: 1, pairs });
+    return Promise.resolve({ origin: ENVIRONMENT, revision: 1, pairs });
   }
 
   subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {
@@ -43,8 +44,4 @@ export class EnvSource implements Source {
   close(): Promise<void> {
     return this.#subscriptions.close();
   }
-}
-
-function variableToKey(name: string): string {
-  return cleanKey(`/${name.toLowerCase().replaceAll('_', '/')}`);
 }

@@ -4,7 +4,7 @@
  */
 
 import { clusterOf } from '../../../lib/index.js';
-import { inSubtree, inSubtrees } from '../../backends/index.js';
+import { ENVIRONMENT, inSubtree, inSubtrees } from '../../backends/index.js';
 import type { EntryWarning, GuardReason, MissingKeys } from './reasons.js';
 
 type Verdict<Code extends GuardReason['code']> = Extract<GuardReason, { code: Code }> | undefined;
@@ -76,7 +76,7 @@ function isOlderThanFile({ file, source }: SourceInput): boolean {
 /** Whether a source's revisions continue from one process to the next, so that a lower one is older. */
 export function hasHistory(origin: string): boolean {
   // A cluster's ID has no colon. The revisions of `file:…`, `redis:…` and the like start anew in each process.
-  return origin !== '' && origin !== 'env' && !origin.includes(':');
+  return origin !== '' && origin !== ENVIRONMENT && !origin.includes(':');
 }
 
 /** The name of a source's backend; undefined for a store with a history. */

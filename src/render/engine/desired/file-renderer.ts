@@ -1,4 +1,5 @@
-import { bytesOf } from '../../../lib/text/index.js';
+import { ConfetdError } from '../../../lib/index.js';
+import { bytesOf, printableLine } from '../../../lib/text/index.js';
 import type { Mirror } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
 import type { Dependencies, RenderContext, RenderResult, Template } from '../../template/index.js';
@@ -45,6 +46,7 @@ export class FileRenderer {
   #dependencies: Dependencies | undefined;
   #inputs = new Inputs();
   #stamp: Stamp | undefined;
+  #lacksKey = false;
   /** Renders in a row whose text was new only because of what they looked up. */
   #unstable = 0;
   /** The error of a render that ran into its timeout. With the same inputs, it would only do so again. */
@@ -62,6 +64,11 @@ export class FileRenderer {
   /** What the last render read apart from keys. */
   get inputs(): Inputs {
     return this.#inputs;
+  }
+
+  /** Whether the last render has failed because a key doesn't exist. */
+  get lacksKey(): boolean {
+    return this.#lacksKey;
   }
 
   get hasTimedOut(): boolean {
@@ -106,7 +113,7 @@ export class FileRenderer {
     const { resource, template, keys } = input;
     const view = new MirrorView(keys, resource, revision);
     this.#dependencies = view.dependencies;
-    this.#inputs = new Inputs();
+    this.#inputs = new Inputs(keys.layers.length > 1);
     let hasTimedOut = false;
     const timed: Template = {
       files: template.files,
@@ -132,10 +139,11 @@ export class FileRenderer {
       this.#stamp = { revision, nowMs, sha256: sha256(content) };
       return { content, stamp: this.#stamp, warnings: result.warnings };
     } catch (thrown) {
-      const error = sensitivity.redactError(resource, thrown);
+      const error = withVariable(sensitivity.redactError(resource, thrown), view.missing);
       if (hasTimedOut) this.#timeout = { error };
       throw error;
     } finally {
+      this.#lacksKey = view.missing !== undefined;
       onRendered(clock.monotonicMs() - beganAtMs);
     }
   }
@@ -168,6 +176,14 @@ export class FileRenderer {
       onTimeRead: (name) => (inputs.time = name),
     };
   }
+}
+
+/** Adds the variable that sets a missing key, unless the key was redacted: a template may derive it from a secret. */
+function withVariable(error: unknown, missing: MirrorView['missing']): unknown {
+  if (!(error instanceof ConfetdError) || missing?.variable === undefined) return error;
+  if (!error.message.includes(missing.key)) return error;
+  const message = `${error.message}; set the environment variable ${printableLine(missing.variable)}`;
+  return new ConfetdError(error.code, message, { cause: error, position: error.position });
 }
 
 /** Templates in both languages find the item of a for_each in their environment. */

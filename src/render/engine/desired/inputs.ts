@@ -12,6 +12,12 @@ export class Inputs {
   // Created on first use, because most templates read no variable and make no lookup.
   #variables: Set<string> | undefined;
   #lookups: Map<string, Lookup> | undefined;
+  readonly #isLayered: boolean;
+
+  /** `isLayered`: the keys come from several backends, and permissions in the store cover only one of them. */
+  constructor(isLayered = false) {
+    this.#isLayered = isLayered;
+  }
 
   /** Names, in the order in which they were first read. */
   get variables(): ReadonlySet<string> {
@@ -22,9 +28,10 @@ export class Inputs {
     return [...(this.#lookups?.values() ?? [])];
   }
 
-  /** Whether the text may contain secrets of the host: its variables and files. */
+  /** Whether the text may contain secrets of the host: its variables, its files and its other backends. */
   get isPrivate(): boolean {
     return (
+      this.#isLayered ||
       [...this.variables].some((name) => !OF_ITEM.has(name)) ||
       this.lookups.some(({ type }) => type === 'file')
     );

@@ -1,4 +1,13 @@
-import { type History, Mirror, outermostSubtrees, textPrefix } from '../../backends/index.js';
+import {
+  ENVIRONMENT,
+  type History,
+  inSubtrees,
+  type LayerKeys,
+  Mirror,
+  outermostSubtrees,
+  textPrefix,
+  variableFor,
+} from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
 import type { Dependencies } from '../../template/index.js';
 import {
@@ -129,7 +138,9 @@ export class KeyGuard {
     this.#epoch = keys.epoch;
     this.#record.update({
       lostKeys: false,
-      populated: read.filter((subtree) => populated.includes(subtree)),
+      populated: keys.layers.flatMap((layer) =>
+        read.filter((subtree) => hasKeys(layer, subtree)).map((subtree) => entryIn(layer, keys, subtree)),
+      ),
     });
   }
 
@@ -166,7 +177,7 @@ export class KeyGuard {
   #appliesTo({ resource, keys }: KeyLookups): boolean {
     const { distrustsEmptyStore, acceptsSource } = this.#deps;
     // The environment isn't a store that could be lost.
-    return distrustsEmptyStore && !acceptsSource && !resource.absent && keys.origin !== 'env';
+    return distrustsEmptyStore && !acceptsSource && !resource.absent && keys.origin !== ENVIRONMENT;
   }
 
   /**
@@ -187,14 +198,15 @@ export class KeyGuard {
     const isEdit = this.#appliesTo(lookups) && (this.#isEdited || lostKeys);
     const isTakeover = this.#appliesTo(lookups) && this.#isUnknown;
     const use = isEdit || isTakeover ? this.#keyUse(lookups) : undefined;
+    const vanished = await this.#vanished(lookups);
     const reason = keysMissing({
-      origin: lookups.keys.origin,
+      origin: vanished?.origin ?? lookups.keys.origin,
       edit:
         use && isEdit
           ? { use, madeFromKeys: applied?.madeFromKeys === true, read: applied?.read ?? [] }
           : undefined,
-      takeover: use && isTakeover ? { use, wasBlocked: lostKeys } : undefined,
-      vanished: await this.#vanishedEntries(lookups),
+      takeover: use && isTakeover ? { use: this.#inStore(use, lookups), wasBlocked: lostKeys } : undefined,
+      vanished: vanished?.entries ?? [],
     });
     if (reason === undefined) return undefined;
     // The next start can find vanished keys again, but it can't know of an edit, or that the store was empty.
@@ -209,29 +221,38 @@ export class KeyGuard {
 
   /**
    * The entries of `keys` whose keys are gone, although the source hasn't seen them being deleted: it was disconnected
-   * or confetd wasn't running, so the store may have lost its data.
+   * or confetd wasn't running, so the store may have lost its data. Each layer is examined by itself, because the keys
+   * of the others would hide its loss.
    */
-  async #vanishedEntries({ resource, keys, dependencies }: KeyLookups): Promise<readonly string[]> {
+  async #vanished({ resource, keys, dependencies }: KeyLookups) {
     const { applied, populated } = this.#record.value;
     const isAccepted = applied === undefined || applied.origin === '' || this.#acceptsSource;
-    if (isAccepted || this.#epoch === keys.epoch || keys.origin === 'env') return [];
-    const lost = resource.subtrees
-      .filter((subtree) => resource.absent || populated.includes(subtree))
-      .filter((subtree) => !hasKeys(keys, subtree) || (!resource.absent && foundNone(dependencies)));
-    if (lost.length === 0) return [];
-    if (hasHistory(keys.origin) && (await this.#existedAt(lost, this.#upToDateAt || applied.revision)))
-      return [];
-    return lost.map((subtree) => (textPrefix(subtree) ?? subtree) || '/');
+    if (isAccepted || this.#epoch === keys.epoch) return undefined;
+    for (const layer of keys.layers) {
+      const { origin } = layer;
+      const lost = resource.subtrees
+        .filter(
+          (subtree) =>
+            (resource.absent && layer === keys) || populated.includes(entryIn(layer, keys, subtree)),
+        )
+        .filter((subtree) => !hasKeys(layer, subtree) || (!resource.absent && foundNone(dependencies)));
+      if (lost.length === 0 || origin === ENVIRONMENT) continue;
+      if (hasHistory(origin) && (await this.#existedAt(origin, lost, this.#upToDateAt || applied.revision)))
+        continue;
+      return { origin, entries: lost.map((subtree) => (textPrefix(subtree) ?? subtree) || '/') };
+    }
+    return undefined;
   }
 
   /** Whether the store's history shows that it had keys in the subtrees, which must then have been deleted. */
-  async #existedAt(subtrees: readonly string[], revision: number): Promise<boolean> {
+  async #existedAt(origin: string, subtrees: readonly string[], revision: number): Promise<boolean> {
     const { history, stopping } = this.#deps;
     // The member of this process shares its data directory with the records, so checkSource notices a loss.
     if (history === undefined) return true;
     try {
       const past = new Mirror(await history.loadAt(subtrees, revision, stopping));
-      return subtrees.every((subtree) => hasKeys(past, subtree));
+      const store = past.layers.find((layer) => layer.origin === origin) ?? past;
+      return subtrees.every((subtree) => hasKeys(store, subtree));
     } catch {
       // The revision is compacted, or the store can't be reached.
       return false;
@@ -262,6 +283,27 @@ export class KeyGuard {
     };
   }
 
+  /**
+   * With several backends: what the render has found in the store, since defaults from another layer don't show that
+   * the store has its data. Names that a higher layer supplies don't need the store.
+   */
+  #inStore(use: KeyUse, { keys }: KeyLookups): KeyUse {
+    const index = keys.layers.findIndex(({ origin }) => origin === keys.origin);
+    const [store, ...higher] = index < 0 ? [] : keys.layers.slice(index);
+    if (store === undefined || store === keys) return use;
+    const isSupplied = (name: string): boolean =>
+      higher.some((layer) => hasKeys(layer, name) || variableFor(layer, name) !== undefined);
+    const needed = [...use.named, ...use.listed].filter((name) => !isSupplied(name));
+    if (needed.length === 0) return use;
+    const registered = this.#deps.registeredKeys();
+    const own = [...registered].filter(
+      (key) => inSubtrees(needed, key) && store.get(key) !== undefined,
+    ).length;
+    const count = countKeys(store, needed, own + 1);
+    if (count > own) return use;
+    return { ...use, found: count === 0 ? 'none' : 'own' };
+  }
+
   #foundOnlyRegistered({ keys, dependencies }: KeyLookups): boolean {
     const own = this.#deps.registeredKeys();
     if (!dependencies?.found || ![...own].some((key) => dependencies.isAffectedBy(key))) return false;
@@ -284,7 +326,7 @@ export function entriesRead(lookups: KeyLookups): readonly string[] {
 }
 
 /** Counts the keys in the subtrees, up to `limit`. */
-export function countKeys(keys: Mirror, subtrees: readonly string[], limit: number): number {
+export function countKeys(keys: LayerKeys, subtrees: readonly string[], limit: number): number {
   let count = 0;
   for (const subtree of outermostSubtrees(subtrees)) {
     if (count >= limit) break;
@@ -302,11 +344,16 @@ function* listedDirectories({ resource, dependencies }: KeyLookups): Generator<s
     if (!dependencies.relative.has(pattern)) yield resource.prefix + pattern.replace(FROM_FIRST_WILDCARD, '');
 }
 
+/** How a record names an entry of `keys` in one layer. The store's entries keep their names if layers are added. */
+function entryIn(layer: LayerKeys, keys: Mirror, subtree: string): string {
+  return layer.origin === keys.origin ? subtree : `${layer.origin} ${subtree}`;
+}
+
 function populatedEntries(keys: Mirror, { subtrees }: Resource): readonly string[] {
   return subtrees.filter((subtree) => hasKeys(keys, subtree));
 }
 
-function hasKeys(keys: Mirror, subtree: string): boolean {
+function hasKeys(keys: LayerKeys, subtree: string): boolean {
   return countKeys(keys, [subtree], 1) > 0;
 }
 

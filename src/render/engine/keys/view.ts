@@ -1,7 +1,15 @@
 import { compileGlob, type Glob } from '../../../lib/index.js';
 import { sortAsBytes } from '../../../lib/text/index.js';
-import type { Mirror, Pair } from '../../backends/index.js';
-import { inByteOrder, inSubtrees, textPrefix } from '../../backends/index.js';
+import type { LayerKeys, Mirror, Pair } from '../../backends/index.js';
+import {
+  ENVIRONMENT,
+  inByteOrder,
+  inSubtrees,
+  keyOfVariable,
+  textPrefix,
+  variableFor,
+  variableOfKey,
+} from '../../backends/index.js';
 import type { Dependencies, KeyView } from '../../template/index.js';
 import { pathBase } from '../../template/index.js';
 
@@ -28,6 +36,8 @@ export class MirrorView implements KeyView {
   readonly #lookups: RecordedLookups;
   readonly missingKey: 'error' | 'zero';
   readonly revision: number;
+  /** The key for lack of which the render has failed, and the variable that would set it, if there is one. */
+  missing: { readonly key: string; readonly variable: string | undefined } | undefined;
 
   /** `revision` may be an earlier one, since which nothing has changed for the template. */
   constructor(
@@ -60,10 +70,16 @@ export class MirrorView implements KeyView {
       return undefined;
     }
     this.#lookups.keys.add(name);
-    const pair = this.#isVisible(name) ? this.#mirror.get(name) : undefined;
+    const pair = (this.#isVisible(name) ? this.#mirror.get(name) : undefined) ?? this.#variable(name);
     if (pair === undefined) return undefined;
     this.#lookups.read(pair);
     return this.#trimmed(pair);
+  }
+
+  onMissing(key: string): void {
+    const name = this.#full(key);
+    const isSettable = name !== undefined && this.#environmentFor(name) !== undefined;
+    this.missing = { key, variable: isSettable ? variableOfKey(name) : undefined };
   }
 
   glob(pattern: string): readonly Pair[] {
@@ -106,6 +122,20 @@ export class MirrorView implements KeyView {
     const name = this.#prefix + path;
     if (!name.endsWith('/')) return this.#mirror.get(name)?.modRevision ?? 0;
     return this.#mirror.withPrefix(name).reduce((newest, pair) => Math.max(newest, pair.modRevision), 0);
+  }
+
+  /** Finds `APP_MAX_CONNS` for `/app/max_conns`, although the env backend lists it as `/app/max/conns`. */
+  #variable(name: string): Pair | undefined {
+    const environment = this.#environmentFor(name);
+    return environment && variableFor(environment, name);
+  }
+
+  /** The env backend, if it is in use and the resource may read the key's variable. */
+  #environmentFor(name: string): LayerKeys | undefined {
+    const environment = this.#mirror.layers.find(({ origin }) => origin === ENVIRONMENT);
+    // If that is the only backend, the subtrees are normalized like the names of variables.
+    const listedAs = environment === this.#mirror ? keyOfVariable(variableOfKey(name)) : name;
+    return environment !== undefined && this.#isVisible(listedAs) ? environment : undefined;
   }
 
   /** The visible pairs that match a pattern, by their names in the mirror. */

@@ -123,4 +123,6 @@ export type RenderEvent =
       readonly failed: number;
       readonly blocked: number;
       readonly paused: number;
+      /** Set if a file has failed because a key doesn't exist. */
+      readonly lacksKeys?: true;
     };

@@ -49,6 +49,7 @@ export class Milestones {
       failed: count('Failed'),
       blocked: count('Blocked'),
       paused: count('Paused'),
+      ...(files.some(({ renderer }) => renderer.lacksKey) && { lacksKeys: true }),
     });
   }
 }

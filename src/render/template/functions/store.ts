@@ -52,6 +52,7 @@ export function globPairs({ keys, language }: FunctionContext, pattern: string):
 }
 
 export function missingKeyError(context: FunctionContext, key: string): FunctionError {
+  context.keys.onMissing?.(key);
   const slash = key.startsWith('/') ? '' : hint(context, `a key begins with a slash, as in "/${key}"`);
   return new FunctionError(`key does not exist: ${key}${slash}`, { summary: 'key does not exist' });
 }

@@ -79,7 +79,7 @@ test('the members come from --initial-cluster, DNS or a discovery service, where
 
 test('the renderer reads keys through the proxy’s own port', () => {
   const nodeFor = (url: string) =>
-    flagsForRenderer(config('--proxy=on', '--listen-client-urls', url).flags).node;
+    flagsForRenderer(config('--proxy=on', '--listen-client-urls', url).flags).layers[0]?.node;
   expect(nodeFor('http://10.0.0.4:2379')).toEqual(['http://10.0.0.4:2379']);
   // The name may also resolve to an address on which another account listens.
   expect(nodeFor('http://localhost:2379')).toEqual(['http://127.0.0.1:2379']);

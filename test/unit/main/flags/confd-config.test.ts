@@ -58,10 +58,12 @@ filter = "*.yaml"
 role_id = "r"
 `);
     const { flags, logLevel, warnings } = read(['-config-file', path]);
-    expect(warnings).toEqual([]);
+    expect(warnings.map((warning) => warning.split(' has no effect')[0])).toEqual(
+      ['auth-token', 'role-id', 'file', 'filter'].map((name) => `${name} in ${path}`),
+    );
     expect(logLevel).toBe('debug');
     expect(flags).toMatchObject({
-      backend: 'redis',
+      layers: [{ backend: 'redis' }],
       'client-ca-keys': 'ca.pem',
       'client-cert': 'cert.pem',
       'client-key': 'key.pem',
@@ -137,9 +139,9 @@ role_id = "r"
 
 describe('a backend as an argument', () => {
   test('means --backend, before or after other flags', () => {
-    expect(read(['env', '--onetime']).flags).toMatchObject({ backend: 'env', onetime: true });
+    expect(read(['env', '--onetime']).flags).toMatchObject({ layers: [{ backend: 'env' }], onetime: true });
     expect(read(['--noop', 'etcd', '-n', 'http://a:1', '--prefix=/p']).flags).toMatchObject({
-      backend: 'etcd',
+      layers: [{ backend: 'etcd' }],
       noop: true,
       node: ['http://a:1'],
       prefix: '/p',
@@ -156,7 +158,7 @@ describe('a backend as an argument', () => {
 describe('the source', () => {
   test('default nodes are confd’s', () => {
     const nodes = (backend: string) => {
-      const found = spec('-backend', backend, '-auth-token', 't');
+      const found = spec('-backend', backend, ...(backend === 'vault' ? ['-auth-token', 't'] : []));
       return 'nodes' in found ? found.nodes : 'endpoints' in found ? found.endpoints : undefined;
     };
     expect(nodes('etcdv3')).toEqual(['127.0.0.1:2379']);
@@ -175,7 +177,7 @@ describe('the source', () => {
     expect(onetimeSourceSpec(read(['-onetime', '-node', 'http://a:1']).flags, {})).toMatchObject({
       endpoints: ['http://a:1'],
     });
-    expect(spec('-backend', 'embedded', '-node', 'http://a:1')).toEqual({ type: 'embedded' });
+    expect(() => spec('-backend', 'embedded', '-node', 'http://a:1')).toThrow('--node has no effect');
   });
 
   test('--watch=false reads every interval', () => {
@@ -247,11 +249,11 @@ describe('SRV records', () => {
   ];
   const nodes = async (...argv: readonly string[]) => {
     const asked: string[] = [];
-    const { node } = await withSrvNodes(read(argv).flags, log, async (record) => {
+    const { layers } = await withSrvNodes(read(argv).flags, log, async (record) => {
       asked.push(record);
       return records;
     });
-    return { asked, node };
+    return { asked, node: layers[0]?.node };
   };
 
   test('a domain implies the backend’s record; nodes are sorted by priority, then weight', async () => {
@@ -267,7 +269,10 @@ describe('SRV records', () => {
       asked: ['_r._tcp.y'],
       node: ['a.example.com:1', 'b.example.com:2', 'c.example.com:3'],
     });
-    expect(await nodes('-backend=env', '-srv-domain=x')).toEqual({ asked: [], node: [] });
+    expect(await nodes('-backend=env', '-config-file', file('srv_domain = "x"'))).toEqual({
+      asked: [],
+      node: [],
+    });
     expect((await nodes('-srv-domain=example.com')).asked).toEqual(['_etcd._tcp.example.com.']);
   });
 

@@ -7,6 +7,7 @@ import { CONFD_IGNORED_REASONS } from '../../../../src/main/flags/confd-fork-fla
 import { confdirOptions, readConfig } from '../../../../src/main/flags/config.js';
 import { DAEMON_FLAGS, type DaemonFlags } from '../../../../src/main/flags/flags.js';
 import { sourceSpec } from '../../../../src/main/flags/source-spec.js';
+import { layersOf } from '../../../../src/render/backends/registry.js';
 import { defaultDirectory } from '../../../../src/render/confdir/default-directory.js';
 
 /**
@@ -29,7 +30,7 @@ const TABLE: readonly [
   ['role-id', 'role_id', '', 'r', 'r'],
   ['secret-id', 'secret_id', '', 's', 's'],
   ['path', 'path', '', 'p', 'p'],
-  ['backend', 'backend', 'embedded', 'redis', 'redis', 'own'],
+  ['backend', 'backend', ['embedded'], 'redis', ['redis'], 'own'],
   ['basic-auth', 'basic_auth', false, 'true', true],
   ['client-ca-keys', 'client_cakeys', '', 'ca.pem', 'ca.pem'],
   ['client-cert', 'client_cert', '', 'c.pem', 'c.pem'],
@@ -106,6 +107,13 @@ function read(argv: readonly string[], env: Record<string, string> = {}) {
 /** As the environment has it: `client-ca-keys` is CONFD_CLIENT_CAKEYS there, `node` also CONFD_NODES. */
 const variable = (key: string): string => `CONFD_${key.replaceAll('-', '_').toUpperCase()}`;
 
+/** A backend that has the flag, for those that the default one lacks. */
+function backendFor(flag: string): readonly string[] {
+  if (flag === 'file' || flag === 'filter') return ['--backend=file'];
+  if (flag === 'separator' || flag === 'scheme') return ['--backend=redis'];
+  return /^(auth-type|\w+-id|path)$/.test(flag) ? ['--backend=vault'] : [];
+}
+
 describe.each(TABLE)('--%s, %s in confd.toml', (flag, key, unset, given, value) => {
   const name = flag as keyof DaemonFlags;
   const config = '--config-file=/none';
@@ -116,9 +124,10 @@ describe.each(TABLE)('--%s, %s in confd.toml', (flag, key, unset, given, value) 
 
   test('can be set with one dash or two, in the environment, and in the file', () => {
     for (const dashes of ['-', '--']) {
-      expect(read([config, `${dashes}${flag}=${given}`]).flags[name]).toEqual(value);
+      expect(read([config, ...backendFor(flag), `${dashes}${flag}=${given}`]).flags[name]).toEqual(value);
       const words = typeof value === 'boolean' ? [] : [given];
-      if (value !== false) expect(read([config, `${dashes}${flag}`, ...words]).flags[name]).toEqual(value);
+      if (value !== false)
+        expect(read([config, ...backendFor(flag), `${dashes}${flag}`, ...words]).flags[name]).toEqual(value);
     }
     expect(read([config], { [variable(key)]: given }).flags[name]).toEqual(value);
     const path = join(directory, 'confd.toml');
@@ -134,11 +143,11 @@ describe.each(TABLE)('--%s, %s in confd.toml', (flag, key, unset, given, value) 
   });
 
   test('warns only if it has no effect; under --strict it is rejected', () => {
-    const { warnings } = read([config, `--${flag}=${given}`]);
+    const { warnings } = read([config, ...backendFor(flag), `--${flag}=${given}`]);
     const why = CONFD_IGNORED_REASONS[flag];
     const told = warnings.filter((warning) => warning.includes('has no effect'));
     expect(told).toEqual(why === undefined ? [] : [`--${flag} has no effect: ${why}`]);
-    const strict = () => read([config, '--strict', `--${flag}=${given}`]);
+    const strict = () => read([config, ...backendFor(flag), '--strict', `--${flag}=${given}`]);
     if (why === undefined) expect(strict).not.toThrow();
     else expect(strict).toThrow(`--strict: --${flag} has no effect: ${why}`);
   });
@@ -183,7 +192,7 @@ test.each([
   [['--color', '--noop'], 'always', 'embedded'],
   [['--color'], 'always', 'embedded'],
 ])('%j: --color has a value or none', (argv, color, backend) => {
-  expect(read(argv).flags).toMatchObject({ color, backend });
+  expect(read(argv).flags).toMatchObject({ color, layers: [{ backend }] });
 });
 
 test('--template-cache=false warns as --no-template-cache does', () => {
@@ -216,7 +225,7 @@ test('flags set the defaults of resources and the timing of the backend', () => 
   const times = ['--dial-timeout=1s', '--read-timeout=2s', '--retry-base-delay=3ms', '--retry-max-delay=4s'];
   for (const backend of ['etcdv3', 'consul', 'redis']) {
     const spec = sourceSpec(read([`--backend=${backend}`, ...times, '--retry-max-attempts=7']).flags, {});
-    expect(spec.timing).toEqual({
+    expect(layersOf(spec)[0]?.timing).toEqual({
       dialTimeoutMs: 1_000,
       readTimeoutMs: 2_000,
       initialRetryMs: 3,
@@ -224,7 +233,7 @@ test('flags set the defaults of resources and the timing of the backend', () => 
       loadAttempts: 7,
     });
   }
-  expect(sourceSpec(read(['--backend=etcdv3']).flags, {}).timing).toEqual({
+  expect(layersOf(sourceSpec(read(['--backend=etcdv3']).flags, {}))[0]?.timing).toEqual({
     initialRetryMs: 100,
     maxRetryMs: 5_000,
     loadAttempts: 3,

@@ -29,7 +29,7 @@ test('the arguments after -- are a command, including its flags', () => {
   expect(flags.prefix).toBe('/p');
   expect(read(['env', '--', 'nginx'])).toMatchObject({
     exec: { command: ['nginx'] },
-    flags: { backend: 'env' },
+    flags: { layers: [{ backend: 'env' }] },
   });
 });
 

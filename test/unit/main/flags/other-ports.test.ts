@@ -6,7 +6,8 @@ import { DAEMON_FLAGS } from '../../../../src/main/flags/flags.js';
 import { commandWithOtherPorts } from '../../../../src/main/flags/other-ports.js';
 
 function suggest(argv: string[]): string {
-  return commandWithOtherPorts(argv, resolveSettings(DAEMON_FLAGS, parseFlags(DAEMON_FLAGS, argv)).values);
+  const { values } = resolveSettings(DAEMON_FLAGS, parseFlags(DAEMON_FLAGS, argv));
+  return commandWithOtherPorts(argv, { ...values, layers: [] });
 }
 
 test('all ports get the same offset, and the other arguments are kept', () => {

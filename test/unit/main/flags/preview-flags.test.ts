@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
+import { backendNames } from '../../../../src/main/flags/layers.js';
 import {
   parsePreviewCommandLine,
   parseRevisionRange,
@@ -21,9 +22,9 @@ const line = (argv: readonly string[], env: Readonly<Record<string, string>> = {
 describe('the command line of confetd render', () => {
   it('reads from ETCDCTL_ENDPOINTS unless it is given another source, and ignores etcd’s variables', () => {
     const env = { ETCDCTL_ENDPOINTS: 'a:1,b:2', ETCD_PREFIX: '/app' };
-    expect(line([], env).flags).toMatchObject({ node: ['a:1', 'b:2'], prefix: '' });
-    expect(line(['--node=c:3'], env).flags.node).toEqual(['c:3']);
-    expect(line(['consul'], env).flags.node).toEqual([]);
+    expect(line([], env).flags).toMatchObject({ layers: [{ node: ['a:1', 'b:2'] }], prefix: '' });
+    expect(line(['--node=c:3'], env).flags.layers[0]?.node).toEqual(['c:3']);
+    expect(line(['consul'], env).flags.layers[0]?.node).toEqual([]);
   });
 
   it('takes flags before and after destinations, and a backend as its first argument', () => {
@@ -36,7 +37,7 @@ describe('the command line of confetd render', () => {
       '--at-revision',
       '7',
     ]);
-    expect([flags.backend, flags.file, args]).toEqual(['file', ['k.yaml'], ['a.toml', '/etc/b']]);
+    expect([backendNames(flags), flags.file, args]).toEqual(['file', ['k.yaml'], ['a.toml', '/etc/b']]);
     expect([commandFlags.diff, commandFlags['at-revision']]).toEqual([true, 7]);
     expect(line(['./env']).args).toEqual(['./env']);
     expect(() => line(['env', '--backend', 'file'])).toThrow(
@@ -52,12 +53,17 @@ describe('the command line of confetd render', () => {
       CONFETD_NAME: 'n1',
       CONFETD_DIFF: 'true',
     });
-    expect([flags.confdir, flags.prefix, flags.node, flags.backend]).toEqual(['/c', '/p', ['a:1'], 'etcd']);
+    expect([flags.confdir, flags.prefix, flags.node, backendNames(flags)]).toEqual([
+      '/c',
+      '/p',
+      ['a:1'],
+      'etcd',
+    ]);
     expect([commandFlags.diff, warnings]).toEqual([false, []]);
   });
 
   it('reads from the member on this host by default', () => {
-    expect(line([]).flags.backend).toBe('embedded');
+    expect(backendNames(line([]).flags)).toBe('embedded');
   });
 
   it('rejects flags that only the daemon has', () => {

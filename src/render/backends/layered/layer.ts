@@ -1,0 +1,12 @@
+import { ENVIRONMENT } from '../env/names.js';
+import type { Source, Subtree } from '../source.js';
+
+/** What to read from a layer. The variable for a key such as `/my_app/port` lies outside the key's subtree. */
+export function subtreesOf({ name }: Source, subtrees: readonly Subtree[]): readonly Subtree[] {
+  return name === ENVIRONMENT ? [''] : subtrees;
+}
+
+/** Names the layer in a message about it. Layers are counted from 1, in the order of the flags. */
+export function aboutLayer({ name }: Source, index: number, message: string): string {
+  return `layer ${index + 1} (${name}): ${message}`;
+}
