@@ -39,7 +39,7 @@ export const EXAMPLES: readonly Row[] = [
   ['confetd --confdir .', 'run with ./conf.d and ./templates'],
   ['confetd render --diff', 'show what would change'],
   ['confetd validate --mock keys.yaml', 'check templates and their output, as in CI'],
-  ['confetd env --onetime', 'render from environment variables'],
+  ['confetd env --onetime -- app', 'render from environment variables, then run app'],
 ];
 
 const FURTHER_HELP = `

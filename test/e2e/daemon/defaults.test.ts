@@ -2,7 +2,9 @@ import { existsSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { confetctl, scratch, spawnConfetd } from '../../support/daemon.js';
+import { run } from '../../support/child.js';
+import { CONFETD, confetctl, scratch, spawnConfetd } from '../../support/daemon.js';
+import { CAN_ISOLATE } from '../../support/isolated-host.js';
 
 /** Returns whether the port is free. */
 async function isFree(port: number): Promise<boolean> {
@@ -35,3 +37,24 @@ test('without flags, uses etcd’s default ports, IDs and data directory', async
   expect(existsSync(join(directory, log))).toBe(true);
   expect((await daemon.end('SIGTERM')).code).toBe(0);
 });
+
+test.skipIf(!CAN_ISOLATE)(
+  'ETCD_CONFIG_FILE counts also on a host whose confd.toml selects a backend',
+  async () => {
+    // The invalid log level shows which file was read.
+    const script = `mount -t tmpfs none /etc; mkdir /etc/confd
+    printf 'backend = "env"\\nlog-level = "confd"\\n' >/etc/confd/confd.toml
+    echo 'log-level: etcd' >/etc/etcd.yaml
+    ETCD_CONFIG_FILE=/etc/etcd.yaml "$@" || ETCD_CONFIG_FILE=/etc/etcd.yaml "$@" env`;
+    const { stderr } = await run('unshare', [
+      '--mount',
+      'sh',
+      '-ec',
+      script,
+      'sh',
+      process.execPath,
+      CONFETD,
+    ]);
+    expect(stderr.match(/(?<=not a valid level: ")\w+/g)).toEqual(['etcd', 'confd']);
+  },
+);
