@@ -46,8 +46,9 @@ await build({
     'renderer-thread': 'src/main/threads/renderer/thread.ts',
     'snapshot-thread': 'src/main/threads/snapshot/thread.ts',
     'bcrypt-thread': 'src/main/threads/bcrypt/thread.ts',
-    // A child process, likewise.
+    // Child processes, likewise.
     'mount-helper': 'src/main/mount-helper.ts',
+    'sandbox-helper': 'src/main/sandbox-helper.ts',
   },
   // Most packages stay in node_modules. The bundle has those that most starts need and that are slow to load from there:
   // grpc-js and prom-client consist of 75 and 88 files, p-limit is an ES module, and little of valibot is used. They remain

@@ -22,7 +22,7 @@ export { type ConfiguredAddress, hostPort, parseListenUrl } from './listener/lis
 export { selfSignedCertificate } from './listener/self-signed.js';
 export { type ListenerTls, renewableTls, type TlsDeps, type TlsProtocol } from './listener/tls-files.js';
 export { probeAddress, waitForAddresses } from './listener/wait-for-addresses.js';
-export type { RenderControl } from './methods/render-control.js';
+export type { CheckRequest, RenderControl } from './methods/render-control.js';
 export { apiVersions } from './methods/versions.js';
 export { registerCertificateMetrics } from './metrics/certificates.js';
 export { metricsAddresses, openMetricsListeners } from './metrics/listener.js';

@@ -57,6 +57,8 @@ async function run(
         detached: true,
         cleanup: false,
         env: commandEnvironment(options.env),
+        ...(options.uid !== undefined && { uid: options.uid }),
+        ...(options.gid !== undefined && { gid: options.gid }),
         stdin: options.input === undefined ? 'ignore' : 'pipe',
         // Any descriptor works, but the types know only those up to 9.
         stdout: stdout as 1,

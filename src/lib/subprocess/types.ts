@@ -14,6 +14,9 @@ export interface CommandOptions {
    * requested only as fast as the command reads them.
    */
   readonly input?: string | Iterable<string>;
+  /** The account and its only group. Only root can set these. */
+  readonly uid?: number;
+  readonly gid?: number;
   /** Called with each piece of output as it arrives, untruncated, for live display. */
   readonly onOutput?: (chunk: Buffer) => void;
   /** Receives standard output, which is then kept apart: `onOutput` and the result have only standard error. */

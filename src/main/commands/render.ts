@@ -7,6 +7,7 @@ import {
   isPrinted,
   load,
   type Resource,
+  requireDefinitions,
   resourcesFromArguments,
 } from '../../render/confdir/index.js';
 import { usesColor } from '../../render/index.js';
@@ -90,10 +91,15 @@ export async function runRender(
   const log = progress.log(messageLog());
   for (const warning of commandLine.warnings) log.warn({}, warning);
   const flags = mock === '' ? await withSrvNodes(commandLine.flags, log) : commandLine.flags;
+  const loadConfdir = async () => {
+    const generation = await load(flags.confdir, confdirOptions(flags));
+    if (!commandFlags['exit-code']) return generation;
+    return { ...generation, problems: requireDefinitions(flags.confdir, generation) };
+  };
   const isFromArguments = commandFlags.template.length > 0;
   const { resources, problems } = isFromArguments
     ? { resources: resourcesFromArguments(commandFlags.template, confdirOptions(flags)), problems: [] }
-    : await load(flags.confdir, confdirOptions(flags));
+    : await loadConfdir();
   const disk = commandFlags.diff || commandFlags['exit-code'];
   if (isFromArguments && disk && resources.some(isPrinted))
     throw new ConfetdError('usage', 'there is no file to compare with: write --template IN:OUT');

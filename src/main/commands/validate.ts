@@ -28,8 +28,8 @@ Usage:
   confetd validate --mock FILE [flags]  also render with the keys in FILE, and run the check commands on the output
   confetd validate --check-backend …    also read each resource's keys; without this flag, no store is used
 
-Check commands run on copies in a temporary directory; destinations are not changed and services not reloaded.
-Exit codes: 0; 1 if there are errors (with --strict, also for warnings).
+Checks run in a sandbox that has all rendered files; destinations are not changed and services not reloaded.
+Exit codes: 0; 1 if there are errors or no resources (with --strict, also for warnings).
 `;
 
 type ValidateCommandLine = PreviewCommandLine<typeof VALIDATE_FLAGS>;
@@ -73,7 +73,7 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
     }
   };
 
-  const checkMock = async (resources: readonly Resource[]) => {
+  const checkMock = async (resources: readonly Resource[], others: readonly Resource[]) => {
     const abort = new AbortController();
     const removeSignalListeners = abortOnSignals(abort);
     try {
@@ -81,11 +81,15 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
       const previewer = new Previewer({ deps, confdir, strict: flags.strict, signal });
       const path = commandFlags.mock;
       const keys = await loadMockKeys(path, signal);
-      return await checkMockOutput(previewer, resources, {
+      const checked = await checkMockOutput(previewer, resources, {
         path,
         keys,
         runsCheckCommands: !commandFlags['sync-only'],
+        skipsMissingPrograms: commandFlags['skip-missing-programs'],
+        others,
       });
+      signal.throwIfAborted();
+      return checked;
     } finally {
       removeSignalListeners();
     }

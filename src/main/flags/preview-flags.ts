@@ -58,10 +58,11 @@ export const RENDER_FLAGS = {
 
 export const VALIDATE_FLAGS = {
   mock: flag.string(
-    'YAML or JSON file of keys to render with; check commands run on the output in a temporary directory',
+    'YAML or JSON file of keys to render with; check commands run on the output in a sandbox',
     { synonyms: ['mock-data'] },
   ),
   'sync-only': flag.boolean('with --mock: do not run the check commands'),
+  'skip-missing-programs': flag.boolean('with --mock: only warn if the program of a check is not installed'),
   'check-dest': flag.boolean('also check that the directory of each dest exists on this host'),
   'check-backend': flag.boolean('also check that the backend responds and has keys for each resource'),
   output: OUTPUT,

@@ -24,6 +24,7 @@ export {
   logProblems,
   parseSavedCopies,
   readFiles,
+  requireDefinitions,
   reservedDirectories,
 } from './load.js';
 export type { ReservedDirectory } from './ownership.js';

@@ -182,3 +182,17 @@ function unreadableDirectory(directory: string, error: unknown): Problem {
     return fileProblem(directory, 'no permission to read the directory: change its mode or its owner');
   return fileProblem(directory, `the directory can't be read: ${messageOf(error)}`);
 }
+
+/**
+ * The problems of a configuration, with an error if it defines nothing. For commands whose success is a gate, which a
+ * wrong --confdir must not open.
+ */
+export function requireDefinitions(confdir: string, generation: Generation): readonly Problem[] {
+  const { resources, hooks, registers, problems } = generation;
+  const isEmpty = resources.length + hooks.length + registers.length === 0;
+  if (!isEmpty || problems.some(({ severity }) => severity === 'error')) return problems;
+  const directory = join(resolve(confdir), 'conf.d');
+  const message =
+    'there is no resource to check: set --confdir to the directory that contains conf.d and templates';
+  return [...problems.filter(({ file }) => file !== directory), fileProblem(directory, message)];
+}

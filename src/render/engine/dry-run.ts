@@ -22,7 +22,7 @@ export interface DryRunSettings {
   readonly reserved: readonly ReservedDirectory[];
   /** Whether warnings are treated as errors. */
   readonly strict: boolean;
-  /** Aborts lookups and checks. */
+  /** Aborts lookups. */
   readonly signal: AbortSignal;
   /** Called when a slow operation starts. Must not throw. */
   readonly onActivity: ((activity: Activity) => void) | undefined;
@@ -126,17 +126,6 @@ export class DryRun {
       isPrivate: file.renderer.inputs.isPrivate || observed === undefined,
       isSensitive: sensitivity.isSensitive(resource),
     };
-  }
-
-  /** Runs the check command of a resource on a file that the caller has staged. Fails like `Checker.check`. */
-  check(resource: Resource, path: string, content: Buffer): Promise<void> {
-    const file = this.#unrecorded({
-      resource,
-      template: undefined,
-      templateError: undefined,
-      isEditedOffline: false,
-    });
-    return this.#parts.checker.check(file, path, content, this.revision);
   }
 
   /** Reports how many files are about to be previewed. */

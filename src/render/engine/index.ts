@@ -15,11 +15,14 @@
  * There are three entry points: `renderer.ts` for a daemon, `onetime.ts` for a single run, `dry-run.ts` for a preview.
  */
 
+export { checkFailure, verifyCommands } from './commands/checker.js';
+export { firstPosition } from './commands/diagnostics.js';
+export { lastLines, missingProgram } from './commands/output.js';
 export type { Expanded } from './config/expansion.js';
 export { TextDisk } from './config/saved-templates.js';
 export { Templates } from './config/templates.js';
 export type { RolloutSlots, SlotDecision, SlotRequest } from './controller/rollout-slots.js';
-export { type Reason, type RolloutStop, reasonOf } from './core/reasons.js';
+export type { Reason, RolloutStop } from './core/reasons.js';
 export { stateOf } from './core/status.js';
 export type { RenderDeps } from './deps.js';
 export { environmentOf, LOOKUP_TIMEOUT_MS } from './desired/file-renderer.js';
@@ -35,6 +38,8 @@ export { MirrorView } from './keys/view.js';
 export { type OnceFile, type OnceResult, type OnceSettings, renderOnce } from './onetime.js';
 export type { RenderOptions } from './options.js';
 export { Renderer } from './renderer.js';
+export { discard, type Redact } from './sensitive/redactions.js';
+export { sharingGroups } from './sensitive/sensitivity.js';
 export { type DiffOptions, redactedDiff, unifiedDiff, WHOLE } from './status/diff.js';
 export { COLOR_CHOICES, colored, usesColor } from './status/diff-colors.js';
 export { encodeReason } from './status/encode.js';

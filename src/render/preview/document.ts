@@ -29,8 +29,8 @@ export interface FileDocument {
   readonly diff?: string | null;
   readonly keys?: readonly KeyChange[];
   readonly moreKeys?: number;
-  /** Result of the check command, if one was run. */
-  readonly check?: { readonly ok: boolean; readonly outcome: string };
+  /** Result of the file's checks, if it has any. `ok` is null if it has stayed unchecked. */
+  readonly check?: { readonly ok: boolean | null; readonly outcome: string };
   readonly errors: readonly DocumentProblem[];
 }
 

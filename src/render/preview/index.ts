@@ -2,13 +2,14 @@
  * Dry runs: `confetd render`, `confetd validate`, and the preview of a change before it is put.
  *
  * Files are rendered by the engine's own code, so a preview shows what the daemon would write, but through a read-only
- * file system (`read-only-files.ts`): no destination or state is modified, and no service is reloaded. The one
- * exception is a check command, which runs only on request, on a copy in a directory that the caller provides.
+ * file system (`read-only-files.ts`): no destination or state is modified, and no service is reloaded. Check
+ * commands run only on request (`checks.ts`), in `sandbox/`.
  *
  * Start with `previewer.ts`. `compare.ts` and `proposal.ts` diff its results, `format.ts` and `document.ts` present
  * them as text and JSON, and `validation.ts` checks templates without any keys.
  */
 
+export { checkProposedKeys } from './check-proposal.js';
 export { requireHistory } from './key-changes.js';
 export { printDocument, withoutPosition } from './output.js';
 export { Previewer, problemOf } from './previewer.js';
@@ -22,6 +23,7 @@ export {
   renderAtRevision,
   renderBetweenRevisions,
 } from './render-command.js';
+export { serveSandbox } from './sandbox/helper.js';
 export { selectResources } from './selection.js';
 export {
   checkBackendKeys,

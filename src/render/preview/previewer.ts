@@ -1,12 +1,15 @@
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { mapConcurrently } from '../../lib/index.js';
 import type { Snapshot } from '../backends/index.js';
 import type { Problem, Resource } from '../confdir/index.js';
 import { reservedDirectories } from '../confdir/index.js';
-import type { Activity, Expanded, PreviewFile, Reason, RenderDeps, RenderFiles } from '../engine/index.js';
-import { DryRun, describeReason, reasonOf, Templates } from '../engine/index.js';
+import type { Activity, Expanded, PreviewFile, Reason, RenderDeps } from '../engine/index.js';
+import { DryRun, Templates } from '../engine/index.js';
+import { type CheckRequest, checkFiles, type Verdict } from './checks.js';
 import { problemAt } from './locate-error.js';
 import { readOnly } from './read-only-files.js';
+import { hostSandbox } from './sandbox/sandbox.js';
+import type { Sandbox } from './sandbox/types.js';
 
 export type { PreviewFile };
 
@@ -18,7 +21,9 @@ export interface PreviewOptions {
   readonly stateDirectory?: string | undefined;
   /** Whether warnings are treated as errors. */
   readonly strict: boolean;
-  /** Aborts lookups. */
+  /** Replaces the host's sandbox in tests. */
+  readonly sandbox?: Sandbox;
+  /** Aborts lookups and checks. */
   readonly signal: AbortSignal;
   /** Called when a slow operation starts. Must not throw. */
   readonly onActivity?: (activity: Activity) => void;
@@ -36,7 +41,7 @@ const NOWHERE = { file: '', line: 0, column: 0 };
 /** Maximum number of concurrent renders and comparisons. */
 const RENDER_CONCURRENCY = 16;
 
-/** Renders resources as the daemon does, but stops before anything would be written, and runs no command. */
+/** Renders resources as the daemon does, but stops before anything would be written. Only `check` runs commands. */
 export class Previewer {
   readonly #options: PreviewOptions;
   readonly #deps: RenderDeps;
@@ -60,7 +65,13 @@ export class Previewer {
       reserved: confdir === undefined ? [] : reservedDirectories(confdir, {}),
     };
     const run = new DryRun(snapshot, this.#deps, settings);
-    return new RevisionPreview(run, this.#options.deps.files, await run.expand(declared));
+    return new RevisionPreview(run, await run.expand(declared));
+  }
+
+  /** See {@link checkFiles}. */
+  check(request: CheckRequest): Promise<ReadonlyMap<string, Verdict>> {
+    const { sandbox = hostSandbox(this.#deps), signal } = this.#options;
+    return checkFiles({ sandbox, accounts: this.#deps.accounts }, request, signal);
   }
 }
 
@@ -74,10 +85,8 @@ export class RevisionPreview {
   /** The same errors and warnings, with their positions. */
   readonly problems: readonly Problem[];
   readonly #run: DryRun;
-  /** Can write, but is only used to stage files for checks. */
-  readonly #staging: RenderFiles;
 
-  constructor(run: DryRun, staging: RenderFiles, { resources, errors, warnings }: Expanded) {
+  constructor(run: DryRun, { resources, errors, warnings }: Expanded) {
     this.resources = resources;
     this.errors = errors.map(({ message }) => message);
     this.warnings = warnings.map(({ message }) => message);
@@ -88,7 +97,6 @@ export class RevisionPreview {
       ...warnings.map((one): Problem => ({ ...locate(one), severity: 'warning' })),
     ];
     this.#run = run;
-    this.#staging = staging;
   }
 
   get revision(): number {
@@ -116,23 +124,6 @@ export class RevisionPreview {
     );
     const results = options.ignoreGroups === true ? files : files.map((file) => blockWithGroup(file, files));
     return results.filter(({ resource }) => isSelected(resource));
-  }
-
-  /**
-   * Runs the check command on a rendered file. The file is staged in a directory that the caller created for it and
-   * removes afterwards. Returns the error, or an empty string if the check passed or there is none.
-   */
-  async check({ resource, content }: PreviewFile, directory: string): Promise<string> {
-    if (content === undefined) return '';
-    const path = join(directory, basename(resource.dest));
-    const attributes = { mode: resource.mode ?? 0o644, uid: undefined, gid: undefined };
-    try {
-      await this.#staging.create(path, attributes, content);
-      await this.#run.check(resource, path, content);
-      return '';
-    } catch (thrown) {
-      return describeReason(reasonOf(thrown), resource.dest);
-    }
   }
 }
 

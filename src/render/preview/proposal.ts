@@ -16,8 +16,8 @@ export interface ProposedKey {
 }
 
 /** Bounds for the size of a response. */
-const MAX_FILES = 50;
-const MAX_DIFF_CHARACTERS = 500_000;
+export const MAX_FILES = 50;
+export const MAX_DIFF_CHARACTERS = 500_000;
 
 const NO_CHECKS = { host: '', hidden: 0, moreUnchecked: 0 };
 
@@ -59,14 +59,14 @@ export async function previewProposedKeys(
   return { ...NO_CHECKS, revision: snapshot.revision, files, more, errors: [...after.errors] };
 }
 
-function withKeys(snapshot: Snapshot, keys: readonly ProposedKey[]): Snapshot {
+export function withKeys(snapshot: Snapshot, keys: readonly ProposedKey[]): Snapshot {
   const proposed = new Set(keys.map(({ key }) => key));
   const put = keys.flatMap(({ key, value }) => (value === undefined ? [] : { key, value, modRevision: 0 }));
   return withStorePairs(snapshot, (pairs) => [...pairs.filter(({ key }) => !proposed.has(key)), ...put]);
 }
 
 /** Returns undefined if the file stays as it is. */
-function compareFiles(
+export function compareFiles(
   before: PreviewFile | undefined,
   after: PreviewFile | undefined,
 ): PreviewedFile | undefined {
@@ -74,14 +74,14 @@ function compareFiles(
   if (file === undefined) return undefined;
   const { dest } = file.resource;
   const subtrees = [...file.resource.subtrees];
-  const diffIsPrivate = before?.isPrivate === true || after?.isPrivate === true;
+  // A file that can't be rendered at present has nothing to compare with.
+  const isKnown = before === undefined || before.failure === undefined;
+  const diffIsPrivate = (isKnown && before?.isPrivate === true) || after?.isPrivate === true;
   const sensitive = file.isSensitive;
   const common = { dest, subtrees, diffIsPrivate, sensitive, check: undefined };
   const { failure, blocked, content } = after ?? {};
   const withProblem = (reason: Reason) => ({ ...common, problem: encodeReason(reason, dest) });
   if (failure !== undefined) return { ...withProblem(failure), effect: Effect.FAILED, diff: '' };
-  // A file that can't be rendered at present has nothing to compare with.
-  const isKnown = before === undefined || before.failure === undefined;
   const oldContent = before?.content;
   if (isKnown && (oldContent === undefined ? content === undefined : content?.equals(oldContent) === true))
     return undefined;

@@ -1,11 +1,6 @@
-import { describeReason, type RenderFiles } from '../engine/index.js';
-import { problemOf } from './previewer.js';
-
 // The checks and the output of `confetd validate`. Its flags are in main/commands/validate.ts.
 
 import { existsSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { dirname, isAbsolute, join } from 'node:path';
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import { writeStdout } from '../../lib/node/index.js';
@@ -18,12 +13,15 @@ import {
   load,
   type Problem,
   type Resource,
+  requireDefinitions,
 } from '../confdir/index.js';
+import { describeReason, discard, type RenderFiles } from '../engine/index.js';
+import type { Verdict } from './checks.js';
 import type { FileDocument } from './document.js';
 import { documentHeader, documentProblems, fileDocument } from './document.js';
 import { locateReason } from './locate-error.js';
 import { printDocument } from './output.js';
-import type { Previewer, PreviewFile, PreviewOptions, RevisionPreview } from './previewer.js';
+import { type Previewer, type PreviewFile, type PreviewOptions, problemOf } from './previewer.js';
 import { validateTemplates } from './validation.js';
 
 export interface ValidationRequest {
@@ -38,7 +36,9 @@ export interface ValidationRequest {
   /** Runs {@link checkBackendKeys} on the backend; undefined to leave the backend alone. */
   readonly checkBackend: ((resources: readonly Resource[]) => Promise<readonly Problem[]>) | undefined;
   /** Runs {@link checkMockOutput}; undefined to render nothing. */
-  readonly checkMock: ((resources: readonly Resource[]) => Promise<CheckedFiles>) | undefined;
+  readonly checkMock:
+    | ((resources: readonly Resource[], others: readonly Resource[]) => Promise<CheckedFiles>)
+    | undefined;
 }
 
 export interface CheckedFiles {
@@ -69,7 +69,9 @@ export async function validateConfdir(request: ValidationRequest): Promise<Valid
     problems: templateProblems,
     failed,
   } = await validateTemplates({ deps, confdir, resources, all: onlyFile === undefined });
-  const problems = [...generation.problems.filter(({ file }) => isSelected(file)), ...templateProblems];
+  const confdirProblems =
+    onlyFile === undefined ? requireDefinitions(confdir, generation) : generation.problems;
+  const problems = [...confdirProblems.filter(({ file }) => isSelected(file)), ...templateProblems];
   if (request.checksDests)
     for (const resource of resources) problems.push(...(await checkDestDirectory(resource, deps.files)));
   if (checkBackend !== undefined) problems.push(...(await checkBackend(resources)));
@@ -79,7 +81,10 @@ export async function validateConfdir(request: ValidationRequest): Promise<Valid
   if (checkMock === undefined) {
     files.push(...valid.map((resource) => unrenderedFile(resource, 'ok', templateProblems)));
   } else {
-    const rendered = await checkMock(valid);
+    const rendered = await checkMock(
+      valid,
+      generation.resources.filter(({ position }) => !isSelected(position.file)),
+    );
     files.push(...rendered.files);
     problems.push(...rendered.problems);
   }
@@ -144,27 +149,38 @@ export interface MockData {
   readonly path: string;
   readonly keys: Snapshot;
   readonly runsCheckCommands: boolean;
+  /** Whether a check whose program isn't installed causes a warning instead of an error. */
+  readonly skipsMissingPrograms?: boolean;
+  /** Resources that aren't validated, but whose files the checks may need. */
+  readonly others?: readonly Resource[];
 }
 
 /** Renders the resources with mock keys, ignoring the files on disk, and checks the output. */
 export async function checkMockOutput(
   previewer: Previewer,
   resources: readonly Resource[],
-  { path, keys, runsCheckCommands }: MockData,
+  mock: MockData,
 ): Promise<CheckedFiles> {
+  const { path, keys } = mock;
   const preview = await previewer.at(keys, resources);
   const rendered = await preview.render(() => true, { disk: false, ignoreGroups: true });
   const files: FileDocument[] = [];
   const problems = [...preview.problems];
+  const verdicts = mock.runsCheckCommands ? await runChecks(previewer, rendered, mock) : undefined;
+  const reported = new Set<Verdict>();
   for (const file of rendered) {
-    const check = runsCheckCommands ? await runCheckCommand(preview, file) : undefined;
-    const fileProblems = renderedFileProblems(file, check);
-    const errors = documentProblems(fileProblems, 'error');
+    const verdict = verdicts?.get(file.resource.dest);
+    const fileProblems = renderedFileProblems(file);
+    const checkProblems = verdictProblems(file.resource, verdict);
+    const errors = documentProblems([...fileProblems, ...checkProblems], 'error');
     problems.push(...fileProblems);
+    // One verify command may fail for thousands of files.
+    if (verdict?.result !== 'failed' || !reported.has(verdict)) problems.push(...checkProblems);
+    if (verdict !== undefined) reported.add(verdict);
     files.push({
       ...fileDocument(file, undefined, true),
       ...(errors.length > 0 && { status: 'failed', errors }),
-      ...(check !== undefined && { check }),
+      ...(verdict !== undefined && { check: checkDocument(verdict) }),
     });
   }
   const namesWithItems = new Set(rendered.map(({ resource }) => resource.item?.of));
@@ -176,35 +192,49 @@ export async function checkMockOutput(
   return { files, problems };
 }
 
-function renderedFileProblems(
-  { resource, blocked, failure, warnings }: PreviewFile,
-  check: FileDocument['check'],
-): readonly Problem[] {
+function renderedFileProblems({ resource, blocked, failure, warnings }: PreviewFile): readonly Problem[] {
   const { dest, position } = resource;
   const problems: Problem[] = [];
   if (failure !== undefined) problems.push(locateReason(failure, describeReason(failure, dest), resource));
   else if (blocked !== undefined)
     problems.push({ severity: 'warning', ...position, message: describeReason(blocked, dest) });
-  else if (check?.ok === false)
-    problems.push({ severity: 'error', ...position, message: `${dest}: ${check.outcome}` });
   for (const warning of warnings)
     problems.push({ severity: 'warning', ...position, message: `${dest}: ${warning}` });
   return problems;
 }
 
-/** Runs the check command on a copy of the file, in a temporary directory that is removed afterwards. */
-async function runCheckCommand(preview: RevisionPreview, file: PreviewFile): Promise<FileDocument['check']> {
-  const { resource, content } = file;
-  if (resource.checkCmd === undefined || content === undefined || problemOf(file) !== undefined)
-    return undefined;
-  // A copy keeps the name of its file, and names may be equal, so each copy gets its own directory.
-  const directory = await mkdtemp(join(tmpdir(), 'confetd-validate-'));
-  try {
-    const failure = await preview.check(file, directory);
-    return { ok: failure === '', outcome: failure || 'passed' };
-  } finally {
-    await rm(directory, { recursive: true, force: true });
-  }
+async function runChecks(
+  previewer: Previewer,
+  rendered: readonly PreviewFile[],
+  { keys, others = [], skipsMissingPrograms = false }: MockData,
+): Promise<ReadonlyMap<string, Verdict>> {
+  const context = await (await previewer.at(keys, others)).render(() => true, {
+    disk: false,
+    ignoreGroups: true,
+  });
+  const all = [...rendered, ...context];
+  const dests = new Set(rendered.map(({ resource }) => resource.dest));
+  return await previewer.check({
+    files: all.filter((file) => problemOf(file) === undefined),
+    isChecked: ({ resource }) => dests.has(resource.dest),
+    secret: all.filter(({ isSensitive }) => isSensitive).map(({ resource }) => resource),
+    redact: discard,
+    skipsMissingPrograms,
+    revision: keys.revision,
+  });
+}
+
+function verdictProblems({ dest, position }: Resource, verdict: Verdict | undefined): readonly Problem[] {
+  if (verdict === undefined || verdict.result === 'passed') return [];
+  if (verdict.result === 'unchecked')
+    return [{ severity: 'warning', ...position, message: `${dest} is unchecked: ${verdict.detail}` }];
+  const advice = verdict.missingProgram ? '\nInstall the program, or add --skip-missing-programs' : '';
+  return [{ severity: 'error', ...position, message: `${dest}: ${verdict.detail}${advice}` }];
+}
+
+function checkDocument(verdict: Verdict): NonNullable<FileDocument['check']> {
+  if (verdict.result === 'passed') return { ok: true, outcome: 'passed' };
+  return { ok: verdict.result === 'failed' ? false : null, outcome: verdict.detail };
 }
 
 /** Prints the problems and a summary. Returns false if there is an error or, with `strict`, a warning. */

@@ -1,4 +1,4 @@
-import { ConfetdError, FROM_KEY_END, isLoopback, utf8ToByteString } from '../../lib/index.js';
+import { ConfetdError, etcdError, FROM_KEY_END, isLoopback, utf8ToByteString } from '../../lib/index.js';
 import type { Caller } from '../../store/auth/index.js';
 import { ANONYMOUS, type KeyAccess, type Principal } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
@@ -11,6 +11,8 @@ export interface RenderAuthorizer {
   method<Request, Response>(spec: UnarySpec<Request, Response>): Method<Request, Response>;
   /** Whether the principal may access all of these subtrees: the keys, and those below them, that a template may read. */
   allows(principal: Principal, subtrees: readonly string[], access: KeyAccess['access']): boolean;
+  /** Rejects unless the caller may have the services' checks run on its own values of these keys. */
+  authorizeCheck(principal: Principal, keys: readonly Buffer[], caller: Caller): Promise<void>;
   /** False if a caller may be anyone who reaches the port. */
   authenticatesCallers(): boolean;
 }
@@ -32,6 +34,13 @@ export function memberRenderAuthorizer(
       if (!authRules.isEnabled || authRules.isRoot(user)) return true;
       // Only root may access a file whose template reads no keys.
       return subtrees.length > 0 && subtrees.every((subtree) => allowsSubtree(user, subtree, access));
+    },
+    async authorizeCheck({ user }, keys) {
+      if (!authRules.isEnabled || authRules.isRoot(user)) return;
+      const writes = keys.map(
+        (key): KeyAccess => ({ key: key.toString('latin1'), end: '', access: 'write' }),
+      );
+      if (!authRules.allows(user, writes)) throw etcdError('permissionDenied');
     },
     authenticatesCallers: () => authRules.isEnabled,
   };
@@ -82,6 +91,14 @@ export function localRenderAuthorizer(hasStoreCredentials: boolean): RenderAutho
       throw new ConfetdError(
         'permission_denied',
         `confetd: this daemon has no users, so only ${who} may change what it does: run the command there`,
+      );
+    },
+    // This daemon can't tell who may write the keys, and a check runs programs with its privileges.
+    async authorizeCheck(principal, _keys, caller) {
+      if (principal === LOCAL_OPERATOR && (await isRootOrOwnAccount(caller))) return;
+      throw new ConfetdError(
+        'permission_denied',
+        'confetd: this daemon has no users, so only root or its own account on its host may run checks: run the command there with sudo, or ask a member',
       );
     },
     // Without `hasStoreCredentials`, any account on this host is served, also one that may not read the files.

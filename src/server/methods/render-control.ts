@@ -1,4 +1,5 @@
 import type {
+  ProposedKey,
   RenderPreviewRequest,
   RenderPreviewResponse,
   RenderStatusResponse,
@@ -34,4 +35,18 @@ export interface RenderControl {
   wait(revision: number, timeoutMs: number, key: string, reveal?: boolean): Promise<RenderWaitResponse>;
   /** Shows how files would change if keys had other values. */
   preview(request: RenderPreviewRequest): Promise<RenderPreviewResponse>;
+  /** Also runs the services' checks on those files, in a sandbox. One check runs at a time. */
+  check(request: CheckRequest): Promise<RenderPreviewResponse>;
+}
+
+export interface CheckRequest {
+  readonly keys: readonly ProposedKey[];
+  /** For the log. `account` is the Unix user ID of a caller on this host. */
+  readonly requester: {
+    readonly user: string;
+    readonly address: string;
+    readonly account: number | undefined;
+  };
+  /** For the subtrees of each file, whether the caller may read them. Other files are neither rendered nor checked. */
+  readonly mayRead: (files: readonly (readonly string[])[]) => readonly boolean[];
 }

@@ -1,4 +1,10 @@
-import { Reason, Reason_Code, type RenderProblem, type Status } from '../../proto/generated/render.js';
+import {
+  type PreviewedFile,
+  Reason,
+  Reason_Code,
+  type RenderProblem,
+  type Status,
+} from '../../proto/generated/render.js';
 
 // A reason may quote keys, files and the output of commands in any of its fields. So for a caller who may not see those,
 // it is replaced as a whole, and a field that is added later is hidden too.
@@ -24,5 +30,17 @@ export function redactProblem(problem: RenderProblem): RenderProblem {
     reason: Reason.fromPartial({
       message: `${problem.dest === '' ? 'conf.d or a template has' : 'there is'} an error, which this user may not see`,
     }),
+  };
+}
+
+/** What an unknown caller learns of a proposed file that may contain variables or files of this host: only the outcome. */
+export function redactFile(file: PreviewedFile): PreviewedFile {
+  const message =
+    'the file may contain secrets of its host, so only root on that host, or a user, sees the reason';
+  return {
+    ...file,
+    diff: '',
+    problem: file.problem && Reason.fromPartial({ message }),
+    check: file.check && { ...file.check, detail: file.check.detail && message },
   };
 }

@@ -10,7 +10,7 @@ import type { Caller, Principal } from '../../store/auth/index.js';
 import { isRootOrOwnAccount, type RenderAuthorizer } from '../authorization/render-authorizer.js';
 import type { ServiceMethods } from './method.js';
 import type { RenderControl } from './render-control.js';
-import { redactProblem } from './render-redaction.js';
+import { redactFile, redactProblem } from './render-redaction.js';
 
 /** As many keys as etcd allows in a transaction by default. */
 const MAX_PREVIEW_KEYS = 128;
@@ -20,6 +20,8 @@ const DEFAULT_WAIT_MS = 60 * 1000;
 
 const REVEAL_DENIED =
   "confetd: --reveal is for root and the daemon's own account, with a user who may read all keys: run the command on the host of the file, without a proxy";
+
+const HIDDEN_ITEM_ERROR = 'the items of a for_each would have an error, which this user may not see';
 
 export type RenderMethods = ServiceMethods<typeof RenderService>;
 
@@ -38,18 +40,25 @@ export function renderMethods(render: RenderControl, authorizer: RenderAuthorize
    */
   const mayReveal = async (principal: Principal, caller: Caller): Promise<boolean> =>
     canReadAll(principal) && (await isRootOrOwnAccount(caller));
+  /**
+   * `canRead` with a cache. A resource with `for_each` may have thousands of files whose templates read the same subtrees
+   * of keys, and each decision reads the store.
+   */
+  const readDecisions = (principal: Principal) => {
+    const cache = new Map<string, boolean>();
+    return (subtrees: readonly string[]): boolean => {
+      const name = JSON.stringify(subtrees);
+      const isAllowed = cache.get(name) ?? authorizer.allows(principal, subtrees, 'read');
+      cache.set(name, isAllowed);
+      return isAllowed;
+    };
+  };
   const readable = <File extends Pick<ResourceStatus, 'subtrees'>>(
     principal: Principal,
     files: readonly File[],
   ) => {
-    // A resource with `for_each` may have thousands of files whose templates read the same subtrees of keys, and each
-    // decision reads the store.
-    const cache = new Map<string, boolean>();
-    return files.filter((file) => {
-      const name = JSON.stringify(file.subtrees);
-      if (!cache.has(name)) cache.set(name, canRead(principal, file));
-      return cache.get(name);
-    });
+    const isReadable = readDecisions(principal);
+    return files.filter(({ subtrees }) => isReadable(subtrees));
   };
 
   /** Rejects unless the principal may control the updates of a file. `dest` is empty for all files. */
@@ -190,7 +199,27 @@ export function renderMethods(render: RenderControl, authorizer: RenderAuthorize
     }),
     check: authorizer.method({
       permission: 'user',
-      run: () => Promise.reject(new ConfetdError('unimplemented', 'confetd: this daemon runs no checks')),
+      linearizableAuth: true,
+      check: checkProposal,
+      run: async ({ keys }, principal, caller) => {
+        await authorizer.authorizeCheck(
+          principal,
+          keys.map(({ key }) => key),
+          caller,
+        );
+        const response = await render.check({
+          keys,
+          requester: { user: principal.user, address: caller.address, account: await caller.account?.() },
+          mayRead: (files) => files.map(readDecisions(principal)),
+        });
+        const showsPrivate = authorizer.authenticatesCallers() || (await mayReveal(principal, caller));
+        const files = response.files.map((file) =>
+          showsPrivate || !file.diffIsPrivate ? file : redactFile(file),
+        );
+        const errors =
+          canReadAll(principal) || response.errors.length === 0 ? response.errors : [HIDDEN_ITEM_ERROR];
+        return { ...response, files, errors };
+      },
     }),
   };
 }
@@ -200,6 +229,12 @@ function checkPreview({ keys, revision }: RenderPreviewRequest): void {
   if (keys.length === 0 || keys.some(({ key }) => key.length === 0)) throw etcdError('emptyKey');
   if (keys.length > MAX_PREVIEW_KEYS)
     throw new ConfetdError('invalid_argument', `confetd: a preview has at most ${MAX_PREVIEW_KEYS} keys`);
+}
+
+/** The number of keys is bounded by the size of a request only. */
+function checkProposal({ keys, revision }: RenderPreviewRequest): void {
+  if (revision !== 0) throw new ConfetdError('invalid_argument', 'confetd: a check takes no revision');
+  if (keys.length === 0 || keys.some(({ key }) => key.length === 0)) throw etcdError('emptyKey');
 }
 
 /** Returns the subtrees that a hook or a file's template may read; none if there is no such hook or file. */

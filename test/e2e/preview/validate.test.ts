@@ -1,8 +1,9 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { spawnSync } from 'node:child_process';
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { Result } from '../../support/child.js';
-import { runConfetd, scratch, spawnConfetd, waitForFile } from '../../support/daemon.js';
+import { eventually, runConfetd, scratch, spawnConfetd } from '../../support/daemon.js';
 import { confdir } from './confdir.js';
 
 describe('confetd validate', () => {
@@ -67,10 +68,10 @@ describe('confetd validate', () => {
     expect((await validate(directory, '--resource', 'a.toml', '--strict')).code).toBe(1);
   });
 
-  test('--mock renders, runs check commands on copies in a temporary directory, and never reloads', async () => {
+  test('--mock renders, runs check commands, and neither writes nor reloads', async () => {
     const own = scratch();
     const commands = [
-      `check_cmd = "echo {{.src}} {{.dest}} >> ${own}/checked; grep -q 80 {{.src}}"`,
+      `check_cmd = "grep -q 80 {{.src}} || ! echo {{.dest}}"`,
       `reload_cmd = "touch ${own}/reloaded"`,
       '',
     ].join('\n');
@@ -96,7 +97,10 @@ describe('confetd validate', () => {
         {
           resource: 'other',
           status: 'failed',
-          check: { ok: false, outcome: 'Config check failed: exit 1' },
+          check: {
+            ok: false,
+            outcome: expect.stringMatching(`^Config check failed: exit 1\\W+${directory}/other/app.hbs.out$`),
+          },
           errors: [{ file: `${directory}/conf.d/other.toml`, line: 1 }],
         },
         { resource: 'sites[/one]', status: 'rendered' },
@@ -104,30 +108,48 @@ describe('confetd validate', () => {
       ],
       errors: [{ line: 2 }, { line: 1 }],
     });
-    const checked = readFileSync(join(own, 'checked'), 'utf8').trimEnd().split('\n');
-    expect(checked.map((line) => line.split(' ')[1])).toEqual([
-      `${directory}/app.hbs.out`,
-      `${directory}/other/app.hbs.out`,
+    expect([existsSync(join(directory, 'app.hbs.out')), existsSync(join(directory, 'other'))]).toEqual([
+      false,
+      false,
     ]);
-    // Nothing was staged next to the real destinations, and the copies were removed.
-    for (const line of checked) {
-      const [staged = ''] = line.split(' ');
-      expect(staged).not.toContain(directory);
-      expect(existsSync(dirname(staged))).toBe(false);
-    }
-    expect(readdirSync(own)).toEqual(['checked']);
+    expect(readdirSync(own)).toEqual([]);
   });
 
-  test('SIGTERM during a hanging check exits and removes the temporary directory', async () => {
-    const own = scratch();
+  test('a check whose program is missing is an error, or on request a warning', async () => {
     const directory = confdir({
-      'conf.d/app.toml': resource('app.hbs', `check_cmd = "echo {{.src}} > ${own}/started; exec sleep 60"\n`),
+      'conf.d/app.toml': resource('app.hbs', 'prefix = "/app"\ncheck_cmd = "no-such-program {{.src}}"\n'),
+    });
+    const failed = await validate(directory, '--mock', 'keys.yaml');
+    expect([failed.code, failed.stdout]).toEqual([1, expect.stringContaining('add --skip-missing-programs')]);
+    const skipped = await validate(directory, '--mock', 'keys.yaml', '--skip-missing-programs');
+    expect([skipped.code, skipped.stdout]).toEqual([
+      0,
+      expect.stringContaining('app.hbs.out is unchecked: no-such-program is not installed'),
+    ]);
+  });
+
+  test('a directory without resources is an error, also for render --exit-code', async () => {
+    const directory = scratch();
+    for (const command of [['validate'], ['render', '--diff', '--exit-code']]) {
+      const { code, stdout, stderr } = await runConfetd([...command, '--confdir', directory]);
+      expect([code, stdout + stderr]).toEqual([1, expect.stringContaining('there is no resource to check')]);
+    }
+  });
+
+  test('SIGTERM during a hanging check ends the check, and leaves no temporary directory', async () => {
+    const temporary = scratch();
+    const sleep = `sleep 60.${process.pid}`;
+    const isRunning = () => spawnSync('pgrep', ['-xf', sleep]).status === 0;
+    const directory = confdir({
+      'conf.d/app.toml': resource('app.hbs', `prefix = "/app"\ncheck_cmd = ": {{.src}}; exec ${sleep}"\n`),
     });
     const child = spawnConfetd(['validate', '--confdir', directory, '--mock', 'keys.yaml'], {
       cwd: directory,
+      env: { TMPDIR: temporary },
     });
-    const staged = await waitForFile(join(own, 'started'), (text) => text.endsWith('\n'));
+    await eventually(async () => expect(isRunning()).toBe(true));
     expect((await child.end('SIGTERM')).code).toBe(1);
-    expect(existsSync(dirname(staged.trim()))).toBe(false);
+    await eventually(async () => expect(isRunning()).toBe(false));
+    expect(readdirSync(temporary).filter((name) => name.startsWith('confetd-check-'))).toEqual([]);
   });
 });

@@ -122,6 +122,11 @@ const REQUESTS: Readonly<Record<string, readonly Body[]>> = {
   '/election/resign': [{ leader: LEADER }],
   '/render/wait': [{ timeout_ms: '1' }, { timeout_ms: '1', revision: '1', ...KEY }],
   '/render/why': [{ resource: 'private', limit: 10 }],
+  '/render/check': [
+    { keys: [{ ...KEY, value: b64('x') }] },
+    { keys: [{ key: b64('/web/a'), value: b64('ault/key') }] },
+    { keys: [{ key: b64('/web/a'), value: b64('1') }, KEY] },
+  ],
   '/render/preview': [
     { keys: [{ ...KEY, value: b64('x') }] },
     { keys: [{ key: b64('/web/a'), value: b64('ault/key') }] },

@@ -57,6 +57,7 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
         return [dest];
       },
       preview: () => Promise.reject(new Error('not used')),
+      check: () => Promise.reject(new Error('not used')),
     },
     stores: ['http://h:2379'],
     clock,

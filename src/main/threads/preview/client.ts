@@ -13,8 +13,16 @@ import { Rpc, type WorkerHandle } from '../rpc.js';
 export interface PreviewMethods {
   /** See `previewProposedKeys` in render/preview/. */
   preview(keys: readonly ProposedKey[], revision: number): Promise<RenderPreviewResponse>;
+  /** See `checkProposedKeys` in render/preview/. Files whose checks haven't ended after `timeoutMs` stay unchecked. */
+  check(keys: readonly ProposedKey[], timeoutMs: number): Promise<RenderPreviewResponse>;
   /** Delivers keys from the member in the main thread. */
   feed(message: FeedMessage): void;
+}
+
+/** The methods of the main thread, which the preview thread calls. */
+export interface PreviewCallbacks extends Pick<MainThreadMethods, 'feed'> {
+  /** For the subtrees of each file, whether the caller of the running check may read them. */
+  mayRead(files: readonly (readonly string[])[]): readonly boolean[];
 }
 
 export interface PreviewClientOptions {
@@ -27,11 +35,18 @@ export interface PreviewClientOptions {
   readonly startThread?: (settings: RendererSettings) => WorkerHandle;
 }
 
-/** Maximum duration of a preview, including the start of the thread. */
-const PREVIEW_TIMEOUT_MS = 30_000;
+/** For each kind of request: its maximum duration, including the start of the thread, and the length of the queue. */
+const LIMITS = {
+  preview: { timeoutMs: 30_000, maxPending: 8 },
+  check: { timeoutMs: 70_000, maxPending: 4 },
+} as const;
+/** Shorter than the limit of the request, so that the thread can clean up and report what it has checked. */
+const CHECK_COMMANDS_TIMEOUT_MS = 60_000;
 /** The thread is terminated after this time without a preview. */
 const IDLE_TIMEOUT_MS = 60_000;
-const MAX_PENDING_PREVIEWS = 8;
+
+type Kind = keyof typeof LIMITS;
+type Call = (rpc: Rpc<PreviewMethods>) => Promise<RenderPreviewResponse>;
 
 interface PreviewThread {
   readonly worker: WorkerHandle;
@@ -48,6 +63,7 @@ export class PreviewClient {
   readonly #mutex = new Mutex();
   #thread: PreviewThread | undefined;
   #idleTimer: Timer | undefined;
+  #mayRead: PreviewCallbacks['mayRead'] | undefined;
   #pendingCount = 0;
   #isClosed = false;
 
@@ -60,15 +76,16 @@ export class PreviewClient {
    * @throws `resource_exhausted` if the queue is full, `deadline_exceeded` after 30 s, and `unavailable` if the thread
    * exits or the daemon is stopping.
    */
-  async preview(keys: readonly ProposedKey[], revision = 0): Promise<RenderPreviewResponse> {
-    if (this.#pendingCount >= MAX_PENDING_PREVIEWS)
-      throw new ConfetdError('resource_exhausted', 'confetd: too many previews at the same time: try again');
-    this.#pendingCount++;
-    try {
-      return await this.#mutex.run(() => this.#run(keys, revision));
-    } finally {
-      this.#pendingCount--;
-    }
+  preview(keys: readonly ProposedKey[], revision = 0): Promise<RenderPreviewResponse> {
+    return this.#enqueue('preview', (rpc) => rpc.call('preview', keys, revision));
+  }
+
+  /** See `checkProposedKeys` in render/preview/. Fails like {@link preview}, but after 70 s. */
+  check(keys: readonly ProposedKey[], mayRead: PreviewCallbacks['mayRead']): Promise<RenderPreviewResponse> {
+    return this.#enqueue('check', (rpc) => {
+      this.#mayRead = mayRead;
+      return rpc.call('check', keys, CHECK_COMMANDS_TIMEOUT_MS);
+    });
   }
 
   async close(): Promise<void> {
@@ -76,18 +93,30 @@ export class PreviewClient {
     await this.#terminate(stoppingError());
   }
 
-  async #run(keys: readonly ProposedKey[], revision: number): Promise<RenderPreviewResponse> {
+  async #enqueue(kind: Kind, call: Call): Promise<RenderPreviewResponse> {
+    if (this.#pendingCount >= LIMITS[kind].maxPending)
+      throw new ConfetdError('resource_exhausted', `confetd: too many ${kind}s at the same time: try again`);
+    this.#pendingCount++;
+    try {
+      return await this.#mutex.run(() => this.#run(kind, call));
+    } finally {
+      this.#pendingCount--;
+    }
+  }
+
+  async #run(kind: Kind, call: Call): Promise<RenderPreviewResponse> {
     if (this.#isClosed) throw stoppingError();
     const { clock } = this.#options;
     this.#idleTimer?.cancel();
     this.#thread ??= this.#startThread();
     const { rpc } = this.#thread;
-    const timeout = clock.schedule(PREVIEW_TIMEOUT_MS, () => {
-      const message = `confetd: the files weren't rendered within ${PREVIEW_TIMEOUT_MS / 1_000} s, so there is no preview`;
+    const { timeoutMs } = LIMITS[kind];
+    const timeout = clock.schedule(timeoutMs, () => {
+      const message = `confetd: the files weren't rendered within ${timeoutMs / 1_000} s, so there is no ${kind}`;
       void this.#terminate(new ConfetdError('deadline_exceeded', message));
     });
     try {
-      return await rpc.call('preview', keys, revision);
+      return await call(rpc);
     } finally {
       timeout.cancel();
       if (this.#thread !== undefined) {
@@ -103,7 +132,10 @@ export class PreviewClient {
     const worker = startThread(settings());
     const feedServer =
       feed && new FeedServer(feed, { post: (message) => rpc.notify('feed', message), clock });
-    const methods: Pick<MainThreadMethods, 'feed'> = { feed: (request) => feedServer?.receive(request) };
+    const methods: PreviewCallbacks = {
+      feed: (request) => feedServer?.receive(request),
+      mayRead: (files) => this.#mayRead?.(files) ?? [],
+    };
     const rpc: Rpc<PreviewMethods> = new Rpc(worker, methods);
     const thread: PreviewThread = { worker, feedServer, rpc };
     let exitReason = 'its thread has exited';

@@ -7,15 +7,16 @@ import type { Subtree } from '../../../render/backends/index.js';
 import { EmbeddedSource, openSource } from '../../../render/backends/index.js';
 import { load, watchPaths } from '../../../render/confdir/index.js';
 import {
+  checkProposedKeys,
   Previewer,
   type ProposedKey,
   previewProposedKeys,
   requireHistory,
 } from '../../../render/preview/index.js';
 import { renderDeps } from '../../adapters/render-deps.js';
-import type { MainThreadMethods, RendererSettings } from '../renderer/protocol.js';
+import type { RendererSettings } from '../renderer/protocol.js';
 import { Rpc } from '../rpc.js';
-import type { PreviewMethods } from './client.js';
+import type { PreviewCallbacks, PreviewMethods } from './client.js';
 
 if (parentPort === null)
   throw new Error('preview-thread.cjs must be started as a worker thread of the daemon');
@@ -51,5 +52,28 @@ async function preview(keys: readonly ProposedKey[], revision: number): Promise<
   return await previewProposedKeys(previewer, resources, loadKeys, keys, revision);
 }
 
-const methods: PreviewMethods = { preview, feed: (message) => embedded.receive(message) };
-const rpc: Rpc<Pick<MainThreadMethods, 'feed'>> = new Rpc(parentPort, methods);
+async function check(keys: readonly ProposedKey[], timeoutMs: number): Promise<RenderPreviewResponse> {
+  const abort = new AbortController();
+  const timer = clock.schedule(timeoutMs, () => abort.abort());
+  try {
+    const { signal } = abort;
+    const source = await sourcePromise;
+    const { confdir, options } = settings;
+    const { resources } = await load(confdir, { ...settings, env });
+    return await checkProposedKeys(
+      {
+        previewer: new Previewer({ deps, confdir, strict: options.strict === true, signal }),
+        load: (subtrees) => source.load(subtrees, signal),
+        mayRead: (files) => rpc.call('mayRead', files),
+        options,
+      },
+      resources,
+      keys,
+    );
+  } finally {
+    timer.cancel();
+  }
+}
+
+const methods: PreviewMethods = { preview, check, feed: (message) => embedded.receive(message) };
+const rpc: Rpc<PreviewCallbacks> = new Rpc(parentPort, methods);

@@ -1,18 +1,19 @@
 import { join, resolve } from 'node:path';
 import { Worker } from 'node:worker_threads';
-import type { Registrations } from '../../../fleet/index.js';
+import { fleetHostName, type Registrations } from '../../../fleet/index.js';
 import type { Backoff } from '../../../lib/index.js';
 import { backoffMs, ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
 import type { LogLevel, Timer } from '../../../lib/io/index.js';
 import { byteText } from '../../../lib/text/index.js';
 import type {
+  ProposedKey,
   RenderPreviewRequest,
   RenderPreviewResponse,
   RenderStatusResponse,
 } from '../../../proto/generated/render.js';
 import { formatProblem } from '../../../render/confdir/index.js';
 import { CurrentTemplate } from '../../../render/template/index.js';
-import type { RenderControl } from '../../../server/index.js';
+import type { CheckRequest, RenderControl } from '../../../server/index.js';
 import { confdirOptions, renderOptions } from '../../flags/config.js';
 import type { DaemonFlags } from '../../flags/flags.js';
 import { sourceSpec } from '../../flags/source-spec.js';
@@ -25,6 +26,8 @@ import type { RendererSettings } from './protocol.js';
 const RESTART_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 /** A renderer that has run for this long resets the backoff. */
 const STABLE_AFTER_MS = 60_000;
+const MAX_LOGGED_KEYS = 20;
+const MAX_LOGGED_KEY_LENGTH = 256;
 
 export interface RendererClientOptions
   extends Omit<RendererConnectionOptions, 'onRegistrations' | 'onUnquarantined'> {
@@ -63,6 +66,8 @@ export class RendererClient implements RenderControl {
   #restartsOnExit: boolean;
   #restartTimer: Timer | undefined;
   readonly #previews: PreviewClient;
+  /** Has its own thread, so that no preview waits for a slow check. */
+  readonly #checks: PreviewClient;
   /** Paths of the templates that have made a thread run out of memory. The next thread doesn't render them. */
   readonly #quarantined = new Set<string>();
   readonly wait: RenderControl['wait'] = async (...args) =>
@@ -84,6 +89,7 @@ export class RendererClient implements RenderControl {
     this.#options = options;
     const { clock, feed } = options;
     this.#previews = new PreviewClient({ clock, feed, settings: () => this.#settings() });
+    this.#checks = new PreviewClient({ clock, feed, settings: () => this.#settings() });
     // A daemon that only renders exits if the first start fails.
     this.#restartsOnExit = options.servesClients;
   }
@@ -121,17 +127,24 @@ export class RendererClient implements RenderControl {
   }
 
   async preview({ keys, revision }: RenderPreviewRequest): Promise<RenderPreviewResponse> {
-    return await this.#previews.preview(
-      keys.map(({ key, value }) => ({ key: byteText(key), value: value && byteText(value) })),
-      revision,
-    );
+    return await this.#previews.preview(keys.map(decodeKey), revision);
+  }
+
+  async check({ keys, requester, mayRead }: CheckRequest): Promise<RenderPreviewResponse> {
+    const { log, flags, reportedAs } = this.#options;
+    const proposed = keys.map(decodeKey);
+    // No history records these keys, so this entry precedes the commands. The values may be secret.
+    const names = proposed.slice(0, MAX_LOGGED_KEYS).map(({ key }) => key.slice(0, MAX_LOGGED_KEY_LENGTH));
+    log.info({ ...requester, keys: names, count: keys.length }, 'checking proposed keys');
+    const response = await this.#checks.check(proposed, mayRead);
+    return { ...response, host: reportedAs?.() || fleetHostName(flags.name) };
   }
 
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#restartTimer?.cancel();
-    await this.#previews.close();
+    await Promise.all([this.#previews.close(), this.#checks.close()]);
     try {
       if (this.#downReason === undefined)
         await this.#connection?.shutdown(this.#options.flags['shutdown-timeout']);
@@ -222,6 +235,10 @@ export class RendererClient implements RenderControl {
       this.#launch().catch(() => undefined);
     });
   }
+}
+
+function decodeKey({ key, value }: ProposedKey) {
+  return { key: byteText(key), value: value && byteText(value) };
 }
 
 function startWorker(): WorkerHandle {

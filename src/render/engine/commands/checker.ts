@@ -14,10 +14,11 @@ import { type CommandSubject, runForFiles } from '../../service/index.js';
 import { type Reason, ReasonError } from '../core/reasons.js';
 import type { CommandRecord } from '../disk/record.js';
 import type { ManagedFile } from '../file/managed-file.js';
+import type { Redact } from '../sensitive/redactions.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import { describeSkip } from '../status/messages.js';
 import type { Reporter } from '../status/reporter.js';
-import { aboutDestination, diagnostics, firstPosition } from './diagnostics.js';
+import { aboutDestination, diagnostics, type Examined, firstPosition } from './diagnostics.js';
 import { lastLines, missingProgram, redactOutput } from './output.js';
 
 export interface CheckerDeps {
@@ -34,8 +35,8 @@ export interface CheckerDeps {
 }
 
 /** A file that was swapped in. `isChecked` is false if its check was left to its `jointVerifyCmd`. */
-export interface SwappedFile {
-  readonly file: ManagedFile;
+export interface SwappedFile<File = ManagedFile> {
+  readonly file: File;
   readonly revision: number;
   readonly isChecked: boolean;
 }
@@ -80,21 +81,8 @@ export class Checker {
     }
     record.update({ check });
     if (result.ok) return;
-    const examined = { path, dest, content };
-    const located = diagnostics(result.output, examined);
-    const output = sensitivity.outputRedactor([resource])(
-      located ?? lastLines(aboutDestination(result.output, examined)),
-      firstPosition(result.output, [examined]),
-    );
-    // nginx and Apache say this of a directive that belongs into another context.
-    const hint = result.output.includes('not allowed here') ? mainFileHint : undefined;
-    throw new ReasonError({
-      code: 'CheckFailed',
-      exit: result.exit,
-      output,
-      isLocated: output === located,
-      hint,
-    });
+    const redact = sensitivity.outputRedactor([resource]);
+    throw new ReasonError(checkFailure(result, { path, dest, content }, mainFileHint, redact));
   }
 
   /** Runs each verify command of the files once, up to the first that fails. */
@@ -169,17 +157,37 @@ export class Checker {
   }
 }
 
-interface VerifyCommand {
+/** The reason for a `check_cmd` that has failed. */
+export function checkFailure(
+  result: CommandResult,
+  examined: Examined,
+  mainFileHint: string | undefined,
+  redact: Redact,
+): Reason {
+  const located = diagnostics(result.output, examined);
+  const output = redact(
+    located ?? lastLines(aboutDestination(result.output, examined)),
+    firstPosition(result.output, [examined]),
+  );
+  // nginx and Apache say this of a directive that belongs into another context.
+  const hint = result.output.includes('not allowed here') ? mainFileHint : undefined;
+  return { code: 'CheckFailed', exit: result.exit, output, isLocated: output === located, hint };
+}
+
+interface VerifyCommand<File> {
   readonly command: CommandSpec;
-  readonly files: ManagedFile[];
+  readonly files: File[];
   /** It belongs to a `[[group]]`, and gets the paths of all files that were swapped. */
   readonly isOfGroup: boolean;
   timeoutMs: number;
   revision: number;
 }
 
-function verifyCommands(swapped: readonly SwappedFile[]): Iterable<VerifyCommand> {
-  const found = new Map<string, VerifyCommand>();
+/** The distinct verify commands of files that are swapped together. */
+export function verifyCommands<File extends { readonly resource: Resource }>(
+  swapped: readonly SwappedFile<File>[],
+): Iterable<VerifyCommand<File>> {
+  const found = new Map<string, VerifyCommand<File>>();
   for (const { file, revision, isChecked } of swapped) {
     const { jointVerifyCmd, verifyCmd, verifyTimeoutMs, dest, groupName } = file.resource;
     for (const spec of [isChecked ? undefined : jointVerifyCmd, verifyCmd]) {

@@ -19,7 +19,7 @@ export class Sensitivity {
     string,
     { readonly isSensitive: boolean; readonly groups: readonly string[] }
   >();
-  /** The number of sensitive files in each of the groups that {@link groupsOf} names. */
+  /** The number of sensitive files in each of the groups that {@link sharingGroups} names. */
   readonly #counts = new Map<string, number>();
 
   /** Without `redactions`, what is redacted is discarded. */
@@ -32,7 +32,7 @@ export class Sensitivity {
   async assess(resource: Resource): Promise<void> {
     const { dest, workspace } = resource;
     const isSensitive = declaredAs(resource) ?? !(await this.#isWorldReadable(dest, workspace));
-    const groups = isSensitive ? groupsOf(resource) : [];
+    const groups = isSensitive ? sharingGroups(resource) : [];
     this.forget(dest);
     this.#assessed.set(dest, { isSensitive, groups });
     for (const group of groups) this.#counts.set(group, (this.#counts.get(group) ?? 0) + 1);
@@ -56,7 +56,8 @@ export class Sensitivity {
   /** Whether commands and services may quote a sensitive file when they run for these files. */
   hasSensitiveOutput(resources: readonly Resource[]): boolean {
     return resources.some(
-      (resource) => this.isSensitive(resource) || groupsOf(resource).some((group) => this.#counts.has(group)),
+      (resource) =>
+        this.isSensitive(resource) || sharingGroups(resource).some((group) => this.#counts.has(group)),
     );
   }
 
@@ -103,7 +104,14 @@ function declaredAs({ sensitive, mode }: Resource): boolean | undefined {
 }
 
 /** Names for everything that a file shares with others, and that suggests that one program reads them all. */
-function groupsOf({ name, item, dest, service, groupName, reloadCmd }: Resource): readonly string[] {
+export function sharingGroups({
+  name,
+  item,
+  dest,
+  service,
+  groupName,
+  reloadCmd,
+}: Resource): readonly string[] {
   return [
     `resource ${item?.of ?? name}`,
     // Two instances that share a PID file or a unit are one program.

@@ -3,6 +3,7 @@ import { ConfetdError } from '../../../../src/lib/errors.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { DeleteRangeRequest, PutRequest } from '../../../../src/proto/generated/etcd_rpc.js';
 import {
+  FileCheck_Result,
   Reason_Code,
   RenderPreviewResponse,
   RenderStatusResponse,
@@ -57,6 +58,18 @@ const render: RenderControl = {
   async resume() {},
   accept: async (dest) => [dest],
   retry: async (dest) => [dest],
+  async check({ mayRead, requester }) {
+    const isReadable = mayRead(Object.values(FILES));
+    const files = Object.keys(FILES)
+      .filter((_dest, index) => isReadable[index])
+      .map((dest) => ({
+        dest,
+        diff: '+secret',
+        diffIsPrivate: dest === '/etc/db',
+        check: { result: FileCheck_Result.FAILED, detail: 'secret' },
+      }));
+    return RenderPreviewResponse.fromPartial({ files, errors: ['db.toml:1: wrong'], host: requester.user });
+  },
   async preview() {
     const files = Object.entries(FILES).map(([dest, subtrees]) => ({
       dest,
@@ -153,6 +166,41 @@ describe('in a cluster with users', () => {
     expect(() => methods.preview(preview(), as('root'))).toThrow('key is not provided');
     expect(() => methods.preview(preview(''), as('root'))).toThrow('key is not provided');
     expect(() => methods.preview(preview(...Array(129).fill('/a')), as('root'))).toThrow('at most 128 keys');
+  });
+
+  test('a check requires permission to write exactly its keys, however many, and covers readable files only', async () => {
+    const proposal = (...names: readonly string[]) => ({
+      keys: names.map((name) => ({ key: Buffer.from(name), value: undefined })),
+      revision: 0,
+    });
+    const many = Array.from({ length: 5_000 }, (_, index) => `/web/${index}`);
+    expect(await methods.check(proposal(...many), as('web'))).toMatchObject({
+      host: 'web',
+      files: [{ dest: '/etc/web', check: { detail: 'secret' } }],
+      errors: [expect.stringContaining('which this user may not see')],
+    });
+    for (const other of ['/db', '/web'])
+      await expect(methods.check(proposal('/web/a', other), as('web'))).rejects.toThrow(DENIED);
+    expect((await methods.check(proposal('/db'), as('root'))).errors).toEqual(['db.toml:1: wrong']);
+    expect(() => methods.check(proposal(), as('root'))).toThrow('key is not provided');
+    expect(() => methods.check({ ...proposal('/db'), revision: 3 }, as('root'))).toThrow('no revision');
+  });
+
+  test('without users, a check shows what a template reads on the host only to root on that host', async () => {
+    const open = new FakeMember();
+    const { check } = renderMethods(
+      render,
+      memberRenderAuthorizer(new MemberGate(open, new NodeClock(), 1_000), open),
+    );
+    const request = { keys: [{ key: Buffer.from('/db'), value: undefined }], revision: 0 };
+    const privateFile = async (caller: Caller) => (await check(request, caller)).files[1];
+    const redacted = await privateFile(ANONYMOUS_CALLER);
+    expect(redacted).toMatchObject({ diff: '', check: { result: FileCheck_Result.FAILED } });
+    expect(redacted?.check?.detail).not.toBe('secret');
+    expect(await privateFile({ ...ANONYMOUS_CALLER, account: async () => 0 })).toMatchObject({
+      diff: '+secret',
+      check: { detail: 'secret' },
+    });
   });
 
   test('a user who may read a key may preview its earlier changes', async () => {
@@ -285,4 +333,17 @@ test('health checks learn which files are not ready, but not why', async () => {
   const shown = await ready(new URLSearchParams());
   expect(shown).toMatchObject({ resources: [{ dest: '/etc/web', status: { state: failed().state } }] });
   expect(JSON.stringify(shown)).not.toMatch(/secret|db.toml/);
+});
+
+test('without a member, only root and the daemon’s account may run checks', async () => {
+  const { check } = renderMethods(render, localRenderAuthorizer(false));
+  const request = { keys: [{ key: Buffer.from('/web'), value: undefined }], revision: 0 };
+  const from = (address: string, uid?: number): Caller => ({
+    ...ANONYMOUS_CALLER,
+    address,
+    account: async () => uid,
+  });
+  expect((await check(request, from('127.0.0.1', 0))).files).toHaveLength(4);
+  for (const caller of [from('127.0.0.1', 61_001), from('127.0.0.1'), from('10.0.0.1')])
+    await expect(check(request, caller)).rejects.toThrow('only root or its own account');
 });

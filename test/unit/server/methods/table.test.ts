@@ -55,6 +55,7 @@ beforeEach(async () => {
       accept: unused,
       retry: unused,
       preview: unused,
+      check: unused,
     },
   };
   table = createMethodTable(options);

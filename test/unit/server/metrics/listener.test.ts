@@ -30,6 +30,7 @@ function renderer(status: () => Promise<Partial<RenderStatusResponse>>): RenderC
     accept: unused,
     retry: unused,
     preview: unused,
+    check: unused,
   };
 }
 

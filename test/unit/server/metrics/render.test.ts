@@ -24,6 +24,7 @@ function setup() {
       accept: () => Promise.reject(new Error('not used')),
       retry: () => Promise.reject(new Error('not used')),
       preview: () => Promise.reject(new Error('not used')),
+      check: () => Promise.reject(new Error('not used')),
     },
     clock,
   );

@@ -172,6 +172,7 @@ describe('Render', () => {
         accept: () => Promise.reject(new Error('not used')),
         retry: () => Promise.reject(new Error('not used')),
         preview: () => Promise.reject(new Error('not used')),
+        check: () => Promise.reject(new Error('not used')),
       },
     });
     const wait = (revision: number, timeoutMs: number) =>

@@ -1,0 +1,10 @@
+// Entry point of the process that sets up a sandbox for the services' checks, and runs them in it.
+import { messageOf } from '../lib/index.js';
+import { NodeClock, writeStderr } from '../lib/node/index.js';
+import { commandRunner } from '../lib/subprocess/index.js';
+import { serveSandbox } from '../render/preview/index.js';
+
+serveSandbox(commandRunner(new NodeClock())).catch((error: unknown) => {
+  writeStderr(`${messageOf(error)}\n`);
+  process.exitCode = 1;
+});

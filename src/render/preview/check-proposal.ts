@@ -1,0 +1,136 @@
+import {
+  PreviewedFile_Effect as Effect,
+  type FileCheck,
+  type PreviewedFile,
+  type RenderPreviewResponse,
+  FileCheck_Result as Result,
+} from '../../proto/generated/render.js';
+import { combinedSubtrees, inSubtrees, type Snapshot, type Subtree } from '../backends/index.js';
+import type { Resource } from '../confdir/index.js';
+import { type Redact, type RenderOptions, sharingGroups } from '../engine/index.js';
+import type { Verdict } from './checks.js';
+import { byDest, type Previewer, problemOf } from './previewer.js';
+import { compareFiles, MAX_DIFF_CHARACTERS, MAX_FILES, type ProposedKey, withKeys } from './proposal.js';
+
+export interface CheckProposalDeps {
+  readonly previewer: Previewer;
+  readonly load: (subtrees: readonly Subtree[]) => Promise<Snapshot>;
+  /** For the subtrees of each file, whether the caller may read all their keys. */
+  readonly mayRead: (files: readonly (readonly Subtree[])[]) => Promise<readonly boolean[]>;
+  readonly options: Partial<Pick<RenderOptions, 'syncOnly' | 'skipsUnavailable'>>;
+}
+
+const MAX_ERRORS = 50;
+const REDACTED =
+  '[redacted, because it may quote a file that is sensitive, or hidden from this user: see confetd validate --mock FILE --reveal]';
+const redact: Redact = (text, summary) =>
+  text && (summary === undefined ? REDACTED : `${summary}: ${REDACTED}`);
+
+/**
+ * Renders the files that depend on `keys` with the proposed values, and runs the checks of those that would change. A file
+ * whose keys the caller may not read isn't rendered, and no output that could quote it is shown.
+ */
+export async function checkProposedKeys(
+  { previewer, load, mayRead, options }: CheckProposalDeps,
+  declared: readonly Resource[],
+  keys: readonly ProposedKey[],
+): Promise<RenderPreviewResponse> {
+  const dependsOnKeys = ({ subtrees }: Resource) => keys.some(({ key }) => inSubtrees(subtrees, key));
+  const affected = declared.filter(dependsOnKeys);
+  if (affected.length === 0) return { ...listFiles([]), revision: 0, errors: [], host: '', hidden: 0 };
+  // The other files of the same services are rendered too, since the disk may lag behind their keys: a new certificate is
+  // rolled back until its private key arrives.
+  const groups = new Set(affected.flatMap(sharingGroups));
+  const related = declared.filter((resource) => sharingGroups(resource).some((group) => groups.has(group)));
+  const snapshot = await load(combinedSubtrees(related));
+  const before = await previewer.at(snapshot, related);
+  const after = await previewer.at(withKeys(snapshot, keys), related);
+
+  const all = [...new Map([...before.resources, ...after.resources].map((one) => [one.dest, one])).values()];
+  const [oldDests, newDests] = [before, after].map(
+    ({ resources }) => new Set(resources.map(({ dest }) => dest)),
+  );
+  // An item may come and go by a key that its template doesn't read.
+  const mayChange = (one: Resource) =>
+    dependsOnKeys(one) || oldDests?.has(one.dest) !== newDests?.has(one.dest);
+  const isReadable = await mayRead(all.map(({ subtrees }) => subtrees));
+  const hidden = all.filter((_resource, index) => isReadable[index] !== true);
+  const hiddenDests = new Set(hidden.map(({ dest }) => dest));
+  const isShown = ({ dest }: Resource) => !hiddenDests.has(dest);
+  // Groups are ignored, so that each file is reported with its own problem only.
+  const oldFiles = byDest(await before.render(isShown, { disk: true, ignoreGroups: true }));
+  const newFiles = byDest(await after.render(isShown, { disk: true, ignoreGroups: true }));
+
+  const changed = all.flatMap((resource) => {
+    const file = compareFiles(oldFiles.get(resource.dest), newFiles.get(resource.dest));
+    // A related file may have been failing all along.
+    return file === undefined || (file.effect === Effect.FAILED && !mayChange(resource)) ? [] : file;
+  });
+  const changedDests = new Set(changed.map(({ dest }) => dest));
+  const pruning = new Set<string | undefined>(
+    related.filter(({ forEach }) => forEach?.prune).map(({ name }) => name),
+  );
+  const removed = [...oldFiles.values()]
+    .filter(({ resource }) => !newFiles.has(resource.dest) && pruning.has(resource.item?.of))
+    .map((file) => ({ ...file, content: undefined }));
+  const files = [...[...newFiles.values()].filter((file) => problemOf(file) === undefined), ...removed];
+  const verdicts = options.syncOnly
+    ? undefined
+    : await previewer.check({
+        files,
+        isChecked: ({ resource }) => changedDests.has(resource.dest),
+        secret: [
+          ...hidden,
+          ...[...newFiles.values()].filter((one) => one.isSensitive).map((one) => one.resource),
+        ],
+        redact,
+        skipsMissingPrograms: options.skipsUnavailable === true,
+        revision: snapshot.revision,
+      });
+  const knownErrors = new Set(before.errors);
+  return {
+    ...listFiles(changed.map((file) => ({ ...file, check: fileCheck(file, verdicts) }))),
+    revision: snapshot.revision,
+    errors: after.errors.filter((error) => !knownErrors.has(error)).slice(0, MAX_ERRORS),
+    host: '',
+    hidden: hidden.filter(mayChange).length,
+  };
+}
+
+const RESULTS = { passed: Result.PASSED, failed: Result.FAILED, unchecked: Result.UNCHECKED } as const;
+
+function fileCheck(
+  { dest, effect }: PreviewedFile,
+  verdicts: ReadonlyMap<string, Verdict> | undefined,
+): FileCheck {
+  const unchecked = (detail: string): FileCheck => ({ result: Result.UNCHECKED, detail });
+  if (effect === Effect.FAILED) return unchecked("it can't be rendered");
+  if (effect === Effect.BLOCKED) return unchecked('it would be blocked');
+  if (verdicts === undefined) return unchecked('--sync-only runs no commands');
+  const verdict = verdicts.get(dest);
+  if (verdict === undefined) return unchecked('it has no check');
+  return { result: RESULTS[verdict.result], detail: verdict.result === 'passed' ? '' : verdict.detail };
+}
+
+/** Bounds the response. The worst files come first, and a long diff is left out instead of its file. */
+function listFiles(
+  all: readonly PreviewedFile[],
+): Pick<RenderPreviewResponse, 'files' | 'more' | 'moreUnchecked'> {
+  const sorted = [...all].sort((a, b) => severity(b) - severity(a));
+  let remainingCharacters = MAX_DIFF_CHARACTERS;
+  const files = sorted.slice(0, MAX_FILES).map((file) => {
+    const length = file.diff?.length ?? 0;
+    if (length > remainingCharacters) return { ...file, diff: undefined };
+    remainingCharacters -= length;
+    return file;
+  });
+  const rest = sorted.slice(MAX_FILES);
+  const moreUnchecked = rest.filter(({ check }) => check?.result === Result.UNCHECKED).length;
+  return { files, more: rest.length, moreUnchecked };
+}
+
+function severity({ effect, check }: PreviewedFile): number {
+  if (effect === Effect.FAILED || check?.result === Result.FAILED) return 3;
+  if (effect === Effect.BLOCKED) return 2;
+  return check?.result === Result.UNCHECKED ? 1 : 0;
+}

@@ -1,0 +1,160 @@
+import type { CommandResult } from '../../lib/subprocess/index.js';
+import { describeExit } from '../../lib/subprocess/index.js';
+import type { Resource } from '../confdir/index.js';
+import {
+  checkFailure,
+  describeReason,
+  firstPosition,
+  lastLines,
+  missingProgram,
+  type PreviewFile,
+  type Redact,
+  type RenderDeps,
+  sharingGroups,
+  verifyCommands,
+} from '../engine/index.js';
+import type { Sandbox, SandboxCommand, SandboxFile, SandboxResult } from './sandbox/types.js';
+
+/** What the checks say about a file. Files that have failed the same command share one object. */
+export type Verdict =
+  | { readonly result: 'passed' }
+  | { readonly result: 'failed'; readonly detail: string; readonly missingProgram: boolean }
+  | { readonly result: 'unchecked'; readonly detail: string };
+
+/** A file as it would be; without content, it would be removed. */
+export type ProposedFile = Pick<PreviewFile, 'resource' | 'content' | 'isSensitive'>;
+
+export interface CheckRequest {
+  /** All files that the commands see instead of those on the host. */
+  readonly files: readonly ProposedFile[];
+  /** Selects those whose commands are run. */
+  readonly isChecked: (file: ProposedFile) => boolean;
+  /** Further files that no output may quote. */
+  readonly secret: readonly Resource[];
+  readonly redact: Redact;
+  /** Whether a file is unchecked, instead of failed, if the program of its check isn't installed. */
+  readonly skipsMissingPrograms: boolean;
+  readonly revision: number;
+}
+
+interface PlannedCommand extends SandboxCommand {
+  readonly files: readonly ProposedFile[];
+}
+
+/** Runs `check_cmd` and `verify_cmd` in a sandbox. Returns a verdict for each destination that has such a command. */
+export async function checkFiles(
+  { sandbox, accounts }: { readonly sandbox: Sandbox } & Pick<RenderDeps, 'accounts'>,
+  request: CheckRequest,
+  signal: AbortSignal,
+): Promise<ReadonlyMap<string, Verdict>> {
+  const { files, isChecked, secret, revision } = request;
+  const verdicts = new Map<string, Verdict>();
+  const planned = planCommands(files.filter(isChecked), revision);
+  if (planned.length === 0) return verdicts;
+  const results = await sandbox(
+    await withOwners(files, accounts),
+    planned.map(({ files: _files, ...command }) => command),
+    signal,
+  );
+  const sensitive = files.filter(({ isSensitive }) => isSensitive).map(({ resource }) => resource);
+  const secretGroups = new Set([...secret, ...sensitive].flatMap(sharingGroups));
+  for (const [index, command] of planned.entries()) {
+    const isSecret = command.files.some(({ resource }) =>
+      sharingGroups(resource).some((group) => secretGroups.has(group)),
+    );
+    const result = results[index] ?? { type: 'skipped', reason: 'its check has no result' };
+    const verdict = judge(command, result, isSecret ? request.redact : (text) => text, request);
+    const unread = new Set(result.type === 'ran' && result.ok ? result.unread : []);
+    for (const { dest } of command.files.map(({ resource }) => resource)) {
+      // Without having read the file, a command that succeeds says nothing about it.
+      const earlier = verdicts.get(dest) ?? UNREAD;
+      verdicts.set(dest, unread.has(dest) || severity(earlier) > severity(verdict) ? earlier : verdict);
+    }
+  }
+  return verdicts;
+}
+
+const UNREAD: Verdict = { result: 'unchecked', detail: 'its check has succeeded without reading it' };
+
+function severity(verdict: Verdict): number {
+  return verdict === UNREAD ? 0 : { passed: 1, unchecked: 2, failed: 3 }[verdict.result];
+}
+
+/** The commands that the daemon would run for these files. */
+function planCommands(files: readonly ProposedFile[], revision: number): readonly PlannedCommand[] {
+  const destsOf = (some: readonly ProposedFile[]) => some.map(({ resource }) => resource.dest);
+  const planned: PlannedCommand[] = [];
+  const groups = new Map<string | undefined, ProposedFile[]>();
+  for (const file of files) {
+    const { checkCmd: command, checkTimeoutMs: timeoutMs, dest, groupName } = file.resource;
+    if (command !== undefined && file.content !== undefined)
+      planned.push({ kind: 'check', command, dests: [dest], revision, timeoutMs, files: [file] });
+    const group = groups.get(groupName) ?? [];
+    groups.set(groupName, group);
+    group.push(file);
+  }
+  for (const group of groups.values()) {
+    const swapped = group.map((file) => ({ file, revision, isChecked: file.content !== undefined }));
+    for (const { command, timeoutMs, files: own, isOfGroup } of verifyCommands(swapped))
+      planned.push({
+        kind: 'verify',
+        command,
+        dests: destsOf(isOfGroup ? group : own),
+        revision,
+        timeoutMs,
+        files: own,
+      });
+  }
+  return planned;
+}
+
+/** An owner that this host doesn't know is left out: a CI runner needn't have the accounts of the services. */
+async function withOwners(
+  files: readonly ProposedFile[],
+  accounts: RenderDeps['accounts'],
+): Promise<readonly SandboxFile[]> {
+  const owned: SandboxFile[] = [];
+  for (const { resource, content, isSensitive } of files) {
+    const { dest, mode, owner, group } = resource;
+    const uid = resource.uid ?? (owner === undefined ? undefined : await accounts.user(owner));
+    const gid = resource.gid ?? (group === undefined ? undefined : await accounts.group(group));
+    owned.push({ dest, content, mode, uid, gid, isSensitive });
+  }
+  return owned;
+}
+
+function judge(
+  command: PlannedCommand,
+  result: SandboxResult,
+  redact: Redact,
+  { skipsMissingPrograms }: Pick<CheckRequest, 'skipsMissingPrograms'>,
+): Verdict {
+  if (result.type === 'skipped') return { result: 'unchecked', detail: result.reason };
+  if (result.ok) return { result: 'passed' };
+  if (result.type === 'denied')
+    return {
+      result: 'unchecked',
+      detail: `its check found no error before it needed privileges: ${redact(lastLines(result.output))}`,
+    };
+  const program = missingProgram(result.exit, result.output);
+  if (program !== undefined && skipsMissingPrograms)
+    return { result: 'unchecked', detail: `${redact(program)} is not installed` };
+  return {
+    result: 'failed',
+    detail: describeFailure(command, result, redact),
+    missingProgram: program !== undefined,
+  };
+}
+
+function describeFailure({ kind, files }: PlannedCommand, result: CommandResult, redact: Redact): string {
+  const examined = files.map(({ resource: { dest }, content = Buffer.alloc(0) }) => ({
+    path: dest,
+    dest,
+    content,
+  }));
+  const [first] = examined;
+  if (kind === 'check' && first !== undefined)
+    return describeReason(checkFailure(result, first, files[0]?.resource.mainFileHint, redact), first.dest);
+  const output = redact(lastLines(result.output), firstPosition(result.output, examined));
+  return `verify failed: ${describeExit(result.exit)}${output && `: ${output}`}`;
+}

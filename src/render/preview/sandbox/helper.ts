@@ -1,0 +1,68 @@
+import { statSync, utimesSync } from 'node:fs';
+import { text } from 'node:stream/consumers';
+import type { RunCommand } from '../../../lib/subprocess/index.js';
+import { runForFiles } from '../../service/index.js';
+import { loadLinux } from './linux.js';
+import { wasDenied } from './privileges.js';
+import { ThrowawayRoot } from './root.js';
+import { type HelperJob, READY, type SandboxCommand, type SandboxResult } from './types.js';
+
+/**
+ * What root keeps: enough to use files, switch accounts and bind ports, but not to mount, load modules, create devices
+ * or configure the network. The numbers are those of linux/capability.h.
+ */
+const CAPABILITIES = {
+  CHOWN: 0,
+  DAC_OVERRIDE: 1,
+  FOWNER: 3,
+  FSETID: 4,
+  KILL: 5,
+  SETGID: 6,
+  SETUID: 7,
+  NET_BIND_SERVICE: 10,
+  SYS_CHROOT: 18,
+  SYS_RESOURCE: 24,
+};
+
+/** The first process of the namespaces that `namespaces.ts` creates. When it exits, Linux kills all others in them. */
+export async function serveSandbox(run: RunCommand): Promise<void> {
+  if (process.pid !== 1)
+    throw new Error('this program only runs in the namespaces that confetd creates for it');
+  const { files, commands } = JSON.parse(await text(process.stdin)) as HelperJob;
+  const isRoot = process.geteuid?.() === 0;
+  const linux = loadLinux();
+  new ThrowawayRoot(linux, isRoot).enter(files);
+  if (isRoot) linux.limitCapabilities(new Set(Object.values(CAPABILITIES)));
+  process.stdout.write(`${READY}\n`);
+  for (const command of commands)
+    process.stdout.write(`${JSON.stringify(await runCommand(run, command, isRoot))}\n`);
+}
+
+async function runCommand(
+  run: RunCommand,
+  { kind, command, dests, revision, timeoutMs }: SandboxCommand,
+  isRoot: boolean,
+): Promise<SandboxResult> {
+  const subject = { dests, revision, staged: kind === 'check' ? dests[0] : undefined };
+  const limits = { timeoutMs, signal: new AbortController().signal };
+  const unread = watchReads(dests);
+  const result = await runForFiles(run, command, subject, limits);
+  if (isRoot || !wasDenied(result)) return { type: 'ran', ...result, unread: unread() };
+  // An ordinary account can bind port 80 in a network of its own. That comes second, because no name resolves there.
+  const inOwnNetwork: RunCommand = (spec, options) =>
+    run(['unshare', '--net', '--', ...(typeof spec === 'string' ? ['/bin/sh', '-c', spec] : spec)], options);
+  const second = await runForFiles(inOwnNetwork, command, subject, limits);
+  return second.ok ? { type: 'ran', ...second, unread: unread() } : { type: 'denied', ...result };
+}
+
+/**
+ * Returns a function that lists the files that nothing has read since, by their access times. A command may succeed
+ * without examining a file: the main file doesn't include it, or the command asks the running service.
+ */
+function watchReads(paths: readonly string[]): () => readonly string[] {
+  const inspect = (path: string) => statSync(path, { throwIfNoEntry: false });
+  // A program needn't read an empty file to know its content.
+  const watched = paths.filter((path) => (inspect(path)?.size ?? 0) > 0);
+  for (const path of watched) utimesSync(path, 0, new Date());
+  return () => watched.filter((path) => inspect(path)?.atimeMs === 0);
+}

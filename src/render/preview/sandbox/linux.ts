@@ -1,0 +1,55 @@
+import { createRequire } from 'node:module';
+import { getSystemErrorName } from 'node:util';
+import type Koffi from 'koffi';
+import { systemError } from '../../../lib/index.js';
+
+// mount(2)
+export const MS_RDONLY = 1;
+export const MS_NOSUID = 2;
+export const MS_NODEV = 4;
+export const MS_NOEXEC = 8;
+export const MS_REMOUNT = 32;
+export const MS_BIND = 4096;
+export const MS_REC = 16_384;
+const MNT_DETACH = 2;
+
+// prctl(2)
+const PR_CAPBSET_READ = 23;
+const PR_CAPBSET_DROP = 24;
+
+/** The system calls for a sandbox that Node.js lacks. They throw system errors. */
+export interface Linux {
+  mount(source: string, target: string, type: string, flags: number, options?: string): void;
+  /** Makes a mount the root directory, and detaches all mounts outside of it. */
+  switchRoot(directory: string): void;
+  /** Limits the programs that this thread starts to these capabilities. */
+  limitCapabilities(kept: ReadonlySet<number>): void;
+}
+
+export function loadLinux(): Linux {
+  const koffi = createRequire(import.meta.url)('koffi') as typeof Koffi;
+  const libc = koffi.load(null);
+  const declare = (prototype: string): ((...values: unknown[]) => number) => libc.func(prototype);
+  const mount = declare('int mount(const char *, const char *, const char *, unsigned long, const char *)');
+  const umount = declare('int umount2(const char *, int)');
+  const pivotRoot = declare('int pivot_root(const char *, const char *)');
+  const prctl = declare('int prctl(int, ...)');
+  const check = (result: number, action: string): void => {
+    if (result < 0) throw systemError(getSystemErrorName(-koffi.errno()), `can't ${action}`);
+  };
+  return {
+    mount: (source, target, type, flags, options = '') =>
+      check(mount(source, target, type, flags, options), `mount ${source}`),
+    switchRoot(directory) {
+      // See the notes in pivot_root(2): the old root ends up on top of the new one.
+      process.chdir(directory);
+      check(pivotRoot('.', '.'), 'change the root directory');
+      check(umount('.', MNT_DETACH), 'detach the old root directory');
+    },
+    limitCapabilities(kept) {
+      for (let capability = 0; prctl(PR_CAPBSET_READ, 'unsigned long', capability) >= 0; capability++)
+        if (!kept.has(capability))
+          check(prctl(PR_CAPBSET_DROP, 'unsigned long', capability), 'drop a capability');
+    },
+  };
+}

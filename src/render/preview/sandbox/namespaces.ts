@@ -1,0 +1,76 @@
+import { basename, dirname, join } from 'node:path';
+import { PACKAGE_ROOT, systemCode } from '../../../lib/index.js';
+import { describeExit } from '../../../lib/subprocess/index.js';
+import type { RenderDeps, RenderFiles } from '../../engine/index.js';
+import {
+  type HelperFile,
+  type HelperJob,
+  OUT_OF_TIME,
+  READY,
+  type SandboxCommand,
+  type SandboxFile,
+  type SandboxResult,
+} from './types.js';
+
+const NAMESPACES = ['--mount', '--pid', '--ipc', '--uts', '--fork', '--kill-child'];
+/** Not `--map-root-user`: a service that takes itself for root would switch to an account that isn't mapped. */
+const USER_NAMESPACE = ['--user', '--map-current-user', '--keep-caps'];
+const HELPER = join(PACKAGE_ROOT, 'dist/main/sandbox-helper.cjs');
+
+const SETUP_TIMEOUT_MS = 20_000;
+/** For each command, besides its own timeout: the time to kill it. */
+const COMMAND_OVERHEAD_MS = 5_000;
+const MAX_TIMEOUT_MS = 24 * 60 * 60_000;
+
+/** Runs the commands in throwaway namespaces, or returns why there are none. Fails if a destination can't be resolved. */
+export async function runInNamespaces(
+  deps: Pick<RenderDeps, 'run' | 'files'>,
+  files: readonly SandboxFile[],
+  commands: readonly SandboxCommand[],
+  signal: AbortSignal,
+): Promise<{ readonly results: readonly SandboxResult[] } | { readonly unavailable: string }> {
+  const placed: HelperFile[] = [];
+  for (const { dest, content, mode, uid, gid } of files)
+    placed.push({
+      path: await resolveDest(dest, deps.files),
+      base64: content?.toString('base64'),
+      mode,
+      uid,
+      gid,
+    });
+  const job: HelperJob = { files: placed, commands };
+  // The helper may run a command twice.
+  const totalMs = commands.reduce((sum, { timeoutMs }) => sum + 2 * (timeoutMs + COMMAND_OVERHEAD_MS), 0);
+  const chunks: Buffer[] = [];
+  const { exit, output } = await deps.run(
+    ['unshare', ...(deps.files.isRoot ? [] : USER_NAMESPACE), ...NAMESPACES, '--', process.execPath, HELPER],
+    {
+      input: JSON.stringify(job),
+      onOutput: (chunk) => chunks.push(chunk),
+      timeoutMs: Math.min(SETUP_TIMEOUT_MS + totalMs, MAX_TIMEOUT_MS),
+      // The first process of a PID namespace ignores SIGTERM.
+      killGraceMs: 0,
+      signal,
+    },
+  );
+  const lines = Buffer.concat(chunks).toString('utf8').split('\n').slice(0, -1);
+  if (!lines.includes(READY) && !signal.aborted)
+    return { unavailable: output.trimEnd().split('\n').at(-1) || describeExit(exit) };
+  // Only the helper writes here, but Node.js may add warnings.
+  const results = lines
+    .filter((line) => line.startsWith('{'))
+    .map((line) => JSON.parse(line) as SandboxResult);
+  const reason = signal.aborted ? OUT_OF_TIME : `the sandbox has ended early: ${describeExit(exit)}`;
+  return { results: commands.map((_command, index) => results[index] ?? { type: 'skipped', reason }) };
+}
+
+/** Follows links by the daemon's rules, so that no other account can have a proposed file replace a program. */
+async function resolveDest(path: string, files: Pick<RenderFiles, 'resolve'>): Promise<string> {
+  try {
+    return await files.resolve(path);
+  } catch (error) {
+    // An ordinary account may not be able to enter the directory.
+    if (!['ENOENT', 'EACCES'].includes(systemCode(error) ?? '') || path === dirname(path)) throw error;
+    return join(await resolveDest(dirname(path), files), basename(path));
+  }
+}

@@ -1,0 +1,18 @@
+import type { CommandResult } from '../../../lib/subprocess/index.js';
+
+/** The exit code of a shell for a program that it may not execute. */
+const NOT_EXECUTABLE = 126;
+
+/**
+ * Whether a program has given up because the system denied it something, such as its PID file or port 80. Only the end
+ * of its output counts: nginx also complains about a log that it can't open, and then goes on to find a real error.
+ */
+export function wasDenied({ exit, output }: CommandResult): boolean {
+  if (exit.type !== 'exited' || exit.code === 0 || exit.code === NOT_EXECUTABLE) return false;
+  const end = output.trimEnd().split('\n').slice(-2).join('\n');
+  return /Permission denied|Operation not permitted/i.test(end);
+}
+
+export function wasNotExecutable({ exit }: CommandResult): boolean {
+  return exit.type === 'notExecutable' || (exit.type === 'exited' && exit.code === NOT_EXECUTABLE);
+}

@@ -1,0 +1,22 @@
+// Runs the services' checks on files that are only proposed: see docs/decisions/0018-checks-of-proposed-files.md.
+import { messageOf } from '../../../lib/index.js';
+import type { RenderDeps } from '../../engine/index.js';
+import { runOnCopies } from './copies.js';
+import { runInNamespaces } from './namespaces.js';
+import type { Sandbox } from './types.js';
+
+/** The best sandbox that this host allows. No command runs as root outside of namespaces. Never rejects. */
+export function hostSandbox(deps: Pick<RenderDeps, 'run' | 'files'>): Sandbox {
+  return async (files, commands, signal) => {
+    try {
+      const attempt = await runInNamespaces(deps, files, commands, signal);
+      if ('results' in attempt) return attempt.results;
+      return await runOnCopies(deps, files, commands, attempt.unavailable, signal);
+    } catch (error) {
+      return commands.map(() => ({
+        type: 'skipped',
+        reason: `no sandbox could be made: ${messageOf(error)}`,
+      }));
+    }
+  };
+}

@@ -1,0 +1,56 @@
+import type { CommandResult, CommandSpec } from '../../../lib/subprocess/index.js';
+
+/** A file as the checks see it. */
+export interface SandboxFile {
+  readonly dest: string;
+  /** Undefined if the file would be removed. */
+  readonly content: Buffer | undefined;
+  /** Where these are undefined, those of the existing file apply. */
+  readonly mode: number | undefined;
+  readonly uid: number | undefined;
+  readonly gid: number | undefined;
+  readonly isSensitive: boolean;
+}
+
+/** A `check_cmd`, which examines one file, or a `verify_cmd`, which examines the files that are in place. */
+export interface SandboxCommand {
+  readonly kind: 'check' | 'verify';
+  readonly command: CommandSpec;
+  readonly dests: readonly string[];
+  readonly revision: number;
+  readonly timeoutMs: number;
+}
+
+export type SandboxResult =
+  /**
+   * The output names each file by its destination, and isn't redacted. `unread` are those of its destinations that the
+   * command is known not to have read.
+   */
+  | ({ readonly type: 'ran'; readonly unread?: readonly string[] } & CommandResult)
+  /** It has failed for lack of privileges, which says nothing about the files. */
+  | ({ readonly type: 'denied' } & CommandResult)
+  | { readonly type: 'skipped'; readonly reason: string };
+
+/** Runs commands, one at a time, on files that aren't written to their destinations. Returns a result for each. */
+export type Sandbox = (
+  files: readonly SandboxFile[],
+  commands: readonly SandboxCommand[],
+  signal: AbortSignal,
+) => Promise<readonly SandboxResult[]>;
+
+/** The standard input of the helper process, as JSON. */
+export interface HelperJob {
+  readonly files: readonly HelperFile[];
+  readonly commands: readonly SandboxCommand[];
+}
+
+export interface HelperFile extends Pick<SandboxFile, 'mode' | 'uid' | 'gid'> {
+  /** The destination, without symbolic links. */
+  readonly path: string;
+  readonly base64: string | undefined;
+}
+
+/** The helper prints this line once the files are in place, and then each {@link SandboxResult} as a line of JSON. */
+export const READY = 'ready';
+
+export const OUT_OF_TIME = 'the time for all checks has run out';

@@ -1,0 +1,165 @@
+import { execFileSync, spawnSync } from 'node:child_process';
+import { chmodSync, existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { run } from '../../support/child.js';
+import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
+import { CAN_ISOLATE } from '../../support/isolated-host.js';
+import { peer } from '../../support/peers.js';
+
+const CONFETD = resolve(import.meta.dirname, '../../../bin/confetd.cjs');
+const AS_USER = ['--reuid=61001', '--regid=61001', '--clear-groups'];
+const HAS_USER_NAMESPACES =
+  CAN_ISOLATE &&
+  spawnSync('setpriv', [...AS_USER, 'unshare', '--user', '--map-root-user', '--mount', 'true']).status === 0;
+
+/** A directory that every account can read. */
+function directoryWith(files: Readonly<Record<string, string>>): string {
+  const directory = scratch();
+  writeFiles(directory, files);
+  chmodSync(directory, 0o755);
+  return directory;
+}
+
+interface Host {
+  readonly isRoot: boolean;
+  readonly hasNamespaces: boolean;
+}
+
+async function validate({ isRoot, hasNamespaces }: Host, cwd: string, keys: object): Promise<string> {
+  writeFiles(cwd, {
+    'keys.json': JSON.stringify(keys),
+    'bin/unshare': '#!/bin/sh\necho no namespaces; exit 1\n',
+  });
+  chmodSync(join(cwd, 'bin/unshare'), 0o755);
+  const env = { PATH: `${hasNamespaces ? '' : `${cwd}/bin:`}/usr/bin:/bin`, TMPDIR: '/tmp' };
+  const command = [process.execPath, CONFETD, 'validate', '--confdir', '.', '--mock', 'keys.json'];
+  const { code, stdout, stderr } = await run('setpriv', [...(isRoot ? [] : AS_USER), ...command], {
+    cwd,
+    env,
+  });
+  return `${stdout}${stderr}exit ${code}`;
+}
+
+function keyPair(): { readonly crt: string; readonly key: string } {
+  const cwd = scratch();
+  const args =
+    'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a -keyout key -out crt';
+  execFileSync('openssl', args.split(' '), { cwd, stdio: 'ignore' });
+  return { crt: readFileSync(join(cwd, 'crt'), 'utf8'), key: readFileSync(join(cwd, 'key'), 'utf8') };
+}
+
+describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed files', () => {
+  const resource = (src: string, dest: string, more: string) =>
+    `[[template]]\nsrc = "${src}"\ndest = "${dest}"\n${more}\n`;
+  const tlsServer = (directory: string) =>
+    `server { listen 80; listen 443 ssl; ssl_certificate ${directory}/site.crt; ssl_certificate_key ${directory}/site.key; }`;
+  const TEMPLATES = { 'templates/crt': '{{getv "/tls/crt"}}', 'templates/key': '{{getv "/tls/key"}}' };
+
+  test.for([
+    { isRoot: true, hasNamespaces: true },
+    { isRoot: false, hasNamespaces: true },
+    { isRoot: true, hasNamespaces: false },
+    { isRoot: false, hasNamespaces: false },
+  ])('validate has the host’s nginx check its files together: %j', async (host, { skip }) => {
+    if (!host.isRoot && host.hasNamespaces && !HAS_USER_NAMESPACES) skip();
+    const tls = '/etc/nginx/confetd-test';
+    const cwd = directoryWith({
+      ...TEMPLATES,
+      'templates/main': `events {}\nhttp { include mime.types; {{getv "/line" ""}}\n${tlsServer(tls)} }\n`,
+      'conf.d/nginx.toml':
+        resource('main', '/etc/nginx/nginx.conf', 'service = "nginx"') +
+        resource('crt', `${tls}/site.crt`, 'service = "nginx"\nsensitive = false') +
+        resource('key', `${tls}/site.key`, 'service = "nginx"\nsensitive = false'),
+    });
+    const pair = keyPair();
+    const good = await validate(host, cwd, { tls: pair });
+    if (host.hasNamespaces) expect(good).toMatch(/no problems\nexit 0$/);
+    else
+      expect(good).toMatch(
+        /nginx\.conf is unchecked: .*syntax is ok.*site\.crt is unchecked: .*no namespaces.*exit 0$/s,
+      );
+    expect(await validate(host, cwd, { tls: pair, line: 'bogus;' })).toMatch(
+      /nginx\.conf:2: unknown directive "bogus".*exit 1$/s,
+    );
+    expect(await validate(host, cwd, { tls: { ...pair, key: keyPair().key } })).toMatch(
+      /key values mismatch.*exit 1$/s,
+    );
+    expect(existsSync(tls)).toBe(false);
+  });
+
+  test('a check leaves no file and no process behind, and can’t change the mounts', async () => {
+    const marker = `confetd-test-${process.pid}`;
+    const paths = ['', '/etc', '/run', '/dev', '/dev/shm', '/var/tmp'].map(
+      (directory) => `${directory}/${marker}`,
+    );
+    const sleep = `sleep 61.${process.pid}`;
+    const check = `setsid ${sleep} & touch ${paths.join(' ')} made && rm templates/a && ! mount -t tmpfs none /mnt && cat {{.src}}`;
+    const cwd = directoryWith({
+      'templates/a': 'a',
+      'conf.d/a.toml': resource('a', 'a.out', `check_cmd = "${check}"`),
+    });
+    expect(await validate({ isRoot: true, hasNamespaces: true }, cwd, {})).toMatch(/no problems\nexit 0$/);
+    expect([...paths, `${cwd}/made`, `${cwd}/a.out`, `${cwd}/templates/a`].filter(existsSync)).toEqual([
+      `${cwd}/templates/a`,
+    ]);
+    expect(spawnSync('pgrep', ['-xf', sleep]).status).toBe(1);
+  });
+
+  test('without namespaces, no check runs as root, and none gets a sensitive file', async () => {
+    const check = 'check_cmd = "cat {{.src}}; id -u; id -G; false"';
+    const cwd = directoryWith({
+      'templates/a': 'a\n',
+      'conf.d/a.toml': resource('a', 'plain', check) + resource('a', 'secret', `${check}\nmode = "0600"`),
+    });
+    const output = await validate({ isRoot: true, hasNamespaces: false }, cwd, {});
+    expect(output).toMatch(
+      /plain: Config check failed: .*a\s+65534\s+65534\n.*secret is unchecked: it is sensitive/s,
+    );
+  });
+
+  test('a file that its check doesn’t read has not passed', async () => {
+    const cwd = directoryWith({
+      'templates/a': 'a',
+      'conf.d/a.toml': resource('a', 'a.out', 'verify_cmd = "true"'),
+    });
+    expect(await validate({ isRoot: true, hasNamespaces: true }, cwd, {})).toContain(
+      'a.out is unchecked: its check has succeeded without reading it',
+    );
+  });
+
+  test('a daemon checks a certificate with its key, logs that, and changes and reveals nothing', async () => {
+    const cwd = directoryWith(TEMPLATES);
+    const service = `service = { name = "nginx", config = "${cwd}/n/nginx.conf" }\nkeys = ["/tls"]`;
+    writeFiles(cwd, {
+      'n/nginx.conf': `pid nginx.pid; error_log error.log; events {}\nhttp { access_log off; ${tlsServer(`${cwd}/n`)} }\n`,
+      'conf.d/tls.toml':
+        resource('crt', 'n/site.crt', service) + resource('key', 'n/site.key', `${service}\nmode = "0600"`),
+    });
+    const daemon = await Daemon.start({ cwd, args: ['--confdir', cwd, '--name', 'web1'] });
+    onTestFinished(async () => void (await daemon.stop()));
+    const check = async (pair: Readonly<Record<string, string>>, headers = {}) => {
+      const keys = Object.entries(pair).map(([name, value]) => ({
+        key: btoa(`/tls/${name}`),
+        value: btoa(value),
+      }));
+      return await fetch(`${daemon.url}/v3/render/check`, {
+        method: 'POST',
+        headers,
+        body: JSON.stringify({ keys }),
+      });
+    };
+    const pair = keyPair();
+    const passed = { check: { result: 'PASSED' } };
+    expect(await (await check(pair)).json()).toMatchObject({ host: 'web1', files: [passed, passed] });
+    const mismatch = await (await check({ ...pair, key: keyPair().key })).text();
+    expect(mismatch).toMatch(/"FAILED".*redacted/);
+    expect(mismatch).not.toMatch(/PRIVATE KEY|mismatch/);
+    expect((await check(pair, { origin: 'http://evil.example' })).status).toBe(403);
+    expect(readdirSync(join(cwd, 'n'))).toEqual(['nginx.conf']);
+    expect(daemon.process.output.match(/.*checking proposed keys.*/g)).toEqual(
+      Array(2).fill(expect.stringMatching(/user.*127\.0\.0\.1.*\/tls\/key/)),
+    );
+    expect(daemon.process.output).not.toContain('PRIVATE KEY');
+  });
+});

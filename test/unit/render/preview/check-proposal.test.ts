@@ -1,0 +1,98 @@
+import { expect, test } from 'vitest';
+import {
+  PreviewedFile_Effect as Effect,
+  FileCheck_Result as Result,
+} from '../../../../src/proto/generated/render.js';
+import type { Resource } from '../../../../src/render/confdir/types.js';
+import { type CheckProposalDeps, checkProposedKeys } from '../../../../src/render/preview/check-proposal.js';
+import { Previewer } from '../../../../src/render/preview/previewer.js';
+import type { Sandbox, SandboxFile } from '../../../../src/render/preview/sandbox/types.js';
+import { Rig, resource, sourceOf } from '../engine/rig.js';
+
+/** Each command fails, quoting all files, if its first file contains `bad`. */
+function setUp(resources: readonly Resource[], deps: Partial<CheckProposalDeps> = {}) {
+  const rig = new Rig({ source: sourceOf({ '/web/a': '1', '/db': 'password' }, 7) })
+    .template('web', 'web $/web/a')
+    .template('db', 'db $/db');
+  const seen: SandboxFile[] = [];
+  const sandbox: Sandbox = async (files, commands) => {
+    seen.push(...files);
+    return commands.map(({ dests, command }) => {
+      const ok = command === 'true' || !files.find(({ dest }) => dest === dests[0])?.content?.includes('bad');
+      const output = files.map(({ content }) => content).join(' ');
+      return { type: 'ran', ok, exit: { type: 'exited', code: ok ? 0 : 1 }, output, durationMs: 1 };
+    });
+  };
+  const { signal } = new AbortController();
+  const previewer = new Previewer({ deps: rig.deps, confdir: '/c', strict: false, signal, sandbox });
+  const check = (value: string) =>
+    checkProposedKeys(
+      {
+        previewer,
+        load: () => rig.source.load(),
+        mayRead: async (files) => files.map(() => true),
+        options: {},
+        ...deps,
+      },
+      resources,
+      [{ key: '/web/a', value }],
+    );
+  return { check, seen };
+}
+
+const WEB = resource('web', { subtrees: ['/web'], checkCmd: 'check', reloadCmd: 'reload' });
+const DB = resource('db', { subtrees: ['/db'], checkCmd: 'check', reloadCmd: 'reload' });
+
+test('checks the files that would change, beside the other files of their service', async () => {
+  const { check, seen } = setUp([WEB, DB]);
+  expect(await check('2')).toMatchObject({
+    revision: 7,
+    files: [{ dest: '/out/web', check: { result: Result.PASSED } }],
+  });
+  expect(seen.map(({ content }) => content?.toString())).toEqual(['web 2', 'db password']);
+  expect((await check('bad')).files).toMatchObject([
+    { check: { result: Result.FAILED, detail: expect.stringContaining('web bad') } },
+  ]);
+});
+
+test('output that may quote a sensitive file of the same service is redacted', async () => {
+  const found = await setUp([WEB, { ...DB, sensitive: true }]).check('bad');
+  expect(found.files[0]?.check?.result).toBe(Result.FAILED);
+  expect(JSON.stringify(found)).not.toContain('password');
+});
+
+test('a file that the caller may not read is only counted', async () => {
+  const { check, seen } = setUp([WEB, { ...DB, subtrees: ['/db', '/web'] }], {
+    mayRead: async (files) => files.map((subtrees) => !subtrees.includes('/db')),
+  });
+  expect(await check('bad')).toMatchObject({
+    hidden: 1,
+    files: [{ dest: '/out/web', check: { detail: expect.stringContaining('[redacted') } }],
+  });
+  expect(seen.map(({ dest }) => dest)).toEqual(['/out/web']);
+});
+
+test('the bound on listed files hides no failure, and counts what is unchecked', async () => {
+  const copies = (count: number, name: string, checkCmd: string | undefined) =>
+    Array.from({ length: count }, (_, index) => ({
+      ...WEB,
+      name: `${name}${index}`,
+      dest: `/out/${name}${index}`,
+      checkCmd,
+    }));
+  const found = await setUp([...copies(60, 'good', 'true'), ...copies(55, 'plain', undefined), WEB]).check(
+    'bad',
+  );
+  expect(found).toMatchObject({ more: 66, moreUnchecked: 6 });
+  expect(found.files[0]).toMatchObject({
+    dest: '/out/web',
+    effect: Effect.CHANGED,
+    check: { result: Result.FAILED },
+  });
+});
+
+test('a daemon with --sync-only runs no check', async () => {
+  const { check, seen } = setUp([WEB], { options: { syncOnly: true } });
+  expect((await check('bad')).files).toMatchObject([{ check: { result: Result.UNCHECKED } }]);
+  expect(seen).toEqual([]);
+});
