@@ -1,7 +1,7 @@
-import { hasPlaceholder } from '../../lib/subprocess/index.js';
+import { hasPlaceholder, unsupportedAction } from '../../lib/subprocess/index.js';
 import { readService, type ServiceContext } from './recipes/service.js';
 import type { ServiceDeclaration } from './recipes/types.js';
-import type { Fields } from './toml/fields.js';
+import { type Fields, MAX_DURATION_MS } from './toml/fields.js';
 import type { ReloadSettings, ResourceDefaults, Rollout, Wait } from './types.js';
 
 /** Settings for what happens after one destination file, or all files of a group, have been swapped into place. */
@@ -30,8 +30,16 @@ export interface ReloadContext extends ServiceContext {
 export function readReloadConfig(fields: Fields, context: ReloadContext): ReloadConfig {
   const { defaults } = context;
   const reloadCmd = fields.command('reload_cmd', 'unset');
+  // This is no error, because only the fork of confd evaluates such actions. In confd itself, they are for the command.
+  const action = typeof reloadCmd === 'string' ? unsupportedAction(reloadCmd) : undefined;
+  if (action !== undefined) {
+    fields.warning(
+      'reload_cmd',
+      `reload_cmd contains ${JSON.stringify(action)}, which the shell gets as it is: only {{.src}} and {{.dest}} are replaced. If that is intended, write a list of words`,
+    );
+  }
   const declaration = readService(fields, context);
-  const reloadTimeoutMs = fields.duration('reload_cmd_timeout') ?? defaults.reloadTimeoutMs;
+  const reloadTimeoutMs = readCommandTimeout(fields, 'reload_cmd_timeout', defaults.reloadTimeoutMs);
   const rollback = fields.boolean('rollback_on_reload_failure') ?? false;
   const reloads = reloadCmd !== undefined || fields.has('service');
   if (fields.has('service') && fields.has('rollback_on_reload_failure')) {
@@ -52,7 +60,7 @@ export function readReloadConfig(fields: Fields, context: ReloadContext): Reload
     fields.error('min_reload_interval', 'min_reload_interval requires a reload_cmd or a service');
   return {
     verifyCmd: fields.command('verify_cmd', 'unset'),
-    verifyTimeoutMs: fields.duration('verify_cmd_timeout') ?? defaults.checkTimeoutMs,
+    verifyTimeoutMs: readCommandTimeout(fields, 'verify_cmd_timeout', defaults.checkTimeoutMs),
     reloadCmd,
     reloadTimeoutMs,
     minReloadIntervalMs,
@@ -63,6 +71,11 @@ export function readReloadConfig(fields: Fields, context: ReloadContext): Reload
     groupName: undefined,
     declaration,
   };
+}
+
+/** In the fork of confd, 0 means no limit. Here it means the longest one. */
+export function readCommandTimeout(fields: Fields, key: string, defaultMs: number): number {
+  return (fields.duration(key, 'zero') ?? defaultMs) || MAX_DURATION_MS;
 }
 
 /** Returns the default wait that --debounce and --batch-interval set; 0 means that a flag isn't given. */

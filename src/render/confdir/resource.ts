@@ -4,7 +4,7 @@ import { type Environment, expandVariables } from './environment.js';
 import { readForEach, watchedSubtrees } from './for-each.js';
 import { withService } from './instances.js';
 import { type KeysContext, readSubtrees } from './keys.js';
-import { type ReloadConfig, type ReloadContext, readReloadConfig } from './reloading.js';
+import { type ReloadConfig, type ReloadContext, readCommandTimeout, readReloadConfig } from './reloading.js';
 import { Fields } from './toml/fields.js';
 import { OUTPUT_FORMATS, type Resource } from './types.js';
 
@@ -85,7 +85,7 @@ export function readResource(
     renderTimeoutMs: fields.duration('render_timeout') ?? context.defaults.renderTimeoutMs,
     maxOutputBytes:
       fields.integer('max_output_bytes', 1, MAX_OUTPUT_BYTES) ?? context.defaults.maxOutputBytes,
-    checkTimeoutMs: fields.duration('check_cmd_timeout') ?? context.defaults.checkTimeoutMs,
+    checkTimeoutMs: readCommandTimeout(fields, 'check_cmd_timeout', context.defaults.checkTimeoutMs),
     ...reloading,
     checkCmd,
     service: undefined,
@@ -160,14 +160,23 @@ function destinationPath(fields: Fields, dest: string, cwd: string): string | un
 function readOwnership(fields: Fields, env: Environment): Pick<Resource, 'owner' | 'group' | 'uid' | 'gid'> {
   const owner = expandVariables(fields, 'owner', fields.string('owner') || undefined, env);
   const group = expandVariables(fields, 'group', fields.string('group') || undefined, env);
-  // -1, the default in confd, leaves the owner unchanged.
-  const uid = fields.integer('uid', -1, MAX_ID);
-  const gid = fields.integer('gid', -1, MAX_ID);
+  const [uid, gid] = [readId(fields, 'uid'), readId(fields, 'gid')];
   if (owner !== undefined && uid !== undefined)
-    fields.error('uid', 'owner and uid both name the owner: keep one');
+    fields.warning('uid', 'owner and uid both name the owner, and uid is used: keep one');
   if (group !== undefined && gid !== undefined)
-    fields.error('gid', 'group and gid both name the group: keep one');
-  return { owner, group, uid: uid === -1 ? undefined : uid, gid: gid === -1 ? undefined : gid };
+    fields.warning('gid', 'group and gid both name the group, and gid is used: keep one');
+  return {
+    owner: uid === undefined ? owner : undefined,
+    group: gid === undefined ? group : undefined,
+    uid,
+    gid,
+  };
+}
+
+function readId(fields: Fields, key: 'uid' | 'gid'): number | undefined {
+  const id = fields.integer(key, -1, MAX_ID);
+  // -1, the default in confd, leaves the owner unchanged.
+  return id === -1 ? undefined : id;
 }
 
 /**

@@ -4,6 +4,7 @@ import type { CommandSpec } from '../../../lib/subprocess/index.js';
 import { invalidUtf8Position, type TextPosition } from '../../../lib/text/index.js';
 import type { Position, Problem } from '../types.js';
 import { closestKey } from './closest-key.js';
+import { withoutConfdSyntax } from './confd-syntax.js';
 import { parseToml, type TomlTable } from './parse.js';
 import { type KeyPath, Positions } from './positions.js';
 
@@ -24,11 +25,12 @@ export function openDocument(bytes: Buffer, file: string, problems: Problem[]): 
     problems.push({ severity: 'error', file, line, column, message });
     return undefined;
   };
+  const standard = withoutConfdSyntax(bytes);
   let text: string;
   try {
-    text = new TextDecoder('utf-8', { fatal: true }).decode(bytes);
+    text = new TextDecoder('utf-8', { fatal: true }).decode(standard);
   } catch {
-    return fail(invalidUtf8Position(bytes), 'not UTF-8 text: save the file in that encoding');
+    return fail(invalidUtf8Position(standard), 'not UTF-8 text: save the file in that encoding');
   }
   // This is an error, because with a warning the files that it used to define would silently stop being updated.
   if (text.trim() === '') {

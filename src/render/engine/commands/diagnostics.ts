@@ -34,8 +34,10 @@ export function diagnostics(output: string, { path, dest, content }: Examined): 
       '',
     );
     // Apache ends the line with a colon and explains on the next one.
-    const message =
-      after || [withoutPrefix(before), /:\s*$/.test(line) ? lines[index + 1] : ''].join(' ').trim();
+    const rest = after || (/:\s*$/.test(line) ? lines[index + 1] : '');
+    // HAProxy may name the position in the middle of a sentence. What others put before it is only a prefix.
+    const start = after === '' || HAPROXY_PREFIX.test(before) ? withoutPrefix(before) : '';
+    const message = [start, rest].join(' ').trim();
     found.push(`${name}:${number}: ${message}${sourceLine(content, number)}`);
     if (found.length === MAX_SHOWN) break;
   }
@@ -70,6 +72,8 @@ export function aboutDestination(output: string, { path, dest }: Omit<Examined, 
 
 /** nginx starts messages with `nginx: [emerg] `, or in its log with `2026/12/17 07:23:51 [emerg] 4206#4206: `. */
 const NGINX_PREFIX = /^(?:[\w./-]+: \[\w+\] |[\d/]+ [\d:]+ \[\w+\] [\d#]+: )/;
+/** HAProxy starts them with `[ALERT]    (71) : config : `, or before version 2.4 with `[ALERT] 350/072351 (71) : `. */
+const HAPROXY_PREFIX = /^\[[A-Z]+\][\s\d/]*\(\d+\) :(?: config :)?/;
 
 /**
  * The lines before the one at `index` that belong to the same message: nginx quotes a wrong value with its line breaks,
@@ -86,7 +90,10 @@ function beginning(lines: readonly string[], index: number): string {
 }
 
 function withoutPrefix(text: string): string {
-  return text.replace(NGINX_PREFIX.test(text) ? NGINX_PREFIX : /^[\w./-]+: /, '');
+  return text.replace(
+    [NGINX_PREFIX, HAPROXY_PREFIX].find((prefix) => prefix.test(text)) ?? /^[\w./-]+: /,
+    '',
+  );
 }
 
 function sourceLine(content: Buffer, number: number): string {

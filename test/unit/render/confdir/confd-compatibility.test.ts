@@ -66,3 +66,15 @@ describe('keys select what they do in confd', () => {
     expect(await selected('', 'variables', '/app')).toEqual(['/app', '/app']);
   });
 });
+
+describe('as in the fork of confd', () => {
+  it('a timeout of 0 doesn’t end a command early', async () => {
+    const resource = await loadResource(template('check_cmd_timeout = "0"\nreload_cmd_timeout = 0'));
+    expect(resource).toMatchObject({ checkTimeoutMs: 86_400_000, reloadTimeoutMs: 86_400_000 });
+  });
+
+  it('uid takes precedence over owner, unless it is -1', async () => {
+    const resource = await loadResource(template('owner = "a"\nuid = 7\ngroup = "b"\ngid = -1'));
+    expect(resource).toMatchObject({ owner: undefined, uid: 7, group: 'b', gid: undefined });
+  });
+});

@@ -35,7 +35,7 @@ describe('a problem', () => {
       '4:7 error uid is the text "root": expected a whole number from -1 to 4294967294, without quotes',
     ],
     ['uid = 4294967295', '4:7 error uid is 4294967295: expected a number from -1 to 4294967294'],
-    ['owner = "a"\nuid = 1', '5:7 error owner and uid both name the owner: keep one'],
+    ['owner = "a"\nuid = 1', '5:7 warning owner and uid both name the owner, and uid is used: keep one'],
     ['min_entries = 99999999999999999999', /^4:15 error min_entries is 99999999999999999999: expected/],
     [
       'create_dest_dirs = "yes"',
@@ -46,7 +46,11 @@ describe('a problem', () => {
       'check_cmd_timeout = "10"',
       /^4:21 error check_cmd_timeout is the text "10": expected a duration such as/,
     ],
-    ['check_cmd_timeout = 0', /^4:21 error check_cmd_timeout is 0: expected a duration/],
+    ['render_timeout = 0', /^4:18 error render_timeout is 0: expected a duration/],
+    [
+      'reload_cmd = "echo {{if .dest}}x{{end}}"',
+      /^4:14 warning reload_cmd contains "{{if .dest}}", which the shell gets/,
+    ],
     ['check_cmd_timeout = -1', /^4:21 error check_cmd_timeout is -1: expected a duration/],
     ['check_cmd_timeout = "25h"', '4:21 error check_cmd_timeout is longer than the maximum of 24h'],
     ['wait = "5s"', /^4:8 error wait is the text "5s": expected a table such as wait = \{ min/],

@@ -25,3 +25,9 @@ test('the working directory is removed only from the beginning of a path', () =>
   for (const error of ['/mnt/srv/a is missing', 'no response from http://srv/health', '/srv/ is read-only'])
     expect(shortenPathsIn(error)).toBe(error);
 });
+
+test('quoted lines stay as they are', () => {
+  vi.spyOn(process, 'cwd').mockReturnValue('/srv');
+  const quoted = '\n  7 | bind :443 ssl crt /srv/pem/';
+  expect(shortenPathsIn(`/srv/out/a.cfg: check failed${quoted}`)).toBe(`out/a.cfg: check failed${quoted}`);
+});

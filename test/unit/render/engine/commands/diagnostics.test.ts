@@ -32,6 +32,11 @@ test.each([
     `[NOTICE]   (71) : haproxy version is 2.6.12\n[ALERT]    (71) : config : parsing [${path}:2] : unknown keyword 'two' in 'global' section\n[ALERT]    (71) : config : Fatal errors found in configuration.\n`,
     "unknown keyword 'two' in 'global' section",
   ],
+  [
+    'haproxy, in the middle of a sentence,',
+    `[ALERT]    (71) : config : Proxy 'f': no SSL certificate specified for bind ':8443' at [${path}:2] (use 'crt').\n`,
+    "Proxy 'f': no SSL certificate specified for bind ':8443' (use 'crt').",
+  ],
   ['a compiler', `${path}:2:3: unexpected word\n`, 'unexpected word'],
   ['sshd', `${path} line 2: Bad configuration option: two\n`, 'Bad configuration option: two'],
   [
