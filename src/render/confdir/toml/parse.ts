@@ -11,7 +11,9 @@ export type ParsedToml =
   | { readonly table?: never; readonly error: TextPosition & { readonly message: string } };
 
 /** Parses TOML. Never throws: a syntax error is returned with its position and a message. */
-export function parseToml(text: string): ParsedToml {
+export function parseToml(source: string): ParsedToml {
+  // The parser rejects a comment that ends with CRLF. TOML allows line ends to be normalized, also in strings.
+  const text = source.replaceAll('\r\n', '\n');
   try {
     return { table: parse(text) };
   } catch (error) {

@@ -74,7 +74,8 @@ describe('as in the fork of confd', () => {
   });
 
   it('uid takes precedence over owner, unless it is -1', async () => {
-    const resource = await loadResource(template('owner = "a"\nuid = 7\ngroup = "b"\ngid = -1'));
-    expect(resource).toMatchObject({ owner: undefined, uid: 7, group: 'b', gid: undefined });
+    await write('a.toml', template('owner = "a"\nuid = 7\ngroup = "b"\ngid = -1'));
+    const { resources } = await load(root);
+    expect(resources).toMatchObject([{ owner: undefined, uid: 7, group: 'b', gid: undefined }]);
   });
 });
