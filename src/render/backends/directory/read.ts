@@ -54,9 +54,9 @@ class DirectoryReader {
       if (isSkipped || !this.#options.isWanted(entryKey)) continue;
       this.#options.signal.throwIfAborted();
       const stats = inspect(entry);
-      if (stats.isDirectory()) pairs.push(await this.read(entry, entryKey, depth + 1, isInVolume));
+      if (stats?.isDirectory()) pairs.push(await this.read(entry, entryKey, depth + 1, isInVolume));
       // Sockets, pipes and devices have no content.
-      else if (stats.isFile()) pairs.push([[entryKey, await this.#readFile(entry)]]);
+      else if (stats?.isFile()) pairs.push([[entryKey, await this.#readFile(entry)]]);
     }
     return pairs.flat();
   }
@@ -114,11 +114,13 @@ class DirectoryReader {
   }
 }
 
-/** Returns the stats of what a path leads to. */
-function inspect(path: string): Stats {
-  withEntry(path, { follow: false }, ({ directory, stats }) => {
+/** Returns the stats of what a path leads to; undefined if the entry was removed after it was listed. */
+function inspect(path: string): Stats | undefined {
+  const exists = withEntry(path, { follow: false }, ({ directory, stats }) => {
     if (stats !== undefined && mayBePlanted(directory, stats)) throw plantedError(path);
+    return stats !== undefined;
   });
+  if (!exists) return undefined;
   const stats = withEntry(path, { follow: true }, (entry) => entry.stats);
   if (stats === undefined) throw pathError(path, 'no such file, or a link to a file that does not exist');
   return stats;

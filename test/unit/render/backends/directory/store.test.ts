@@ -74,6 +74,15 @@ it('changes are noticed, also in a new subdirectory', async () => {
   expect([recorder.snapshots.length, recorder.disconnections]).toEqual([1, []]);
 });
 
+it('a file that is removed after it was listed is no error', async () => {
+  const directory = directoryWith({ 'a.tmp': '1' });
+  const isWanted = (key: string): boolean => {
+    rmSync(join(directory, key));
+    return true;
+  };
+  expect((await readDirectory(directory, { isWanted, onDirectory() {}, signal })).size).toBe(0);
+});
+
 it('the keys of a directory that was replaced count as lost, not as deleted', async () => {
   const parent = directoryWith({ 'keys/a': '1' });
   const recorder = await follow(join(parent, 'keys'));
