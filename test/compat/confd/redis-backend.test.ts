@@ -15,7 +15,13 @@ describe.skipIf(peer('redis-server') === undefined)('confetd redis', () => {
   test('renders once with -onetime, and after every change as a daemon', async () => {
     await redis.put('/app/a', '1');
     const directory = confdir();
-    const { code, stderr } = await confetd(directory, ['redis', '-n', redis.node, '-onetime']);
+    const { code, stderr } = await confetd(directory, [
+      'redis',
+      '-n',
+      redis.node,
+      '-onetime',
+      '-log-level=info',
+    ]);
     expect([code, stderr]).toEqual([0, expect.stringContaining(`Backend source(s) set to ${redis.node}`)]);
     expect(rendered(directory)).toBe('a=1 \n');
     const daemon = spawnConfetd(['-backend', 'redis', '-node', redis.node, '-confdir', directory], {
