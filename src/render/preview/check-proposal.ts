@@ -1,7 +1,7 @@
 import {
   PreviewedFile_Effect as Effect,
   type FileCheck,
-  type PreviewedFile,
+  PreviewedFile,
   type RenderPreviewResponse,
   FileCheck_Result as Result,
 } from '../../proto/generated/render.js';
@@ -12,11 +12,15 @@ import type { Verdict } from './checks.js';
 import { byDest, type Previewer, problemOf } from './previewer.js';
 import { compareFiles, MAX_DIFF_CHARACTERS, MAX_FILES, type ProposedKey, withKeys } from './proposal.js';
 
+export type OutdatedFile = Pick<Resource, 'dest' | 'subtrees'>;
+
 export interface CheckProposalDeps {
   readonly previewer: Previewer;
   readonly load: (subtrees: readonly Subtree[]) => Promise<Snapshot>;
   /** For the subtrees of each file, whether the caller may read all their keys. */
   readonly mayRead: (files: readonly (readonly Subtree[])[]) => Promise<readonly boolean[]>;
+  /** Files whose definition in conf.d has an error. The daemon keeps rendering them from an earlier one, unknown here. */
+  readonly outdated: readonly OutdatedFile[];
   readonly options: Partial<Pick<RenderOptions, 'syncOnly' | 'skipsUnavailable'>>;
 }
 
@@ -31,13 +35,16 @@ const redact: Redact = (text, summary) =>
  * whose keys the caller may not read isn't rendered, and no output that could quote it is shown.
  */
 export async function checkProposedKeys(
-  { previewer, load, mayRead, options }: CheckProposalDeps,
+  { previewer, load, mayRead, outdated, options }: CheckProposalDeps,
   declared: readonly Resource[],
   keys: readonly ProposedKey[],
 ): Promise<RenderPreviewResponse> {
-  const dependsOnKeys = ({ subtrees }: Resource) => keys.some(({ key }) => inSubtrees(subtrees, key));
+  const dependsOnKeys = ({ subtrees }: Pick<Resource, 'subtrees'>) =>
+    keys.some(({ key }) => inSubtrees(subtrees, key));
   const affected = declared.filter(dependsOnKeys);
-  if (affected.length === 0) return { ...listFiles([]), revision: 0, errors: [], host: '', hidden: 0 };
+  const unknown = await reportOutdated(outdated.filter(dependsOnKeys), mayRead);
+  if (affected.length === 0)
+    return { ...listFiles(unknown.files), revision: 0, errors: [], host: '', hidden: unknown.hidden };
   // The other files of the same services are rendered too, since the disk may lag behind their keys: a new certificate is
   // rolled back until its private key arrives.
   const groups = new Set(affected.flatMap(sharingGroups));
@@ -89,12 +96,32 @@ export async function checkProposedKeys(
       });
   const knownErrors = new Set(before.errors);
   return {
-    ...listFiles(changed.map((file) => ({ ...file, check: fileCheck(file, verdicts) }))),
+    ...listFiles([
+      ...changed.map((file) => ({ ...file, check: fileCheck(file, verdicts) })),
+      ...unknown.files.filter(({ dest }) => !changedDests.has(dest)),
+    ]),
     revision: snapshot.revision,
     errors: after.errors.filter((error) => !knownErrors.has(error)).slice(0, MAX_ERRORS),
     host: '',
-    hidden: hidden.filter(mayChange).length,
+    hidden: hidden.filter(mayChange).length + unknown.hidden,
   };
+}
+
+async function reportOutdated(
+  outdated: readonly OutdatedFile[],
+  mayRead: CheckProposalDeps['mayRead'],
+): Promise<{ readonly files: readonly PreviewedFile[]; readonly hidden: number }> {
+  const isReadable = await mayRead(outdated.map(({ subtrees }) => subtrees));
+  const check = {
+    result: Result.UNCHECKED,
+    detail: 'its configuration has an error: see confetctl render status',
+  };
+  const files = outdated
+    .filter((_file, index) => isReadable[index])
+    .map(({ dest, subtrees }) =>
+      PreviewedFile.fromPartial({ dest, subtrees: [...subtrees], effect: Effect.CHANGED, diff: '', check }),
+    );
+  return { files, hidden: outdated.length - files.length };
 }
 
 const RESULTS = { passed: Result.PASSED, failed: Result.FAILED, unchecked: Result.UNCHECKED } as const;

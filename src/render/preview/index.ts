@@ -9,7 +9,7 @@
  * them as text and JSON, and `validation.ts` checks templates without any keys.
  */
 
-export { checkProposedKeys } from './check-proposal.js';
+export { checkProposedKeys, type OutdatedFile } from './check-proposal.js';
 export { requireHistory } from './key-changes.js';
 export { printDocument, withoutPosition } from './output.js';
 export { Previewer, problemOf } from './previewer.js';

@@ -4,7 +4,7 @@ import type { Clock, Timer } from '../../../lib/io/index.js';
 import type { RenderPreviewResponse } from '../../../proto/generated/render.js';
 import type { EmbeddedFeed, FeedMessage } from '../../../render/backends/index.js';
 import { FeedServer } from '../../../render/backends/index.js';
-import type { ProposedKey } from '../../../render/preview/index.js';
+import type { OutdatedFile, ProposedKey } from '../../../render/preview/index.js';
 import { renderThreadOptions } from '../limits.js';
 import type { MainThreadMethods, RendererSettings } from '../renderer/protocol.js';
 import { Rpc, type WorkerHandle } from '../rpc.js';
@@ -14,7 +14,11 @@ export interface PreviewMethods {
   /** See `previewProposedKeys` in render/preview/. */
   preview(keys: readonly ProposedKey[], revision: number): Promise<RenderPreviewResponse>;
   /** See `checkProposedKeys` in render/preview/. Files whose checks haven't ended after `timeoutMs` stay unchecked. */
-  check(keys: readonly ProposedKey[], timeoutMs: number): Promise<RenderPreviewResponse>;
+  check(
+    keys: readonly ProposedKey[],
+    outdated: readonly OutdatedFile[],
+    timeoutMs: number,
+  ): Promise<RenderPreviewResponse>;
   /** Delivers keys from the member in the main thread. */
   feed(message: FeedMessage): void;
 }
@@ -81,10 +85,14 @@ export class PreviewClient {
   }
 
   /** See `checkProposedKeys` in render/preview/. Fails like {@link preview}, but after 70 s. */
-  check(keys: readonly ProposedKey[], mayRead: PreviewCallbacks['mayRead']): Promise<RenderPreviewResponse> {
+  check(
+    keys: readonly ProposedKey[],
+    outdated: readonly OutdatedFile[],
+    mayRead: PreviewCallbacks['mayRead'],
+  ): Promise<RenderPreviewResponse> {
     return this.#enqueue('check', (rpc) => {
       this.#mayRead = mayRead;
-      return rpc.call('check', keys, CHECK_COMMANDS_TIMEOUT_MS);
+      return rpc.call('check', keys, outdated, CHECK_COMMANDS_TIMEOUT_MS);
     });
   }
 

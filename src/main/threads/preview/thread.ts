@@ -8,6 +8,7 @@ import { EmbeddedSource, openSource } from '../../../render/backends/index.js';
 import { load, watchPaths } from '../../../render/confdir/index.js';
 import {
   checkProposedKeys,
+  type OutdatedFile,
   Previewer,
   type ProposedKey,
   previewProposedKeys,
@@ -52,7 +53,11 @@ async function preview(keys: readonly ProposedKey[], revision: number): Promise<
   return await previewProposedKeys(previewer, resources, loadKeys, keys, revision);
 }
 
-async function check(keys: readonly ProposedKey[], timeoutMs: number): Promise<RenderPreviewResponse> {
+async function check(
+  keys: readonly ProposedKey[],
+  outdated: readonly OutdatedFile[],
+  timeoutMs: number,
+): Promise<RenderPreviewResponse> {
   const abort = new AbortController();
   const timer = clock.schedule(timeoutMs, () => abort.abort());
   try {
@@ -65,6 +70,7 @@ async function check(keys: readonly ProposedKey[], timeoutMs: number): Promise<R
         previewer: new Previewer({ deps, confdir, strict: options.strict === true, signal }),
         load: (subtrees) => source.load(subtrees, signal),
         mayRead: (files) => rpc.call('mayRead', files),
+        outdated,
         options,
       },
       resources,

@@ -136,7 +136,10 @@ export class RendererClient implements RenderControl {
     // No history records these keys, so this entry precedes the commands. The values may be secret.
     const names = proposed.slice(0, MAX_LOGGED_KEYS).map(({ key }) => key.slice(0, MAX_LOGGED_KEY_LENGTH));
     log.info({ ...requester, keys: names, count: keys.length }, 'checking proposed keys');
-    const response = await this.#checks.check(proposed, mayRead);
+    // Keys must remain writable while the renderer is down: they may be the reason.
+    const resources = this.#downReason === undefined ? (await this.status()).resources : [];
+    const outdated = resources.filter(({ configError }) => configError !== '');
+    const response = await this.#checks.check(proposed, outdated, mayRead);
     return { ...response, host: reportedAs?.() || fleetHostName(flags.name) };
   }
 

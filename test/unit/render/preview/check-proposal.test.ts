@@ -31,6 +31,7 @@ function setUp(resources: readonly Resource[], deps: Partial<CheckProposalDeps> 
         previewer,
         load: () => rig.source.load(),
         mayRead: async (files) => files.map(() => true),
+        outdated: [],
         options: {},
         ...deps,
       },
@@ -95,4 +96,9 @@ test('a daemon with --sync-only runs no check', async () => {
   const { check, seen } = setUp([WEB], { options: { syncOnly: true } });
   expect((await check('bad')).files).toMatchObject([{ check: { result: Result.UNCHECKED } }]);
   expect(seen).toEqual([]);
+});
+
+test('a file that the daemon renders from an earlier configuration is unchecked', async () => {
+  const { files } = await setUp([], { outdated: [WEB, DB] }).check('2');
+  expect(files).toMatchObject([{ dest: '/out/web', check: { result: Result.UNCHECKED } }]);
 });
