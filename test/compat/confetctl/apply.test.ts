@@ -157,7 +157,7 @@ describe.skipIf(!peers('etcd'))('export and apply against a real etcd', () => {
 
   test('what exceeds a transaction needs --batches', async () => {
     expect((await apply(manyKeys(129))).stderr).toMatch(
-      /^Error: 129 changes need 129 operations and .* at most 128 \(--max-txn-ops\) and 1.6 MB \(--max-request-bytes\).*--batches/,
+      /^Error: applying 129 changes takes 129 operations and .* at most 128 \(--max-txn-ops\) and 1.6 MB \(--max-request-bytes\).*--batches/,
     );
     expect((await apply(manyKeys(2, 'v'.repeat(800_000)))).stderr).toContain('2 operations and 1.6 MB');
     expect((await apply(manyKeys(1, 'v'.repeat(1_600_000)), '--batches')).stderr).toContain(

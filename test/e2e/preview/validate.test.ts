@@ -17,6 +17,12 @@ describe('confetd validate', () => {
     expect([code, stdout, stderr]).toEqual([0, '2 files from 2 templates: no problems\n', '']);
   });
 
+  test('--mock rejects a duplicate, as confetctl apply does', async () => {
+    const directory = confdir({ 'twice.yaml': 'a: 1\na: 2\n' });
+    const { code, stderr } = await validate(directory, '--mock', 'twice.yaml');
+    expect([code, stderr]).toEqual([1, expect.stringContaining('twice.yaml:2:1: "a" is already in line 1')]);
+  });
+
   test('finds undefined functions, partials, includes and {{template}}s, even in unreachable code', async () => {
     const directory = confdir({
       'conf.d/a.toml': resource('a.hbs'),

@@ -2,7 +2,15 @@
 
 import type { Client } from '../../../client/index.js';
 import { flag } from '../../../lib/flags/index.js';
-import { type KeyRange, prefixEnd, toBytes, utf8ToByteString, withoutReserved } from '../../../lib/index.js';
+import {
+  codeOf,
+  type KeyRange,
+  messageOf,
+  prefixEnd,
+  toBytes,
+  utf8ToByteString,
+  withoutReserved,
+} from '../../../lib/index.js';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
 import { failure } from '../../exit-error.js';
 import type { RangeSelector } from '../arguments.js';
@@ -34,6 +42,16 @@ export function rangesUnder(prefix: string): readonly RangeSelector[] {
   return (path === directory ? [below] : [{ key: path, end: '' }, below])
     .flatMap(withoutReserved)
     .map(({ key, end }) => ({ key: toBytes(key), rangeEnd: toBytes(end) }));
+}
+
+/** Explains `permission_denied` for {@link rangesUnder}: roles usually cover `/app/` only. Returns other errors as they are. */
+export function explainPrefixDenial(prefix: string, error: unknown): unknown {
+  if (codeOf(error) !== 'permission_denied' || prefix.endsWith('/')) return error;
+  return failure(
+    prefix === ''
+      ? `${messageOf(error)}: give a prefix that this user may read`
+      : `${messageOf(error)}: ${prefix} includes the key of that name; for the keys below it, write ${prefix}/`,
+  );
 }
 
 export interface RangeContents {

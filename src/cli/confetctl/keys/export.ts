@@ -2,7 +2,7 @@ import { byteText, plural } from '../../../lib/text/index.js';
 import { printKeysFile } from '../../output/keys-file.js';
 import { textOrJson } from '../../output/printer.js';
 import { badArguments, command } from '../command.js';
-import { rangesUnder, readRanges } from './bulk.js';
+import { explainPrefixDenial, rangesUnder, readRanges } from './bulk.js';
 
 export const exportKeys = command({
   synopsis: '[PREFIX]',
@@ -13,7 +13,11 @@ export const exportKeys = command({
     const { args, deps, globals } = invocation;
     if (args.length > 1) throw badArguments('export takes one prefix');
     const format = textOrJson(globals['write-out'], 'yaml', 'json' as const);
-    const { pairs } = await readRanges(await invocation.client(), rangesUnder(args[0] ?? ''));
+    const [prefix = ''] = args;
+    const client = await invocation.client();
+    const { pairs } = await readRanges(client, rangesUnder(prefix)).catch((error: unknown) => {
+      throw explainPrefixDenial(prefix, error);
+    });
     const permanent = pairs.filter(({ lease }) => lease === 0n);
     if (pairs.length === 0)
       await deps.stderr('no keys found; to export the v2 keys of an etcd, set ETCDCTL_API=2\n');

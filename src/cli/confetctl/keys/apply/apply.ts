@@ -1,5 +1,5 @@
 import { flag } from '../../../../lib/flags/index.js';
-import { codeOf, messageOf } from '../../../../lib/index.js';
+import { messageOf } from '../../../../lib/index.js';
 import { plural } from '../../../../lib/text/index.js';
 import { failure } from '../../../exit-error.js';
 import { textOrJson } from '../../../output/printer.js';
@@ -7,13 +7,13 @@ import { progressBar } from '../../../progress.js';
 import { onlyArgument } from '../../arguments.js';
 import { badArguments, command, type Invocation } from '../../command.js';
 import { withReport } from '../../report.js';
-import { MAX_TXN_OPS_FLAG, rangesUnder, revisionsText } from '../bulk.js';
+import { explainPrefixDenial, MAX_TXN_OPS_FLAG, rangesUnder, revisionsText } from '../bulk.js';
 import { ANY_KEY, validateWaitFlags, WAIT_FLAGS, waitIfRequested } from '../wait-flags.js';
 import { readInput } from './input.js';
 import { type Plan, planChanges } from './plan.js';
 import { review } from './review.js';
 import { undoAdvice } from './undo.js';
-import { explainError, type Transactions, toTransactions, transactionLimits, write } from './write.js';
+import { explainLimit, type Transactions, toTransactions, transactionLimits, write } from './write.js';
 
 export const apply = command({
   synopsis: 'FILE|- [--prefix P [--prune]] [--dry-run] [--wait]',
@@ -41,7 +41,10 @@ export const apply = command({
     const desired = await readInput(deps, path, flags.prefix);
     const limits = transactionLimits(flags['max-txn-ops'], globals['max-request-bytes']);
     const pruned = flags.prune ? rangesUnder(flags.prefix) : [];
-    const plan = await planChanges(await invocation.client(), desired, pruned, limits).catch(explainRead);
+    const client = await invocation.client();
+    const plan = await planChanges(client, desired, pruned, limits).catch((error: unknown) => {
+      throw flags.prune ? explainPrefixDenial(flags.prefix, error) : explainLimit(error);
+    });
 
     await withReport(invocation, async (report) => {
       await report('', { keys: [], unchanged: plan.unchanged.length, check: null, revisions: [] });
@@ -68,14 +71,6 @@ export const apply = command({
     });
   },
 });
-
-function explainRead(error: unknown): never {
-  if (codeOf(error) === 'permission_denied')
-    throw failure(
-      `${messageOf(error)}: apply must read the keys of the file, and with --prune all under --prefix`,
-    );
-  throw codeOf(error) === 'invalid_argument' ? failure(explainError(error)) : error;
-}
 
 async function writeWithProgress(
   invocation: Invocation,

@@ -67,7 +67,7 @@ function tooLarge(
 ): string {
   const size = humanBytes(steps.reduce((sum, { bytes }) => sum + bytes, 0));
   return (
-    `${plural(changeCount, 'change')} need ${steps.length} operations and ${size}, but a transaction has at most ${maxOps} (--max-txn-ops) and ${humanBytes(maxBytes)} (--max-request-bytes): ` +
+    `applying ${plural(changeCount, 'change')} takes ${steps.length} operations and ${size}, but a transaction has at most ${maxOps} (--max-txn-ops) and ${humanBytes(maxBytes)} (--max-request-bytes): ` +
     "raise the limits, here and on the servers, or use --batches, which isn't atomic"
   );
 }
@@ -91,7 +91,7 @@ export async function write(
     const { succeeded, header } = await client
       .txn({ compare: steps.map(({ compare }) => compare), success })
       .catch((error: unknown) => {
-        throw stopped(explainError(error));
+        throw stopped(messageOf(explainLimit(error)));
       });
     if (!succeeded)
       throw stopped(count === 0 ? CHANGED_MEANWHILE : 'keys were changed meanwhile: run the command again');
@@ -106,11 +106,9 @@ export async function write(
 export const CHANGED_MEANWHILE =
   'nothing was written, because keys were changed meanwhile: run the command again to see what would change now';
 
-/** Adds what to do to the errors that say that the server's limits are lower than this command assumes. */
-export function explainError(error: unknown): string {
-  if (isRemoteEtcdError(error, 'tooManyOps'))
-    return `${messageOf(error)}: set --max-txn-ops to the server's limit`;
-  if (isRemoteEtcdError(error, 'requestTooLarge'))
-    return `${messageOf(error)}: set --max-request-bytes to the server's limit`;
-  return messageOf(error);
+/** Explains the errors of a server whose limits are lower than this command assumes. Returns other errors as they are. */
+export function explainLimit(error: unknown): unknown {
+  const advise = (flag: string) => failure(`${messageOf(error)}: set ${flag} to the server's limit`);
+  if (isRemoteEtcdError(error, 'tooManyOps')) return advise('--max-txn-ops');
+  return isRemoteEtcdError(error, 'requestTooLarge') ? advise('--max-request-bytes') : error;
 }

@@ -1,11 +1,21 @@
 import { describe, expect, test } from 'vitest';
 import { bytesOf } from '../../../../../src/lib/text/byte-text.js';
 import { parseKeysFile } from '../../../../../src/render/backends/file/keys-file.js';
+import { Page } from '../../../../e2e/operations/lan.js';
 
 async function read(text: string, strict: boolean, name = 'k.yaml') {
   const { keys, error } = await parseKeysFile(text, { name, isJson: name.endsWith('.json'), strict });
   return error ?? Object.fromEntries(keys);
 }
+
+test('the examples of docs/keys.md', async () => {
+  const page = new Page('keys.md');
+  expect(await read(page.block('nested'), true)).toEqual({
+    '/app/port': '8080',
+    '/app/hosts/0': 'a.example.com',
+  });
+  expect(await read(page.block('flat'), true)).toEqual({ '/app': 'shop', '/app/salt': '\udcff\0' });
+});
 
 describe('what confd accepts, but is probably a mistake', () => {
   const besideChildren =

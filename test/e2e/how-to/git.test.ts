@@ -1,0 +1,30 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { writeFiles } from '../../support/daemon.js';
+import { peers } from '../../support/peers.js';
+import { Reader } from './reader.js';
+
+test.skipIf(!peers('nginx'))('good keys are stored, and nginx refuses bad ones in both steps', async () => {
+  const reader = await Reader.open('git', [8080]);
+  const read = (name: string) => readFileSync(join(reader.directory, name), 'utf8');
+  const [pullRequest, merge] = [reader.block('pull request'), reader.block('merge')];
+  expect(await reader.run(pullRequest)).toMatchObject({ code: 0 });
+  await reader.startDaemon();
+  expect(await reader.run(merge)).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/checked on \S+: 1 passed/),
+  });
+  expect(read('nginx.conf')).toContain('keepalive_timeout 65s;');
+
+  writeFiles(reader.directory, { 'keys.yaml': read('keys.yaml').replace('65s', 'banana') });
+  for (const commands of [pullRequest, merge]) {
+    const { code, stdout, stderr } = await reader.run(commands);
+    expect([code, stdout + stderr]).toEqual([
+      1,
+      expect.stringContaining('"keepalive_timeout" directive invalid value'),
+    ]);
+  }
+  await reader.run(reader.inline('confetctl export'));
+  expect(read('keys.yaml')).toContain('keepalive: "65s"');
+});
