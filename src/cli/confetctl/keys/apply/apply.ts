@@ -6,6 +6,7 @@ import { textOrJson } from '../../../output/printer.js';
 import { progressBar } from '../../../progress.js';
 import { onlyArgument } from '../../arguments.js';
 import { badArguments, command, type Invocation } from '../../command.js';
+import { readHosts } from '../../hosts/reports.js';
 import { withReport } from '../../report.js';
 import { explainPrefixDenial, MAX_TXN_OPS_FLAG, rangesUnder, revisionsText } from '../bulk.js';
 import { ANY_KEY, validateWaitFlags, WAIT_FLAGS, waitIfRequested } from '../wait-flags.js';
@@ -40,8 +41,10 @@ export const apply = command({
     textOrJson(globals['write-out'], 'text', 'json');
     const desired = await readInput(deps, path, flags.prefix);
     const limits = transactionLimits(flags['max-txn-ops'], globals['max-request-bytes']);
-    const pruned = flags.prune ? rangesUnder(flags.prefix) : [];
     const client = await invocation.client();
+    // A user who may not read the reports of the hosts learns that before the write, not after it.
+    if (flags.wait) await readHosts(client);
+    const pruned = flags.prune ? rangesUnder(flags.prefix) : [];
     const plan = await planChanges(client, desired, pruned, limits).catch((error: unknown) => {
       throw flags.prune ? explainPrefixDenial(flags.prefix, error) : explainLimit(error);
     });

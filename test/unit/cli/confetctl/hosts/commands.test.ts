@@ -111,6 +111,19 @@ test('put --wait --fleet waits for the first report of a host that has just been
   });
 });
 
+test('put --wait --fleet -w json prints one document', async () => {
+  const { stdout } = await fleet({ m1: {} }, 'put', '--wait', '--fleet', '-w', 'json', '/web', '1');
+  expect(JSON.parse(stdout)).toEqual({
+    header: { revision: REVISION },
+    wait: { hosts: [{ name: 'm1', state: 'up_to_date', message: 'up to date' }] },
+  });
+});
+
+test('put --check masks a value that a sensitive file of another host reads', async () => {
+  const { stdout } = await fleet({ m1: { sensitive: ['/db'] } }, 'put', '--check', '/db/password', 'hunter2');
+  expect(stdout).toMatch(/^. \/db\/password {2}\(sensitive\)\n/);
+});
+
 test('put --wait --fleet: a file that failed earlier does not fail the change of another key', async () => {
   const failed = reportedFile('/old.conf', 'failed', 'CheckFailed', 'bad', {
     revision: 40,

@@ -152,6 +152,10 @@ test('batches are checked as a whole', async () => {
   expect(await apply({ check }, '--batches', '--max-txn-ops=1')).toMatchObject({ exitCode: 1, writes: 0 });
 });
 
+test('--wait writes nothing if the user may not see the hosts', async () => {
+  expect(await apply({ check: {}, hidesReports: true }, '--wait')).toMatchObject({ exitCode: 1, writes: 0 });
+});
+
 test('--wait says how to undo a change that fails, and -w json is one document even then', async () => {
   const { exitCode, stdout, stderr } = await apply({ check: {} }, '--wait', '-w', 'json');
   expect(exitCode).toBe(1);
