@@ -80,7 +80,7 @@ const WORDS = [
     '\u0085',
     '\u00a0',
   ],
-  ...' \t\n\n\n\r#:-?*&!|>%@`\'"\\{[,',
+  ...' \t\n\n\n\r#:-?*&!|>%@`\'"\\{[,'.split(''),
 ];
 const word = fc.constantFrom(...WORDS);
 const text = fc.oneof(

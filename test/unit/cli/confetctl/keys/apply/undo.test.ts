@@ -19,7 +19,7 @@ test('rolls back the longest common directory under each top-level one, never al
 });
 
 test('lists at most ten commands', () => {
-  expect(commands(...'abcdefghijkl').slice(9)).toEqual([
+  expect(commands(...'abcdefghijkl'.split('')).slice(9)).toEqual([
     'confetctl rollback --revision 7 j',
     'and so on for 2 more prefixes',
   ]);
