@@ -55,7 +55,7 @@ export interface ErrorPosition {
 
 interface ConfetdErrorOptions {
   readonly cause?: unknown;
-  readonly summary?: string;
+  readonly summary?: string | undefined;
   readonly position?: ErrorPosition | undefined;
 }
 

@@ -2,13 +2,14 @@ import { dirname } from 'node:path';
 import { findSettingConflicts, mergeInstances } from './instances.js';
 import { Claims, type ReservedDirectory } from './ownership.js';
 import { isRecipe } from './recipes/recipes.js';
+import { templateId } from './template-spec.js';
 import type { ConfdFile, ConfdFiles, Generation, Problem, Register, Resource } from './types.js';
 
 export interface ResolveOptions {
   readonly reserved: readonly ReservedDirectory[];
   /** The valid files that were in effect until now. */
   readonly previous?: readonly ConfdFile[];
-  /** By path, the errors of the templates that can't be rendered, not even in an earlier version. */
+  /** By `templateId`, the errors of the templates that can't be rendered, not even in an earlier version. */
   readonly templateErrors?: ReadonlyMap<string, string>;
 }
 
@@ -59,7 +60,7 @@ export async function resolveGeneration(
       const before = previousVersions.get(version.file);
       for (const resource of version.resources) {
         if (rejected.has(resource)) continue;
-        const templateError = before === undefined ? undefined : templateErrors?.get(resource.srcPath);
+        const templateError = before === undefined ? undefined : templateErrors?.get(templateId(resource));
         const message =
           claims.conflict(resource, version) ??
           settingConflicts.get(resource) ??
@@ -86,7 +87,7 @@ export async function resolveGeneration(
   const versions = [...inEffect.values()];
   const replaced = files.filter((version) => inEffect.get(version.file) !== version);
   const isValid = (resource: Resource): boolean =>
-    !rejected.has(resource) && templateErrors?.has(resource.srcPath) !== true;
+    !rejected.has(resource) && templateErrors?.has(templateId(resource)) !== true;
   return {
     resources: mergeInstances(resourcesInEffect()),
     hooks: versions.flatMap(({ hooks }) => hooks),

@@ -5,6 +5,7 @@ import { readForEach, watchedSubtrees } from './for-each.js';
 import { withService } from './instances.js';
 import { type KeysContext, readSubtrees } from './keys.js';
 import { type ReloadConfig, type ReloadContext, readCommandTimeout, readReloadConfig } from './reloading.js';
+import { readDelimiters } from './template-spec.js';
 import { Fields } from './toml/fields.js';
 import { OUTPUT_FORMATS, type Resource } from './types.js';
 
@@ -96,6 +97,7 @@ export function readResource(
     onDrift: fields.choice('on_drift', ['repair', 'report']) ?? 'repair',
     // Go's text/template calls this option `default`.
     missingKey: fields.choice('missing_key', ['error', 'zero', 'default']) ?? 'error',
+    delimiters: readDelimiters(fields, src),
     refuseEmpty: fields.boolean('refuse_empty') ?? false,
     outputFormat: outputFormat === 'yml' ? 'yaml' : outputFormat,
     backup: fields.integer('backup', 0, MAX_BACKUPS) ?? 0,

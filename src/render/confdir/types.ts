@@ -42,6 +42,8 @@ export interface Resource extends ReloadSettings {
   /** Path of the template as written, relative to templates/. */
   readonly src: string;
   readonly srcPath: string;
+  /** Replace `{{` and `}}` in a Go template and the files that it includes. */
+  readonly delimiters?: readonly [left: string, right: string] | undefined;
   /** Absolute path. */
   readonly dest: string;
   /** Empty, or with a leading slash and no trailing one. Removed from the keys that the template sees. */

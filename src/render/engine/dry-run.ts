@@ -89,7 +89,7 @@ export class DryRun {
   /** Never rejects. With `disk`, the destination is inspected too. */
   async preview(resource: Resource, disk: boolean): Promise<PreviewFile> {
     const { definitions, pauses, sensitivity, createFile } = this.#parts;
-    const { template, error, errorPosition } = await definitions.template(resource.srcPath);
+    const { template, error, errorPosition } = await definitions.template(resource);
     const definition = { resource, template, templateError: error, isEditedOffline: false };
     const file = createFile(definition);
     let blocked: Reason | undefined = pauses.reason(resource.dest);

@@ -68,7 +68,7 @@ export async function renderOnce(
     source.load(combinedSubtrees(resources), signal),
     directory.open().then(() => Promise.all([journals.load(), pauses.load()])),
     // Templates are compiled while the keys are being loaded.
-    ...resources.map(({ srcPath }) => definitions.template(srcPath)),
+    ...resources.map((resource) => definitions.template(resource)),
     ...(settings.declared ?? []).map((resource) => sensitivity.assess(resource)),
   ]);
   mirror.load(snapshot);

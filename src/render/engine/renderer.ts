@@ -11,6 +11,8 @@ import {
   NO_DEFINITIONS,
   QUIET_PERIOD_MS,
   type ReservedDirectory,
+  type TemplateSpec,
+  templateId,
 } from '../confdir/index.js';
 import { type Assembly, assemble } from './assembly.js';
 import { Loader } from './config/loader.js';
@@ -166,12 +168,13 @@ export class Renderer {
     return files;
   }
 
-  /** Returns the templates in `paths` that can't be rendered in any version, with the reason. */
-  async templateErrors(paths: Iterable<string>): Promise<ReadonlyMap<string, string>> {
+  /** Returns the IDs of the templates that can't be rendered in any version, with the reason. */
+  async templateErrors(specs: readonly TemplateSpec[]): Promise<ReadonlyMap<string, string>> {
     const errors = new Map<string, string>();
-    await mapConcurrently([...new Set(paths)], CONCURRENCY, async (path) => {
-      const { template, error } = await this.#templates.usable(path);
-      if (template === undefined && error !== undefined) errors.set(path, error);
+    const byId = new Map(specs.map((spec) => [templateId(spec), spec]));
+    await mapConcurrently([...byId], CONCURRENCY, async ([id, spec]) => {
+      const { template, error } = await this.#templates.usable(spec);
+      if (template === undefined && error !== undefined) errors.set(id, error);
     });
     return errors;
   }
@@ -389,11 +392,11 @@ export class Renderer {
   /** No file is rendered from an old template, for an item that is gone, or without the new items of its group. */
   async #refreshDefinitions(group: ReloadGroup): Promise<void> {
     // File system events miss some changes, such as a link on the way to a template that is switched.
-    const paths = new Set(group.candidates.map(({ resource }) => resource.srcPath));
+    const ids = new Set(group.candidates.map(({ resource }) => templateId(resource)));
     const changed =
       this.#settings.watchFiles === false
         ? undefined
-        : await this.#templates.changedFiles(paths).catch(() => undefined);
+        : await this.#templates.changedFiles(ids).catch(() => undefined);
     if (changed !== undefined && changed.size > 0) await this.#loadChangedTemplates();
     const hasLostItem = ({ resource: { absent, prefix, item } }: ManagedFile): boolean =>
       !absent && item !== undefined && !this.#mirror.hasSubtree(prefix + item.key);

@@ -1,4 +1,4 @@
-import { Handlebars, parseHandlebars } from '../template/index.js';
+import { bracesInKey, Handlebars, parseHandlebars } from '../template/index.js';
 import { type KeyReference, readsKeys } from './references.js';
 
 /** Finds the literal keys that a `.hbs` file looks up. Throws if it doesn't parse. */
@@ -22,5 +22,6 @@ export function handlebarsReferences(text: string, file: string): readonly KeyRe
     }
   }
   new Finder().accept(parseHandlebars(text, file));
-  return found;
+  // Compilation reports these as errors.
+  return found.filter(({ key }) => bracesInKey(key) === undefined);
 }

@@ -1,6 +1,7 @@
 import { compileGlob, messageOf } from '../../lib/index.js';
 import { inSubtrees } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
+import { bracesInKey, keyArgument } from '../template/index.js';
 
 /** A call that looks up a literal key, glob or directory in the store. Lines and columns start at 1. */
 export interface KeyReference {
@@ -10,28 +11,9 @@ export interface KeyReference {
   readonly column: number;
 }
 
-/** The template functions that read the store, and the kind of their first argument. */
-const ARGUMENT_KINDS: Readonly<Record<string, 'key' | 'glob' | 'directory'>> = {
-  exists: 'key',
-  get: 'key',
-  getv: 'key',
-  keyOrDefault: 'key',
-  gets: 'glob',
-  getvs: 'glob',
-  ls: 'directory',
-  lsdir: 'directory',
-  safeLs: 'directory',
-  tree: 'directory',
-  safeTree: 'directory',
-  validGetv: 'key',
-  validGets: 'glob',
-  validLs: 'directory',
-  validLsdir: 'directory',
-};
-
 /** Whether a function reads from the store. */
 export function readsKeys(name: string): boolean {
-  return Object.hasOwn(ARGUMENT_KINDS, name);
+  return keyArgument(name) !== undefined;
 }
 
 /** Returns the error in a reference that can be detected without any keys, or undefined if there is none. */
@@ -40,7 +22,9 @@ export function checkReference(
   { prefix, subtrees, name: resource }: Pick<Resource, 'prefix' | 'subtrees' | 'name'>,
 ): { readonly severity: 'error' | 'warning'; readonly message: string } | undefined {
   const call = `${name} ${JSON.stringify(key)}`;
-  const kind = ARGUMENT_KINDS[name];
+  const braces = bracesInKey(key);
+  if (braces !== undefined) return { severity: 'warning', message: `${call}: ${braces}` };
+  const kind = keyArgument(name);
   let literal = key;
   try {
     if (kind === 'glob') literal = compileGlob(key).literal;

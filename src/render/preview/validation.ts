@@ -39,7 +39,7 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
   /** For each file, the resources that include it. */
   const resourcesByFile = new Map<string, Resource[]>();
   for (const resource of resources) {
-    const { template, error, errorPosition } = await templates.compile(resource.srcPath);
+    const { template, error, errorPosition } = await templates.compile(resource);
     if (error !== undefined) {
       failed.add(resource);
       problems.push(locateError(error, errorPosition, resource));
@@ -57,7 +57,11 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
       try {
         // The file may be a template of its own or a partial; it isn't known which.
         const engine = await deps.engine(extname(path));
-        await engine?.compile(path, directory, 'partial');
+        const text = (await files.read(path).catch(() => undefined))?.content?.toString('utf8') ?? '';
+        await engine?.compile(path, directory, {
+          isPartial: true,
+          delimiters: likelyDelimiters(text, resources),
+        });
       } catch (error) {
         problems.push(
           locateError(messageOf(error), positionOf(error), {
@@ -70,15 +74,27 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
   }
   for (const [file, includers] of resourcesByFile) {
     const content = (await files.read(file).catch(() => undefined))?.content;
-    if (content !== undefined)
-      problems.push(...(await referenceProblems(file, content.toString('utf8'), includers)));
+    if (content !== undefined) {
+      const text = content.toString('utf8');
+      const delimiters = includers.length > 0 ? includers[0]?.delimiters : likelyDelimiters(text, resources);
+      problems.push(...(await referenceProblems(file, text, delimiters, includers)));
+    } else if (includers.some(({ srcPath }) => srcPath !== file) && (await files.version(file)) === 'missing')
+      problems.push(
+        fileProblem(file, 'does not exist, so a render that reaches its include fails', 'warning'),
+      );
   }
   return { templates: [...resourcesByFile.keys()].sort(), problems: distinct(problems), failed };
+}
+
+/** Guesses the delimiters of a file that no resource uses: those of a resource, if the text contains them. */
+function likelyDelimiters(text: string, resources: readonly Resource[]): Resource['delimiters'] {
+  return resources.find(({ delimiters }) => delimiters?.every((word) => text.includes(word)))?.delimiters;
 }
 
 async function referenceProblems(
   file: string,
   text: string,
+  delimiters: Resource['delimiters'],
   resources: readonly Resource[],
 ): Promise<readonly Problem[]> {
   const problems: Problem[] = [];
@@ -89,7 +105,7 @@ async function referenceProblems(
       keys = handlebarsReferences(text, file);
     } else if (extname(file) === '.tmpl') {
       const { goReferences } = await import('./go-references.js');
-      const found = goReferences(text, basename(file));
+      const found = goReferences(text, basename(file), delimiters);
       keys = found.keys;
       for (const { name, line, column } of found.undefinedTemplates) {
         const message = `there is no template ${JSON.stringify(name)}: {{define}} it in this file, or include a file by its name`;

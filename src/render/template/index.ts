@@ -14,12 +14,14 @@
 export { allNodes, type CommandNode } from './engines/gotemplate/parse/nodes.js';
 export { parseGoTemplate } from './engines/gotemplate/parse/parser.js';
 export { Handlebars, parseHandlebars } from './engines/handlebars/parse.js';
+export { bracesInKey, keyArgument } from './functions/key-arguments.js';
 export { pathBase } from './functions/paths.js';
 export { type Lookup, LookupCache, MissingLookups, type Resolver } from './lookups.js';
 export { CurrentTemplate, Quarantine, type QuarantineData } from './quarantine.js';
 export { renderWithLookups } from './render-with-lookups.js';
 export { nodeResolver } from './resolver.js';
 export type {
+  Delimiters,
   Dependencies,
   KeyView,
   RenderContext,

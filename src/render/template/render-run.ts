@@ -1,9 +1,10 @@
+import { isStoredPair, withKeys } from './error-keys.js';
 import { type FunctionContext, FunctionError } from './function.js';
 import { LookupTracker } from './lookups.js';
 import { MemoryBudget } from './memory-budget.js';
 import { SkippedKeys } from './skipped-keys.js';
 import type { KeyView, RenderContext, RenderResult } from './types.js';
-import { isList, type Value } from './values.js';
+import { isList, type KeyValue, type Value } from './values.js';
 
 /** Number of steps between two checks of the deadline and the memory. */
 const TICKS_PER_CHECK = 64;
@@ -26,6 +27,9 @@ export abstract class RenderRun implements FunctionContext {
   /** Number of characters produced so far, whether or not they end up in the output. */
   #size = 0;
   #ticks = 0;
+  /** What the render is doing, for {@link withKeys}. An error leaves both as they were when it was thrown. */
+  #args: readonly Value[] | undefined;
+  #pair: KeyValue | undefined;
 
   constructor(context: RenderContext) {
     this.keys = context.keys;
@@ -62,7 +66,10 @@ export abstract class RenderRun implements FunctionContext {
     } catch (error) {
       this.#memory?.release();
       // An error caused by placeholder results isn't an error of the template.
-      throw this.lookups.missing() ?? translateError(error);
+      throw (
+        this.lookups.missing() ??
+        withKeys(translateError(error), this.keys, { args: this.#args, pair: this.#pair })
+      );
     } finally {
       if (onLookup !== undefined) for (const lookup of this.lookups.used) onLookup(lookup);
     }
@@ -87,21 +94,40 @@ export abstract class RenderRun implements FunctionContext {
     for (const arg of args) if (typeof arg === 'string') characters += arg.length;
     if (characters > LARGE_VALUE_LENGTH) this.checkLimits(characters);
     else this.tick();
+    this.#args = args;
   }
 
   /** Must be called with the result of each function, so that values that double in a loop are stopped in time. */
   afterCall(result: Value): void {
+    this.#args = undefined;
     if (typeof result === 'string') this.reserve(result.length);
     if ((typeof result === 'string' || isList(result)) && result.length > LARGE_VALUE_LENGTH)
       this.checkLimits();
   }
 
+  /** Must be called before each iteration of a loop. Returns the argument for {@link afterIteration}. */
+  beforeIteration(item: Value): KeyValue | undefined {
+    this.tick();
+    const outer = this.#pair;
+    if (isStoredPair(item)) this.#pair = item;
+    return outer;
+  }
+
+  afterIteration(outer: KeyValue | undefined): void {
+    this.#pair = outer;
+  }
+
   /** Checks the deadline and the memory. For `characters`, see {@link MemoryBudget.check}. */
   checkLimits(characters = 0): void {
-    if (this.#context.monotonicMs() > this.#context.deadlineMs)
-      this.abort('the render exceeded its deadline: the template loops over too much data');
-    const exceeded = this.#memory?.check(characters);
-    if (exceeded !== undefined) this.abort(exceeded);
+    const exceeded =
+      this.#context.monotonicMs() > this.#context.deadlineMs
+        ? 'the render exceeded its deadline: the template loops over too much data'
+        : this.#memory?.check(characters);
+    if (exceeded === undefined) return;
+    // The current key isn't at fault, and would be another one at each retry.
+    this.#args = undefined;
+    this.#pair = undefined;
+    this.abort(exceeded);
   }
 
   /** Counts characters that were printed. */

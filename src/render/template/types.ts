@@ -26,6 +26,8 @@ export interface KeyView {
    * is none. It is only for messages, so it isn't recorded.
    */
   modRevision(path: string): number;
+  /** Returns the keys that have been read so far and have this value. It is only for messages too. */
+  keysWithValue(value: string): readonly string[];
 }
 
 /** The keys that a render has read. A change that affects none of them can't change the output. */
@@ -88,14 +90,23 @@ export interface Template {
 /** The disk operations that a template language needs. */
 export type TemplateDisk = Pick<Disk, 'list' | 'open'>;
 
+/** What begins and what ends an action of a Go template. */
+export type Delimiters = readonly [left: string, right: string];
+
+export interface CompileOptions {
+  /** In a partial, fields can't be checked, because only the including files know its data. */
+  readonly isPartial?: boolean;
+  /** Replace `{{` and `}}` in a Go template and the files that it includes. */
+  readonly delimiters?: Delimiters | undefined;
+}
+
 /** A template language, selected by file extension. */
 export interface TemplateEngine {
   readonly extension: '.hbs' | '.tmpl';
   /**
-   * Reads and compiles a template and the files that it includes from `directory`. In a `partial`, fields can't be
-   * checked, because only the including files know its data.
+   * Reads and compiles a template and the files that it includes from `directory`.
    *
    * @throws {ConfetdError} `template`, with a message that names the file and the position.
    */
-  compile(path: string, directory: string, role?: 'partial'): Promise<Template>;
+  compile(path: string, directory: string, options?: CompileOptions): Promise<Template>;
 }

@@ -59,6 +59,42 @@ describe('output recorded from confd', () => {
   });
 });
 
+describe('output recorded from the fork of confd and from consul-template', () => {
+  const setup: RenderSetup = {
+    keys: flatten(parse(fixture('confd-data.yaml'))),
+    lookupCache: recordedLookups(),
+  };
+  /** confetd's result where it differs on purpose. docs/migrating-from-confd.md gives the reasons. */
+  const differences = new Map<string, RenderResult>([
+    [
+      '{{toJson (ls "/nope")}} {{toJson (lsdir "/nope")}} {{toJson (getvs "/nope/*")}} {{toJson (gets "/nope/*")}}',
+      { out: '[] [] [] []', err: null },
+    ],
+    [
+      '{{(datetime.Add 3600000000000).Sub datetime | printf "%T"}}',
+      { out: null, err: expect.stringContaining("can't evaluate field Sub in type time.Time") },
+    ],
+  ]);
+
+  test.each(parseJsonLines<Golden>(fixture('peers.jsonl')).map((golden) => [golden.tmpl, golden] as const))(
+    '%s',
+    async (tmpl, { out, err }) => {
+      expect(await renderTemplate(tmpl, setup, '/confdir/templates/g.tmpl')).toEqual(
+        differences.get(tmpl) ?? { out, err },
+      );
+    },
+  );
+});
+
+test('the migration page is right about the functions whose arguments consul-template takes in another order', async () => {
+  const page = readFileSync('docs/migrating-from-confd.md', 'utf8');
+  const rows = [...page.matchAll(/^\| `(\{\{.+)` \| `(.+)` \| `(.+)` \| `(\{\{.+)` \|$/gm)];
+  expect(rows).toHaveLength(4);
+  const render = async (tmpl = '') => (await renderTemplate(tmpl.replace('\\|', '|'), {}, 'x.tmpl')).out;
+  for (const [, original, theirs, ours, rewritten] of rows)
+    expect([await render(original), await render(rewritten)]).toEqual([ours, theirs]);
+});
+
 test('files with .tmpl and the other extensions of confd’s users are Go templates', async () => {
   const ports = renderDeps(new NodeClock(), silentLog);
   for (const extension of ['.tmpl', '.cfg', '.conf', ''])
@@ -66,6 +102,14 @@ test('files with .tmpl and the other extensions of confd’s users are Go templa
   expect(await ports.engine('.hbs')).toBeInstanceOf(HandlebarsEngine);
   expect(await ports.engine('.handlebars')).toBeUndefined();
 });
+
+/** The errors in the corpus that confetd doesn't have. */
+const ACCEPTED_HERE = [
+  // The corpus was recorded with Go 1.19. Newer versions can range over an integer.
+  /range can't iterate over -?\d+$/,
+  /expected \[\]string; got \[\]interface \{\}$/,
+  /function "int" not defined$/,
+];
 
 describe('output recorded from Go’s text/template', () => {
   const { keys, env } = JSON.parse(fixture('generator/data.json')) as Required<
@@ -81,8 +125,7 @@ describe('output recorded from Go’s text/template', () => {
   const customCorpus = process.env.GOTEMPLATE_CORPUS;
   const cases = parseJsonLines<Golden>(
     customCorpus === undefined ? fixture('corpus.jsonl') : readFileSync(customCorpus, 'utf8'),
-    // The corpus was recorded with Go 1.19. Newer versions can range over an integer.
-  ).filter(({ err }) => !/range can't iterate over -?\d+$/.test(err ?? ''));
+  ).filter(({ err }) => !ACCEPTED_HERE.some((pattern) => pattern.test(err ?? '')));
 
   test('the corpus has enough cases, including errors', () => {
     expect(cases.length).toBeGreaterThan(2000);

@@ -1,3 +1,4 @@
+import { messageOf } from '../../../src/lib/index.js';
 import { GoTemplateEngine } from '../../../src/render/template/engines/gotemplate/engine.js';
 import { LookupCache } from '../../../src/render/template/lookups.js';
 import { type RenderSetup, readOnlyDisk, renderContext } from '../../unit/render/template/support.js';
@@ -7,14 +8,17 @@ export interface RenderResult {
   readonly err: string | null;
 }
 
-/** Renders a Go template, and returns its output or its error. `file` is the path that errors name. */
+/** What confetd appends to Go's errors. */
+const ADVICE = / \((did you mean|hint:|while processing) .*\)$/;
+
+/** Renders a Go template, and returns its output or Go's part of its error. `file` is the path that errors name. */
 export async function renderTemplate(tmpl: string, setup: RenderSetup, file: string): Promise<RenderResult> {
   const engine = new GoTemplateEngine(readOnlyDisk({ [file]: tmpl }));
   try {
     const template = await engine.compile(file, '/confdir/templates');
     return { out: template.render(renderContext(setup)).text, err: null };
   } catch (error) {
-    return { out: null, err: error instanceof Error ? error.message : String(error) };
+    return { out: null, err: messageOf(error).replace(ADVICE, '') };
   }
 }
 
@@ -23,5 +27,6 @@ export function recordedLookups(): LookupCache {
   const cache = new LookupCache();
   cache.set({ type: 'file-exists', path: '/etc/passwd' }, { value: true });
   cache.set({ type: 'file-exists', path: '/nope' }, { value: false });
+  cache.set({ type: 'file-exists', path: '/nonexistent' }, { value: false });
   return cache;
 }

@@ -59,6 +59,10 @@ function comparable(error: string): string {
 const reversesOtherList = (tmpl: string): boolean =>
   tmpl.includes('reverse') && /\((?:gets|seq|jsonArray) /.test(tmpl);
 
+/** confd refuses a list from JSON where it expects a list of texts: see the migration page. */
+const refusesJsonList = (result: RenderResult | undefined): boolean =>
+  result?.err?.endsWith('expected []string; got []interface {}') === true;
+
 const program = confd();
 
 test.skipIf(program === undefined)(
@@ -73,6 +77,7 @@ test.skipIf(program === undefined)(
       const { out, err } = await renderTemplate(tmpl, { keys, env }, '/confdir/templates/x.tmpl');
       const confetd = out === null ? comparable(err ?? '') : bytesOf(out).toString('latin1');
       const confdResult = theirs[at];
+      if (refusesJsonList(confdResult)) continue;
       // In confd, `%#v` distinguishes a nil list or map from an empty one. No real template depends on that.
       const expected = (confdResult?.out ?? confdResult?.err)?.replace(
         /(?<=(?:\[\]|map\[string\])[\w.]+(?: \{\})?)\(nil\)/g,

@@ -208,6 +208,7 @@ const FIELDS: Readonly<Record<string, (resource: Resource) => unknown>> = {
   gid: ({ gid }) => gid,
   create_dest_dirs: ({ createDestDirs }) => createDestDirs,
   missing_key: ({ missingKey }) => missingKey,
+  delimiters: ({ delimiters }) => delimiters,
   min_entries: ({ minEntries }) => minEntries,
   refuse_empty: ({ refuseEmpty }) => refuseEmpty,
   output_format: ({ outputFormat }) => outputFormat,

@@ -30,7 +30,7 @@ describe('confetd validate', () => {
       'conf.d/c.toml': resource('c.tmpl'),
       'conf.d/d.toml': resource('d.tmpl'),
       'templates/a.hbs': 'text\n{{> parts/none}}\n',
-      'templates/b.tmpl': '{{if false}}{{template "none"}}{{end}}\n',
+      'templates/b.tmpl': '{{if false}}{{template "none"}}{{include "opt.tmpl"}}{{end}}\n',
       'templates/c.tmpl': 'x\n{{include "none.tmpl"}}\n',
       'templates/d.tmpl': '{{nosuch}}\n',
       // A partial gets its data from the caller, so only the function is an error.
@@ -46,7 +46,32 @@ describe('confetd validate', () => {
       expect.stringMatching(/^d\.tmpl:1:0: error: .*function "nosuch" not defined$/),
       expect.stringMatching(/^parts\/unused\.hbs:1:\d+: error: unknown function upcase/),
       expect.stringMatching(/^b\.tmpl:1:24: error: there is no template "none"/),
-      expect.stringMatching(/^6 files from 8 templates: 5 errors, 0 warnings$/),
+      expect.stringMatching(
+        /^opt\.tmpl.*warning: does not exist, so a render that reaches its include fails/,
+      ),
+      expect.stringMatching(/^6 files from 9 templates: 5 errors, 1 warning$/),
+    ]);
+  });
+
+  test('reads each template with the delimiters of its resource', async () => {
+    const delimiters = 'delimiters = ["[[", "]]"]\nkeys = ["/app"]\n';
+    const directory = confdir({
+      'conf.d/a.toml': resource('a.tmpl', delimiters),
+      'conf.d/b.toml': '[template]\nsrc = "a.tmpl"\ndest = "/tmp/confetd-braces"\n',
+      'conf.d/c.toml': resource('c.tmpl', delimiters),
+      'conf.d/d.toml': resource('d.hbs', delimiters),
+      'templates/a.tmpl': '{{ $value }}\n',
+      'templates/c.tmpl': '{{ $value }}[[ include "part.tmpl" ]]\n',
+      'templates/d.hbs': 'x\n',
+      'templates/part.tmpl': '{{ $value }}[[ getv "/other" ]]\n',
+      'templates/unused.tmpl': '{{ $value }}[[ 1 ]]\n',
+    });
+    const { stdout } = await validate(directory);
+    expect(stdout.replaceAll(`${directory}/`, '').trimEnd().split('\n')).toEqual([
+      expect.stringMatching(/^conf\.d\/d\.toml:.* delimiters are only for Go templates/),
+      expect.stringMatching(/^templates\/a\.tmpl:1:0: error: .*undefined variable "\$value"$/),
+      expect.stringMatching(/^templates\/part\.tmpl:1:16: warning: getv "\/other" finds nothing/),
+      expect.stringMatching(/2 errors, 1 warning$/),
     ]);
   });
 

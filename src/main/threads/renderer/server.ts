@@ -211,11 +211,11 @@ class RendererSession {
     const { confdir } = this.#settings;
     const options = { ...this.#settings, env: this.#deps.env };
     const found = await readFiles(confdir, options, this.#generation.files);
-    const sources = found.files.flatMap(({ resources }) => resources.map(({ srcPath }) => srcPath));
+    const declared = found.files.flatMap(({ resources }) => resources);
     this.#generation = await resolveGeneration(found, {
       reserved: reservedDirectories(confdir, options),
       previous: this.#generation.files ?? [],
-      templateErrors: await this.renderer.templateErrors(sources),
+      templateErrors: await this.renderer.templateErrors(declared),
     });
     const isFirstLoad = !this.#hasLoaded;
     this.#hasLoaded = true;

@@ -21,6 +21,7 @@ export const DESCRIPTIONS: Readonly<Record<string, string>> = {
   prefix: 'Is prepended to the keys of this table, and removed from the names that a template sees.',
   prefix_mode: 'Whether the flag --prefix replaces prefix, or is joined with it.',
   missing_key: 'What a lookup of a missing key does.',
+  delimiters: 'What begins and ends an action of a Go template instead of {{ and }}, such as ["[[", "]]"].',
   for_each: 'Writes one file for each key that matches a pattern such as "/sites/*". Put {{name}} into dest.',
   prune: 'With for_each: removes a file when its key is deleted.',
 

@@ -117,11 +117,11 @@ export class Fields {
     return value;
   }
 
-  strings(key: string): readonly string[] | undefined {
+  strings(key: string, example = '["/a", "/b"]'): readonly string[] | undefined {
     const value = this.#get(key);
     if (value === undefined) return undefined;
     if (!Array.isArray(value)) {
-      return this.#expected(key, `a list of strings, such as ${key} = ["/a", "/b"]`, value);
+      return this.#expected(key, `a list of strings, such as ${key} = ${example}`, value);
     }
     for (const [index, item] of value.entries()) {
       if (typeof item !== 'string') return this.#expected(key, 'text in quotes', item, index);

@@ -1,5 +1,5 @@
 import type { Clock, Log } from '../../../lib/io/index.js';
-import type { Resource } from '../../confdir/index.js';
+import { type Resource, type TemplateSpec, templateId } from '../../confdir/index.js';
 import type { Records } from '../disk/records.js';
 import { type Definition, fingerprint } from '../file/definition.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
@@ -29,7 +29,7 @@ export interface DefinitionsDeps {
 export class Definitions {
   readonly #deps: DefinitionsDeps;
   readonly #byDest = new Map<string, Definition>();
-  /** The templates in use, by path. All files of a template share one version of it, also items that come later. */
+  /** The templates in use, by ID. All files of a template share one version of it, also items that come later. */
   readonly #templates = new Map<string, Promise<Usable>>();
 
   constructor(deps: DefinitionsDeps) {
@@ -50,9 +50,10 @@ export class Definitions {
   }
 
   /** Compiles a template before it is needed. Never rejects. */
-  template(path: string): Promise<Usable> {
-    const loaded = this.#templates.get(path) ?? this.#deps.templates.usable(path);
-    this.#templates.set(path, loaded);
+  template(spec: TemplateSpec): Promise<Usable> {
+    const id = templateId(spec);
+    const loaded = this.#templates.get(id) ?? this.#deps.templates.usable(spec);
+    this.#templates.set(id, loaded);
     return loaded;
   }
 
@@ -77,7 +78,7 @@ export class Definitions {
   ): Promise<DefinitionUpdate & { readonly errors: readonly ConfigError[] }> {
     const errors = new ConfigErrorList();
     for (const parent of parents) {
-      const { error } = await this.template(parent.srcPath);
+      const { error } = await this.template(parent);
       if (error !== undefined) errors.add(error, parent, parent.srcPath);
     }
     const definitions: Definition[] = [];
@@ -113,7 +114,7 @@ export class Definitions {
   async #define(resource: Resource, errors: ConfigErrorList): Promise<Definition> {
     const { templates, records, sensitivity } = this.#deps;
     await sensitivity.assess(resource);
-    const { template, error } = await this.template(resource.srcPath);
+    const { template, error } = await this.template(resource);
     if (error !== undefined) errors.add(error, resource, resource.srcPath);
     // Evaluating the file tries again, and reports the failure.
     await records
@@ -124,7 +125,7 @@ export class Definitions {
       resource,
       template,
       templateError: template === undefined ? error : undefined,
-      isEditedOffline: templates.isEditedOffline(resource.srcPath),
+      isEditedOffline: templates.isEditedOffline(resource),
     };
   }
 

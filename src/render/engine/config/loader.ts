@@ -1,7 +1,7 @@
 import { Mutex, messageOf } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
 import type { Mirror } from '../../backends/index.js';
-import { formatProblem, type Generation } from '../../confdir/index.js';
+import { formatProblem, type Generation, templateId } from '../../confdir/index.js';
 import type { Journals } from '../disk/journal.js';
 import type { KeysChanged, Range } from '../keys/changes.js';
 import type { RenderEvent } from '../status/events.js';
@@ -186,7 +186,7 @@ export class Loader {
     const update = await this.#expandAll([]);
     this.#generation = generation;
     // Templates of a for_each are kept while it has no items, since the keys may not be loaded yet.
-    templates.keepOnly(new Set(resources.map(({ srcPath }) => srcPath)));
+    templates.keepOnly(new Set(resources.map(templateId)));
     for (const problem of problems)
       log[problem.severity === 'error' ? 'error' : 'warn']({ file: problem.file }, formatProblem(problem));
     this.#confdErrors = errorsOf(generation);

@@ -13,7 +13,7 @@ export type ConfdCopy = Pick<ConfdFile, 'name' | 'text' | 'env'>;
 
 export interface Configuration {
   readonly files: readonly ConfdCopy[];
-  /** By the template's path. */
+  /** By `templateId`. */
   readonly templates: ReadonlyMap<string, TemplateTexts>;
 }
 

@@ -2,7 +2,7 @@ import { dirname, extname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { ConfetdError, type ErrorPosition, messageOf, positionOf } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
-import { QUIET_PERIOD_MS } from '../../confdir/index.js';
+import { QUIET_PERIOD_MS, type TemplateSpec, templateId } from '../../confdir/index.js';
 import type { Template } from '../../template/index.js';
 import type { RenderDeps } from '../deps.js';
 import { readTexts, type TemplateTexts, TextDisk } from './saved-templates.js';
@@ -31,7 +31,7 @@ interface Copy {
 
 type TemplateDeps = Pick<RenderDeps, 'files' | 'engine'>;
 
-/** The templates of one directory. Each is compiled again only when one of its files has changed. */
+/** The templates of one directory, by `templateId`. Each is compiled again only when one of its files has changed. */
 export class Templates {
   /** Where partials and includes are. If undefined, they are next to each template. */
   readonly #directory: string | undefined;
@@ -49,8 +49,10 @@ export class Templates {
   }
 
   /** Compiles the newest version. Returns the same object as before if none of the template's files has changed. */
-  async compile(path: string): Promise<Usable> {
-    const kept = this.#kept.get(path);
+  async compile(spec: TemplateSpec): Promise<Usable> {
+    const { srcPath: path, delimiters } = spec;
+    const id = templateId(spec);
+    const kept = this.#kept.get(id);
     if (kept !== undefined && isDeepStrictEqual(kept.versions, await this.#versions(kept.template.files))) {
       return { template: kept.template };
     }
@@ -65,20 +67,20 @@ export class Templates {
       // The versions are read before the files, so a file that changes meanwhile is compiled again the next time.
       const before = await this.#versionsByFile(kept?.template.files ?? [path]);
       if (before.get(path) === 'missing') throw new ConfetdError('template', `Missing template: ${path}`);
-      const template = await engine.compile(path, this.#directory ?? dirname(path));
+      const template = await engine.compile(path, this.#directory ?? dirname(path), { delimiters });
       const content = (await this.#deps.files.read(path))?.content;
       const isEmpty = content?.length === 0;
-      if (isEmpty && this.#hadText(path)) {
+      if (isEmpty && this.#hadText(spec)) {
         throw new ConfetdError(
           'template',
           `${path}: the template has become empty, perhaps because the disk was full when it was saved: restore it, or write a comment into it to render an empty file`,
         );
       }
-      if (kept === undefined && (await this.#differsFromCopy(path))) this.#editedOffline.add(path);
+      if (kept === undefined && (await this.#differsFromCopy(id))) this.#editedOffline.add(id);
       const versions = template.files.map((file) => before.get(file));
       const now = await this.#versions(template.files);
       const known = versions.map((version, at) => version ?? now[at] ?? '');
-      this.#kept.set(path, { template, versions: known, isEmpty });
+      this.#kept.set(id, { template, versions: known, isEmpty });
       return { template };
     } catch (error) {
       return { error: messageOf(error), errorPosition: positionOf(error) };
@@ -86,23 +88,24 @@ export class Templates {
   }
 
   /** Like {@link compile}, but falls back to the last valid version of a template that has an error. */
-  async usable(path: string): Promise<Usable> {
-    const before = await this.#versionsByFile(this.#kept.get(path)?.template.files ?? [path]);
-    const { template, ...failure } = await this.compile(path);
-    const kept = this.#kept.get(path);
+  async usable(spec: TemplateSpec): Promise<Usable> {
+    const id = templateId(spec);
+    const before = await this.#versionsByFile(this.#kept.get(id)?.template.files ?? [spec.srcPath]);
+    const { template, ...failure } = await this.compile(spec);
+    const kept = this.#kept.get(id);
     if (template !== undefined && kept !== undefined) {
-      this.#attempted.set(path, new Map(template.files.map((file, at) => [file, kept.versions[at] ?? ''])));
+      this.#attempted.set(id, new Map(template.files.map((file, at) => [file, kept.versions[at] ?? ''])));
       return { template };
     }
-    this.#attempted.set(path, before);
-    return { template: kept?.template ?? (await this.#fromCopy(path)), ...failure };
+    this.#attempted.set(id, before);
+    return { template: kept?.template ?? (await this.#fromCopy(spec)), ...failure };
   }
 
   /** The files of these templates, or of all, that have changed since {@link usable} was last called for them. */
-  async changedFiles(paths: Iterable<string> = this.#attempted.keys()): Promise<ReadonlySet<string>> {
+  async changedFiles(ids: Iterable<string> = this.#attempted.keys()): Promise<ReadonlySet<string>> {
     const changed = new Set<string>();
-    for (const path of paths)
-      for (const [file, version] of this.#attempted.get(path) ?? [])
+    for (const id of ids)
+      for (const [file, version] of this.#attempted.get(id) ?? [])
         if ((await this.#deps.files.version(file)) !== version) changed.add(file);
     return changed;
   }
@@ -119,52 +122,54 @@ export class Templates {
   }
 
   /** Whether the template was changed while confetd was stopped. */
-  isEditedOffline(path: string): boolean {
-    return this.#editedOffline.has(path);
+  isEditedOffline(spec: TemplateSpec): boolean {
+    return this.#editedOffline.has(templateId(spec));
   }
 
   /** Sets the copies saved before a restart, for templates that have an error now. */
   restore(copies: ReadonlyMap<string, TemplateTexts>): void {
-    for (const [path, texts] of copies) this.#copies.set(path, { template: undefined, texts });
+    for (const [id, texts] of copies) this.#copies.set(id, { template: undefined, texts });
   }
 
-  /** The texts of the last valid version of each template in use, by its path. */
+  /** The texts of the last valid version of each template in use. */
   async copies(clock: Pick<Clock, 'yield'>): Promise<ReadonlyMap<string, TemplateTexts>> {
     const read = new Map<string, string | undefined>();
-    for (const [path, { template, versions }] of [...this.#kept]) {
-      if (this.#copies.get(path)?.template === template) continue;
+    for (const [id, { template, versions }] of [...this.#kept]) {
+      if (this.#copies.get(id)?.template === template) continue;
       // Files are read synchronously, so renders must be able to run in between.
       await clock.yield();
       const texts = await readTexts(template.files, this.#deps.files, read);
       // If a file has changed since, it isn't what the template was compiled from. The change will be compiled, and
       // copied, next.
       if (isDeepStrictEqual(versions, await this.#versions(template.files)))
-        this.#copies.set(path, { template, texts });
+        this.#copies.set(id, { template, texts });
     }
-    return new Map([...this.#copies].map(([path, { texts }]) => [path, texts]));
+    return new Map([...this.#copies].map(([id, { texts }]) => [id, texts]));
   }
 
   /** Forgets the templates that no resource uses. */
-  keepOnly(paths: ReadonlySet<string>): void {
+  keepOnly(ids: ReadonlySet<string>): void {
     for (const known of [this.#kept, this.#attempted, this.#copies])
-      for (const path of known.keys()) if (!paths.has(path)) known.delete(path);
+      for (const id of known.keys()) if (!ids.has(id)) known.delete(id);
   }
 
-  async #differsFromCopy(path: string): Promise<boolean> {
-    const saved = this.#copies.get(path)?.texts;
+  async #differsFromCopy(id: string): Promise<boolean> {
+    const saved = this.#copies.get(id)?.texts;
     if (saved === undefined) return false;
     return !isDeepStrictEqual(saved, await readTexts([...saved.keys()], this.#deps.files, new Map()));
   }
 
-  async #fromCopy(path: string): Promise<Template | undefined> {
-    const copy = this.#copies.get(path);
+  async #fromCopy(spec: TemplateSpec): Promise<Template | undefined> {
+    const { srcPath: path, delimiters } = spec;
+    const id = templateId(spec);
+    const copy = this.#copies.get(id);
     if (copy === undefined) return undefined;
     try {
       const engine = await this.#deps.engine(extname(path), new TextDisk(copy.texts));
-      const template = await engine?.compile(path, this.#directory ?? dirname(path));
+      const template = await engine?.compile(path, this.#directory ?? dirname(path), { delimiters });
       if (template === undefined) return undefined;
-      this.#kept.set(path, { template, versions: [], isEmpty: copy.texts.get(path) === '' });
-      this.#copies.set(path, { template, texts: copy.texts });
+      this.#kept.set(id, { template, versions: [], isEmpty: copy.texts.get(path) === '' });
+      this.#copies.set(id, { template, texts: copy.texts });
       return template;
     } catch {
       // This version of confetd no longer accepts the copy. The error in the newest text is reported anyway.
@@ -173,9 +178,10 @@ export class Templates {
   }
 
   /** Whether the last valid version of a template wasn't empty. */
-  #hadText(path: string): boolean {
-    const kept = this.#kept.get(path);
-    return kept === undefined ? Boolean(this.#copies.get(path)?.texts.get(path)) : !kept.isEmpty;
+  #hadText(spec: TemplateSpec): boolean {
+    const id = templateId(spec);
+    const kept = this.#kept.get(id);
+    return kept === undefined ? Boolean(this.#copies.get(id)?.texts.get(spec.srcPath)) : !kept.isEmpty;
   }
 
   async #versionsByFile(files: readonly string[]): Promise<ReadonlyMap<string, string>> {

@@ -70,7 +70,7 @@ export class MirrorView implements KeyView {
       return undefined;
     }
     this.#lookups.keys.add(name);
-    const pair = (this.#isVisible(name) ? this.#mirror.get(name) : undefined) ?? this.#variable(name);
+    const pair = this.#pair(name);
     if (pair === undefined) return undefined;
     this.#lookups.read(pair);
     return this.#trimmed(pair);
@@ -122,6 +122,21 @@ export class MirrorView implements KeyView {
     const name = this.#prefix + path;
     if (!name.endsWith('/')) return this.#mirror.get(name)?.modRevision ?? 0;
     return this.#mirror.withPrefix(name).reduce((newest, pair) => Math.max(newest, pair.modRevision), 0);
+  }
+
+  keysWithValue(value: string): readonly string[] {
+    const { keys, globs } = this.#lookups;
+    const found = new Set<string>();
+    const add = (pair: Pair | undefined): void => {
+      if (pair?.value === value) found.add(this.#trimmed(pair).key);
+    };
+    for (const name of keys) add(this.#pair(name));
+    for (const [pattern, glob] of globs) for (const pair of this.#matching(pattern, glob)) add(pair);
+    return sortAsBytes([...found]);
+  }
+
+  #pair(name: string): Pair | undefined {
+    return (this.#isVisible(name) ? this.#mirror.get(name) : undefined) ?? this.#variable(name);
   }
 
   /** Finds `APP_MAX_CONNS` for `/app/max_conns`, although the env backend lists it as `/app/max/conns`. */

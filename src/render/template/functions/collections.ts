@@ -28,6 +28,16 @@ export const collectionFunctions = [
   define('pluck', ['string', 'map...'], 'list', (_, key, ...maps) =>
     maps.filter((map) => Object.hasOwn(map, key)).map((map) => map[key]),
   ),
+  define(
+    'dig',
+    ['any', 'any', 'any', 'any...'],
+    'any',
+    (_, ...args) => dig(args.at(-1), args.slice(0, -2)) ?? args.at(-2),
+    { acceptsAbsent: true },
+  ),
+  define('merge', ['map', 'map...'], 'any', (context, ...maps) =>
+    maps.reduce((a, b) => merge(context, a, b)),
+  ),
   define('len', ['any'], 'number', (_, value) => {
     if (typeof value === 'string') return byteLength(value);
     if (isList(value)) return value.length;
@@ -70,6 +80,31 @@ function buildMap(context: FunctionContext, entries: readonly Value[]): ValueMap
     pairs.push([key, entries[index + 1]]);
   }
   return newMap(pairs);
+}
+
+/** Follows a path through nested maps. Unlike in Sprig, a null on the way is no error. */
+function dig(root: Value, path: readonly Value[]): Value {
+  let value = root;
+  for (const key of path) {
+    if (typeof key !== 'string') throw new FunctionError(`a key must be text, and is ${describeValue(key)}`);
+    if (!isAbsent(value) && !isMap(value))
+      throw new FunctionError(`${describeValue(value)} has no field ${JSON.stringify(key)}`);
+    value = value?.[key];
+  }
+  return value;
+}
+
+/** Fills in what is absent from a map, at any depth. Sprig changes the map itself, and also replaces 0 and false. */
+function merge(context: FunctionContext, map: ValueMap, defaults: ValueMap): ValueMap {
+  const filled = Object.entries(defaults).map(([key, fallback]) => {
+    context.tick();
+    const value = map[key];
+    return [
+      key,
+      isMap(value) && isMap(fallback) ? merge(context, value, fallback) : (value ?? fallback),
+    ] as const;
+  });
+  return newMap([...Object.entries(map), ...filled]);
 }
 
 /**

@@ -1,6 +1,7 @@
 import { compareBytes } from '../../../lib/text/index.js';
 import { define, FunctionError } from '../function.js';
 import { describeValue, Float64, isAbsent, isTruthy, type Value } from '../values.js';
+import { toText } from './print.js';
 
 /**
  * Functions for conditions and comparisons. From `and` on they are only for Handlebars: Go templates have their own
@@ -17,6 +18,20 @@ export const logicFunctions = [
   define('empty', ['any'], 'boolean', (_, value) => !isTruthy(value), { acceptsAbsent: true }),
   define('ternary', ['any', 'any', 'bool'], 'any', (_, whenTrue, whenFalse, condition) =>
     condition ? whenTrue : whenFalse,
+  ),
+  // The messages of these two may quote values, so they are no summaries.
+  define('fail', ['string'], 'string', (_, message) => {
+    throw new FunctionError(message);
+  }),
+  define(
+    'required',
+    ['any', 'any'],
+    'any',
+    (context, message, value) => {
+      if (isAbsent(value) || value === '') throw new FunctionError(toText(context, message));
+      return value;
+    },
+    { acceptsAbsent: true },
   ),
   define('and', ['any', 'any...'], 'operand', (_, ...values) =>
     values.at(values.findIndex((value) => !strictTruthy(value))),

@@ -1,6 +1,6 @@
 import { goQuote } from '../../../lib/text/index.js';
 import { define, type FunctionContext, FunctionError, goErrorPrefix, hint } from '../function.js';
-import { describeValue, Float64, type Int, normalizeInt, type Value } from '../values.js';
+import { describeValue, Float64, type Int, normalizeInt, Uint, type Value } from '../values.js';
 
 /**
  * Integer functions as in confd; results beyond 2^53 are rejected. Go templates have their own arithmetic, which wraps
@@ -12,6 +12,13 @@ export const numberFunctions = [
   define('mul', ['int', 'int'], 'number', (_, a, b) => checkSafeInteger(a * b)),
   define('div', ['int', 'int'], 'number', (_, a, b) => checkSafeInteger(Math.trunc(a / checkDivisor(b)))),
   define('mod', ['int', 'int'], 'number', (_, a, b) => checkSafeInteger(a % checkDivisor(b))),
+  define('int', ['any'], 'number', truncate),
+  define('max', ['any', 'any...'], 'number', (context, ...values) =>
+    values.map((value) => truncate(context, value)).reduce((a, b) => (b > a ? b : a)),
+  ),
+  define('min', ['any', 'any...'], 'number', (context, ...values) =>
+    values.map((value) => truncate(context, value)).reduce((a, b) => (b < a ? b : a)),
+  ),
   define('seq', ['int', 'int'], 'numbers', (context, first, last) => integerRange(context, first, last + 1)),
   // As in consul-template: counts up to the number, or from the first number up to the second, which is excluded.
   define('loop', ['any', 'any?'], 'numbers', (context, first, second) => {
@@ -36,6 +43,30 @@ export const numberFunctions = [
     return exact;
   }),
 ];
+
+/**
+ * Converts a value like Sprig's `int`. Where Sprig would guess, this fails instead: it takes anything that isn't a number
+ * for 0, and "010" for 8.
+ */
+function truncate({ language }: FunctionContext, value: Value): Int {
+  const digits = integerDigits(value instanceof Float64 || value instanceof Uint ? value.value : value);
+  if (digits === undefined) {
+    const summary = 'a number, or a whole number as text without leading zeros, was expected';
+    throw new FunctionError(`${summary}, but the value is ${describeValue(value)}`, { summary });
+  }
+  const number = parseInt64(digits);
+  if (number === undefined || (typeof number === 'bigint' && language !== 'go'))
+    throw new FunctionError(`${describeValue(value)} is out of range`);
+  return number;
+}
+
+/** Returns the whole part of a number in decimal; undefined if the value isn't a number. */
+function integerDigits(value: Value): string | undefined {
+  if (typeof value === 'string') return /^([+-]?(?:0|[1-9]\d*))(?:\.0+)?$/.exec(value)?.[1];
+  if (typeof value === 'number')
+    return Number.isFinite(value) ? String(BigInt(Math.trunc(value))) : undefined;
+  return typeof value === 'bigint' || typeof value === 'boolean' ? String(BigInt(value)) : undefined;
+}
 
 /** Returns the integers from `first` inclusive to `end` exclusive. */
 function integerRange(context: FunctionContext, first: number, end: number): number[] {

@@ -20,6 +20,11 @@ export const printFunctions = [
   define('urlquery', ['any...'], 'string', (context, ...args) => escapeQuery(escaperInput(context, args))),
 ];
 
+/** Converts a value to text as the template's language prints it. */
+export function toText(context: FunctionContext, value: Value): string {
+  return context.language === 'go' ? formatPlain(value, context.maxSize) : printAll(context, [value], false);
+}
+
 /** Like Go's HTMLEscapeString. */
 export function escapeHtml(text: string): string {
   return text.replace(/[\0"'&<>]/g, (char) => HTML_ESCAPES.get(char) ?? char);

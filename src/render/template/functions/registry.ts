@@ -4,6 +4,7 @@ import { collectionFunctions } from './collections.js';
 import { encodingFunctions } from './encoding.js';
 import { environmentFunctions } from './environment.js';
 import { treeFunctions } from './key-trees.js';
+import { listFunctions } from './lists.js';
 import { logicFunctions } from './logic.js';
 import { networkFunctions } from './network.js';
 import { numberFunctions } from './numbers.js';
@@ -14,7 +15,7 @@ import { storeFunctions } from './store.js';
 import { stringFunctions } from './strings.js';
 import { validationFunctions } from './validation.js';
 
-/** All functions of Go templates and Handlebars, under the names of confd, its maintained fork and consul-template. */
+/** The functions of both languages, under the names of confd, its maintained fork, consul-template and Sprig. */
 export const functions: ReadonlyMap<string, TemplateFunction> = new Map(
   [
     ...storeFunctions,
@@ -22,6 +23,7 @@ export const functions: ReadonlyMap<string, TemplateFunction> = new Map(
     ...stringFunctions,
     ...numberFunctions,
     ...collectionFunctions,
+    ...listFunctions,
     ...networkFunctions,
     ...addressFunctions,
     ...pathFunctions,

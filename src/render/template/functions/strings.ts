@@ -1,6 +1,15 @@
 import { goQuote, wellFormed } from '../../../lib/text/index.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
 import { describeValue, Float64, newMap, type Value } from '../values.js';
+import { toText } from './print.js';
+
+/** The characters of Go's unicode.IsSpace, for a character class. */
+const SPACES = String.raw`\t-\r \x85\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000`;
+const SPACE = new RegExp(`[${SPACES}]`, 'g');
+/** From the first character that isn't white space to the last one. */
+const TRIMMED = new RegExp(`[^${SPACES}](?:.*[^${SPACES}])?`, 's');
+/** A character at the start, after white space, or after any ASCII character but a letter, a digit and `_`. */
+const WORD_START = new RegExp(String.raw`(?<=^|[${SPACES}]|[^\w\x80-\u{10ffff}]).`, 'gu');
 
 /** String functions. They count bytes or code points where Go does. */
 export const stringFunctions = [
@@ -26,6 +35,16 @@ export const stringFunctions = [
   }),
   define('toUpper', ['string'], 'string', (_, text) => mapCase(text, 'toUpperCase')),
   define('toLower', ['string'], 'string', (_, text) => mapCase(text, 'toLowerCase')),
+  define('upper', ['string'], 'string', (_, text) => mapCase(text, 'toUpperCase')),
+  define('lower', ['string'], 'string', (_, text) => mapCase(text, 'toLowerCase')),
+  define('title', ['string'], 'string', (_, text) =>
+    text.replace(WORD_START, (char) => mapCase(char, 'toUpperCase')),
+  ),
+  define('toString', ['any'], 'string', toText),
+  define('trim', ['string'], 'string', (_, text) => TRIMMED.exec(text)?.[0] ?? ''),
+  // These two are Sprig's, which takes the text last. The next three are confd's, which takes it first.
+  define('hasPrefix', ['string', 'string'], 'boolean', (_, prefix, text) => text.startsWith(prefix)),
+  define('hasSuffix', ['string', 'string'], 'boolean', (_, suffix, text) => text.endsWith(suffix)),
   define('contains', ['string', 'string'], 'boolean', (_, text, part) => text.includes(part)),
   define('trimSuffix', ['string', 'string'], 'string', (_, text, suffix) =>
     text.endsWith(suffix) ? text.slice(0, text.length - suffix.length) : text,
@@ -34,13 +53,10 @@ export const stringFunctions = [
     text.startsWith(prefix) ? text.slice(prefix.length) : text,
   ),
   define('repeat', ['int', 'string'], 'string', (context, count, text) => {
-    if (count < 0) throw negativeCountError(context, `a count of ${count} is negative`);
     context.reserve(count * text.length);
-    return text.repeat(count);
+    return text.repeat(Math.max(count, 0));
   }),
-  define('nospace', ['string'], 'string', (_, text) =>
-    text.replace(/[\t-\r \x85\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000]/g, ''),
-  ),
+  define('nospace', ['string'], 'string', (_, text) => text.replace(SPACE, '')),
   define('snakecase', ['string'], 'string', (_, text) => lowerWords(text).join('_')),
   define('kebabcase', ['string'], 'string', (_, text) => lowerWords(text).join('-')),
   define('camelcase', ['string'], 'string', (_, text) =>
@@ -60,8 +76,8 @@ export const stringFunctions = [
     (context, spaces, text) => `\n${indent(context, spaces, text)}`,
   ),
   define('quote', ['string'], 'string', (_, text) => goQuote(text)),
-  // As in confd, this adds quotes without escaping anything; use shquote for a shell.
-  define('squote', ['string'], 'string', (_, text) => `'${text}'`),
+  // Quotes for YAML and SQL; use shquote for a shell.
+  define('squote', ['string'], 'string', (_, text) => `'${text.replaceAll("'", "''")}'`),
   define('shquote', ['string'], 'string', (_, text) => {
     if (text.includes('\0')) throw new FunctionError('a shell word cannot contain a NUL');
     return `'${text.replaceAll("'", `'\\''`)}'`;
@@ -83,7 +99,7 @@ export const stringFunctions = [
 
 function joinElement(item: Value, index: number): string {
   if (typeof item === 'string') return item;
-  if (typeof item === 'number' || typeof item === 'boolean') return String(item);
+  if (typeof item === 'number' || typeof item === 'bigint' || typeof item === 'boolean') return String(item);
   if (item instanceof Float64) return String(item.value);
   throw new FunctionError(`a list of texts was expected, but element ${index} is ${describeValue(item)}`);
 }
@@ -102,13 +118,8 @@ function mapCase(bytes: string, method: 'toUpperCase' | 'toLowerCase'): string {
   }).join('');
 }
 
-function negativeCountError({ language }: FunctionContext, message: string): FunctionError {
-  return new FunctionError(language === 'go' ? 'strings: negative Repeat count' : message);
-}
-
 function indent(context: FunctionContext, spaces: number, text: string): string {
-  if (spaces < 0) throw negativeCountError(context, `an indentation of ${spaces} is negative`);
-  if (text === '') return '';
+  if (spaces <= 0 || text === '') return text;
   const lines = text.split('\n');
   context.reserve(text.length + lines.length * spaces);
   const pad = ' '.repeat(spaces);

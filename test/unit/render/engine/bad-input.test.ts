@@ -28,7 +28,7 @@ function put(name: string, text: string): void {
 async function outcome(name: string, setup: Parameters<typeof renderContext>[0] = {}): Promise<string> {
   const deps = renderDeps(new NodeClock(), silentLog);
   const templates = new Templates(join(directory, 'templates'), deps);
-  const { template, error = '' } = await templates.compile(join(directory, 'templates', name));
+  const { template, error = '' } = await templates.compile({ srcPath: join(directory, 'templates', name) });
   if (template === undefined) return error.replaceAll(directory, '');
   try {
     return template.render(renderContext(setup)).text;
@@ -128,14 +128,14 @@ describe('a partial or include that was edited while confetd was stopped', () =>
     const start = async (previous?: Templates): Promise<Templates> => {
       const templates = new Templates(join(directory, 'templates'), renderDeps(clock, silentLog));
       if (previous !== undefined) templates.restore(await previous.copies(clock));
-      await templates.compile(path);
+      await templates.compile({ srcPath: path });
       return templates;
     };
     put(`t.${extension}`, text);
     put(`part.${extension}`, 'old');
     const first = await start();
-    expect((await start(first)).isEditedOffline(path)).toBe(false);
+    expect((await start(first)).isEditedOffline({ srcPath: path })).toBe(false);
     put(`part.${extension}`, 'edited');
-    expect((await start(first)).isEditedOffline(path)).toBe(true);
+    expect((await start(first)).isEditedOffline({ srcPath: path })).toBe(true);
   });
 });

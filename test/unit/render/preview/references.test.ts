@@ -43,6 +43,10 @@ describe('a literal key', () => {
   const check = (name: string, key: string, resource = restricted) =>
     checkReference({ name, key, line: 1, column: 1 }, resource);
 
+  it('with braces in it is a warning', () => {
+    expect(check('gets', '/app/{{.}}/*')?.message).toContain('write (printf "/app/%s/*" .)');
+  });
+
   it.each([
     ['getv', '/app'],
     ['exists', '/app/x/y'],

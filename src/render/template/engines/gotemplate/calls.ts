@@ -1,6 +1,6 @@
 import { ConfetdError, messageOf } from '../../../../lib/index.js';
 import { MissingLookups } from '../../lookups.js';
-import type { Time, Value } from '../../values.js';
+import { Float64, type Time, type Value } from '../../values.js';
 import type { Evaluate, Frame } from './frame.js';
 import {
   type BoolNode,
@@ -17,6 +17,7 @@ import {
   formatValueType,
   type GoFunction,
   type GoType,
+  INT_HINT,
   isAssignable,
   zeroValue,
 } from './signature.js';
@@ -105,7 +106,10 @@ function checkArgument(run: GoRun, value: Value, type: GoType): Value {
     return acceptsNil(type) ? zeroValue(type) : run.fail(`invalid value; expected ${formatType(type)}`);
   }
   if (value === null ? type === 'interface {}' || type === 'value' : isAssignable(value, type)) return value;
-  return run.fail(`wrong type for value; expected ${formatType(type)}; got ${formatValueType(value, false)}`);
+  const hint = type === 'int' && (typeof value === 'string' || value instanceof Float64) ? INT_HINT : '';
+  return run.fail(
+    `wrong type for value; expected ${formatType(type)}; got ${formatValueType(value, false)}${hint}`,
+  );
 }
 
 function compileArgument(node: OperandNode, type: GoType, compile: CompileOperand): Evaluate {

@@ -1,8 +1,8 @@
 import { isUtf8 } from 'node:buffer';
 import { basename } from 'node:path';
-import { ConfetdError, isWithin, messageOf } from '../../../../lib/index.js';
+import { ConfetdError, isWithin, messageOf, systemCode } from '../../../../lib/index.js';
 import { invalidUtf8Position } from '../../../../lib/text/index.js';
-import type { Template, TemplateDisk, TemplateEngine } from '../../types.js';
+import type { CompileOptions, Delimiters, Template, TemplateDisk, TemplateEngine } from '../../types.js';
 import { MAX_FILES, readTemplateFile } from '../files.js';
 import {
   cleanIncludePath,
@@ -31,10 +31,10 @@ export class GoTemplateEngine implements TemplateEngine {
     this.#options = options;
   }
 
-  async compile(path: string, directory: string): Promise<Template> {
-    const main = await this.#parse(path, undefined);
+  async compile(path: string, directory: string, { delimiters }: CompileOptions = {}): Promise<Template> {
+    const main = await this.#parse(path, delimiters, undefined);
     const files = new Set([path]);
-    const library = new IncludeLibrary();
+    const library = new IncludeLibrary(delimiters);
     const mainPath = path.startsWith(`${directory}/`) ? path.slice(directory.length + 1) : undefined;
     const queue = findIncludeCalls(main);
     let computed: IncludeCall | undefined;
@@ -48,12 +48,13 @@ export class GoTemplateEngine implements TemplateEngine {
       if (relativePath === undefined)
         throw includeError(call, `include path "${name}" is outside template directory`);
       if (library.has(relativePath) || relativePath === mainPath) continue;
-      if (library.size >= MAX_FILES)
+      if (files.size > MAX_FILES)
         throw includeError(call, `the template includes more than ${MAX_FILES} files`);
       const file = `${directory}/${relativePath}`;
-      const program = await this.#parse(file, call);
-      library.add(relativePath, program);
       files.add(file);
+      const program = await this.#parseIncluded(file, call);
+      if (program === undefined) continue;
+      library.add(relativePath, program);
       queue.push(...findIncludeCalls(program));
     }
     if (computed !== undefined) {
@@ -103,9 +104,27 @@ export class GoTemplateEngine implements TemplateEngine {
     };
   }
 
+  /**
+   * Returns undefined for a missing file whose call is conditional, as in `{{if fileExists …}}{{include …}}{{end}}`. Only
+   * a render that reaches the call fails then.
+   */
+  async #parseIncluded(path: string, call: IncludeCall): Promise<Program | undefined> {
+    try {
+      return await this.#parse(path, call.source.delimiters, call);
+    } catch (error) {
+      if (call.isConditional && error instanceof Error && systemCode(error.cause) === 'ENOENT')
+        return undefined;
+      throw error;
+    }
+  }
+
   /** `includedAt` is the call that includes this file; undefined for the main file. */
-  async #parse(path: string, includedAt: IncludeCall | undefined): Promise<Program> {
-    const source = { name: basename(path), text: await this.#read(path, includedAt) };
+  async #parse(
+    path: string,
+    delimiters: Delimiters | undefined,
+    includedAt: IncludeCall | undefined,
+  ): Promise<Program> {
+    const source = { name: basename(path), text: await this.#read(path, includedAt), delimiters };
     try {
       return new Program(source);
     } catch (error) {

@@ -1,8 +1,9 @@
 import { structFields } from '../../fmt/format.js';
 import { formatTimeLayout } from '../../fmt/time.js';
-import { isMap, KeyValue, SrvRecord, type Time, type Value } from '../../values.js';
+import { FunctionError } from '../../function.js';
+import { type Int, isMap, KeyValue, SrvRecord, Time, type Value } from '../../values.js';
 import type { GoRun } from './run.js';
-import { formatValueType, type GoFunction, goFunction } from './signature.js';
+import { formatValueType, type GoFunction, type GoType, goFunction } from './signature.js';
 
 /**
  * Evaluates `.Name`: a struct's field, a map's entry (undefined if missing), or a method of a time without arguments.
@@ -35,7 +36,7 @@ export function argumentsError(receiver: Value, name: string): string | undefine
 /** The methods of Go's time.Time that are useful in a file. The receiver precedes the arguments. */
 export const timeMethods: ReadonlyMap<string, GoFunction> = new Map(
   [
-    method('Format', (time, layout) => formatTimeLayout(time.unixMs, layout), true),
+    method('Format', (time, layout) => formatTimeLayout(time.unixMs, layout as string), ['string']),
     method('String', (time) => formatTimeLayout(time.unixMs, '2006-01-02 15:04:05.999999999 -0700 MST')),
     method('Unix', (time) => Math.floor(time.unixMs / 1000)),
     method('UnixMilli', (time) => time.unixMs),
@@ -49,13 +50,37 @@ export const timeMethods: ReadonlyMap<string, GoFunction> = new Map(
     method('Minute', (time) => Number(formatTimeLayout(time.unixMs, '4'))),
     method('Second', (time) => Number(formatTimeLayout(time.unixMs, '5'))),
     method('Nanosecond', (time) => (((time.unixMs % 1000) + 1000) % 1000) * 1_000_000),
+    method('Add', (time, ns) => checkedTime(time.unixMs + Number(BigInt(ns as Int) / 1_000_000n)), ['int']),
+    method('AddDate', addDate, ['int', 'int', 'int']),
+    method('After', (time, other) => time.unixMs > (other as Time).unixMs, ['time.Time']),
+    method('Before', (time, other) => time.unixMs < (other as Time).unixMs, ['time.Time']),
     method('UTC', (time) => time),
     method('Local', (time) => time),
   ].map((entry) => [entry.name, entry]),
 );
 
-function method(name: string, body: (time: Time, layout: string) => Value, hasLayout = false): GoFunction {
-  return goFunction(name, hasLayout ? ['string'] : [], (_, [time, layout]) =>
-    body(time as Time, layout as string),
+function method(
+  name: string,
+  body: (time: Time, ...args: readonly Value[]) => Value,
+  params: readonly GoType[] = [],
+): GoFunction {
+  return goFunction(name, params, (_, [time, ...args]) => body(time as Time, ...args));
+}
+
+/** As in Go, days beyond the end of a month count into the next one. */
+function addDate({ unixMs }: Time, ...[years, months, days]: readonly Value[]): Time {
+  const date = new Date(unixMs);
+  return checkedTime(
+    date.setUTCFullYear(
+      date.getUTCFullYear() + Number(years),
+      date.getUTCMonth() + Number(months),
+      date.getUTCDate() + Number(days),
+    ),
   );
+}
+
+function checkedTime(unixMs: number): Time {
+  const year = new Date(unixMs).getUTCFullYear();
+  if (year >= 1000 && year <= 9999) return new Time(unixMs);
+  throw new FunctionError('the time is outside the years 1000 to 9999');
 }

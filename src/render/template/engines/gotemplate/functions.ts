@@ -17,14 +17,16 @@ const GO_PARAM_TYPES: Readonly<Record<ParamType, GoType>> = {
 };
 
 /** The parameter types of functions that take one of Go's typed slices, by function name. */
-const GO_SIGNATURES: Readonly<Record<string, readonly GoType[]>> = {
-  join: ['[]string', 'string'],
-  sortByLength: ['[]string'],
-  sortKVByLength: ['[]memkv.KVPair'],
-  explode: ['[]memkv.KVPair'],
-  byKey: ['[]memkv.KVPair'],
-  append: ['[]interface {}', 'interface {}'],
-};
+const GO_SIGNATURES: ReadonlyMap<string, readonly GoType[]> = new Map(
+  Object.entries<readonly GoType[]>({
+    join: ['[]string', 'string'],
+    sortByLength: ['[]string'],
+    sortKVByLength: ['[]memkv.KVPair'],
+    explode: ['[]memkv.KVPair'],
+    byKey: ['[]memkv.KVPair'],
+    append: ['[]interface {}', 'interface {}'],
+  }),
+);
 
 /** Go types of the lists that functions return. */
 const GO_LIST_TYPES: Partial<Record<ResultType, string>> = {
@@ -33,17 +35,20 @@ const GO_LIST_TYPES: Partial<Record<ResultType, string>> = {
   pairs: '[]memkv.KVPair',
 };
 /** Functions whose list has a more specific type in Go, by function name. */
-const GO_LIST_TYPE_OVERRIDES: Readonly<Record<string, string>> = {
-  gets: 'memkv.KVPairs',
-  validGets: 'memkv.KVPairs',
-  lookupSRV: '[]*net.SRV',
-};
+const GO_LIST_TYPE_OVERRIDES: ReadonlyMap<string, string> = new Map(
+  Object.entries({
+    gets: 'memkv.KVPairs',
+    validGets: 'memkv.KVPairs',
+    lookupSRV: '[]*net.SRV',
+  }),
+);
 
 /** Adapts a function of the registry. If Handlebars allows arguments to be omitted, Go allows any number of them. */
 function toGoFunction(fn: TemplateFunction): GoFunction {
   const { name, arity, resultType } = fn;
-  const typeAt = (index: number): GoType => GO_SIGNATURES[name]?.[index] ?? GO_PARAM_TYPES[fn.param(index)];
-  const goListType = GO_LIST_TYPE_OVERRIDES[name] ?? GO_LIST_TYPES[resultType];
+  const typeAt = (index: number): GoType =>
+    GO_SIGNATURES.get(name)?.[index] ?? GO_PARAM_TYPES[fn.param(index)];
+  const goListType = GO_LIST_TYPE_OVERRIDES.get(name) ?? GO_LIST_TYPES[resultType];
   return {
     name,
     fixed: Array.from({ length: arity.min }, (_, index) => typeAt(index)),
@@ -69,7 +74,7 @@ function clampToSafeInteger(fn: TemplateFunction, index: number, value: Value): 
   return value < 0 ? Number.MIN_SAFE_INTEGER : Number.MAX_SAFE_INTEGER;
 }
 
-/** Every function of Go templates: Go's own builtins, confd's, its fork's and consul-template's. */
+/** Every function of Go templates: Go's own builtins, and those of the registry. */
 export const goFunctions: ReadonlyMap<string, GoFunction> = new Map(
   [
     ...[...functions.values()].map(toGoFunction),

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import { messageOf, systemCode } from '../../../../lib/index.js';
 import { FunctionError } from '../../function.js';
-import type { TemplateDisk } from '../../types.js';
+import type { Delimiters, TemplateDisk } from '../../types.js';
 import { allNodes } from './parse/nodes.js';
 import { ParseError, type TemplateSource } from './parse/token-stream.js';
 import { Program } from './program.js';
@@ -22,13 +22,14 @@ export type FileContents = { readonly text: string } | { readonly error: string 
 export class IncludeLibrary {
   readonly #programs = new Map<string, Program>();
   readonly #contents = new Map<string, FileContents>();
+  readonly #delimiters: Delimiters | undefined;
+
+  constructor(delimiters: Delimiters | undefined) {
+    this.#delimiters = delimiters;
+  }
 
   add(path: string, program: Program): void {
     this.#programs.set(path, program);
-  }
-
-  get size(): number {
-    return this.#programs.size;
   }
 
   has(path: string): boolean {
@@ -46,7 +47,11 @@ export class IncludeLibrary {
     if (parsed !== undefined || contents === undefined) return parsed;
     if ('error' in contents) throw new FunctionError(`include ${path}: ${contents.error}`);
     try {
-      const program = new Program({ name: posix.basename(path), text: contents.text });
+      const program = new Program({
+        name: posix.basename(path),
+        text: contents.text,
+        delimiters: this.#delimiters,
+      });
       this.#programs.set(path, program);
       return program;
     } catch (error) {
@@ -125,18 +130,28 @@ export interface IncludeCall {
   readonly name: string | undefined;
   readonly source: TemplateSource;
   readonly offset: number;
+  /** Whether it is inside `if`, `with`, `range` or `define`, so that a render may not reach it. */
+  readonly isConditional: boolean;
 }
 
 /** Returns a file's calls of `include`, except those that name a template that the file itself defines. */
 export function findIncludeCalls({ source, trees }: Program): IncludeCall[] {
   const calls: IncludeCall[] = [];
+  const topLevelActions = trees.get(source.name)?.filter(({ type }) => type === 'action') ?? [];
+  const unconditional = new Set(allNodes([topLevelActions]));
   for (const node of allNodes(trees.values())) {
     if (node.type !== 'command') continue;
     const [first, argument] = node.operands;
     if (first.type !== 'identifier' || first.name !== 'include') continue;
     const name = argument?.type === 'string' ? argument.text : undefined;
     const isDefinedInFile = name !== undefined && name !== source.name && trees.has(name);
-    if (!isDefinedInFile) calls.push({ name, source, offset: (argument ?? first).offset });
+    if (!isDefinedInFile)
+      calls.push({
+        name,
+        source,
+        offset: (argument ?? first).offset,
+        isConditional: !unconditional.has(node),
+      });
   }
   return calls;
 }

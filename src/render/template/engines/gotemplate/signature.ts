@@ -1,5 +1,5 @@
 import { typeName } from '../../fmt/format.js';
-import { isList, isMap, listType, newMap, typedList, type Value } from '../../values.js';
+import { isList, isMap, listType, newMap, Time, typedList, type Value } from '../../values.js';
 import type { GoRun } from './run.js';
 
 /**
@@ -12,6 +12,7 @@ export type GoType =
   | 'bool'
   | 'interface {}'
   | 'value'
+  | 'time.Time'
   | 'list'
   | '[]string'
   | '[]interface {}'
@@ -39,6 +40,9 @@ export function goFunction(
   return { name, fixed, variadic, run };
 }
 
+/** Follows Go's error for a text or a number from JSON where an int is needed. */
+export const INT_HINT = ' (hint: int converts text and numbers from JSON)';
+
 export function formatType(type: GoType): string {
   if (type === 'value') return 'reflect.Value';
   return type === 'list' ? '[]interface {}' : type;
@@ -46,7 +50,7 @@ export function formatType(type: GoType): string {
 
 /** Whether `nil` is valid for the type. */
 export function acceptsNil(type: GoType): boolean {
-  return type !== 'string' && type !== 'int' && type !== 'bool';
+  return type !== 'string' && type !== 'int' && type !== 'bool' && type !== 'time.Time';
 }
 
 /** Returns the value of a parameter that is given `nil` or a missing value. */
@@ -74,6 +78,10 @@ export function isAssignable(value: Value, type: GoType): boolean {
     case '[]memkv.KVPair':
       return isList(value) && ['[]memkv.KVPair', 'memkv.KVPairs'].includes(listType(value));
     case '[]string':
+      // Go is stricter, but then the results of `append` and `uniq` couldn't be joined. Functions check each item.
+      return isList(value) && ['[]string', '[]interface {}'].includes(listType(value));
+    case 'time.Time':
+      return value instanceof Time;
     case '[]interface {}':
       return isList(value) && listType(value) === type;
     case 'map[string]interface {}':

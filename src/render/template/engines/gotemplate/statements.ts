@@ -115,7 +115,7 @@ class StatementCompiler {
     const elseBody = this.list(node.elseList);
     this.#scope.pop(mark);
     const iterate = (frame: Frame, index: Value, element: Value, boxed: boolean): ControlFlow => {
-      frame.run.tick();
+      const outer = frame.run.beforeIteration(element);
       if (elementSlot !== undefined) {
         frame.variables[elementSlot] = element;
         frame.boxed[elementSlot] = boxed;
@@ -124,7 +124,9 @@ class StatementCompiler {
         frame.variables[indexSlot] = index;
         frame.boxed[indexSlot] = false;
       }
-      return withDot(frame, element, boxed, body);
+      const flow = withDot(frame, element, boxed, body);
+      frame.run.afterIteration(outer);
+      return flow;
     };
     return (frame) => {
       const value = pipeline(frame);

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { invalidUtf8Position } from '../../../../lib/text/index.js';
-import type { Template, TemplateDisk, TemplateEngine } from '../../types.js';
+import type { CompileOptions, Template, TemplateDisk, TemplateEngine } from '../../types.js';
 import { MAX_FILES, readTemplateFile } from '../files.js';
 import { LocationTable, type PartialReference, type SourceLocation, templateError } from './locations.js';
 import { parseHandlebars } from './parse.js';
@@ -16,9 +16,13 @@ export class HandlebarsEngine implements TemplateEngine {
     this.#disk = disk;
   }
 
-  async compile(path: string, directory: string, role?: 'partial'): Promise<Template> {
+  async compile(
+    path: string,
+    directory: string,
+    { isPartial = false }: CompileOptions = {},
+  ): Promise<Template> {
     const locations = new LocationTable();
-    const rootType = role === 'partial' ? 'unknown' : 'root';
+    const rootType = isPartial ? 'unknown' : 'root';
     const main = makeStrict(
       parseHandlebars(await this.#read(path, undefined), path),
       path,

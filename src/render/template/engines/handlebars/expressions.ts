@@ -1,7 +1,9 @@
 import { didYouMean } from '../../../../lib/text/index.js';
 import { URL_FIELDS } from '../../encoding/url.js';
 import type { ParamType, ResultType, TemplateFunction } from '../../function.js';
+import { bracesInKey, keyArgument } from '../../functions/key-arguments.js';
 import { functions } from '../../functions/registry.js';
+import { suggestFunction } from '../../functions/suggestions.js';
 import { call, dataPath, path, stringLiteral } from './ast.js';
 import {
   type LocationTable,
@@ -18,6 +20,8 @@ export interface CompiledExpression {
   readonly type: StaticType;
   /** The source text, for errors. */
   readonly text: string;
+  /** What to append to the error if the value turns out to be absent. */
+  readonly absentHint?: string | undefined;
 }
 
 /** A name with arguments: a mustache, the opening of a block, or a subexpression. */
@@ -89,8 +93,9 @@ export class ExpressionCompiler {
   }
 
   /** Registers a node's position for run-time errors, and returns its ID in the location table. */
-  addLocation(node: hbs.AST.Node, sourceText: string): number {
-    return this.#locations.add(this.position(node, sourceText));
+  addLocation(node: hbs.AST.Node, sourceText: string, values: readonly CompiledExpression[] = []): number {
+    const absentHints = values.map(({ absentHint }) => absentHint);
+    return this.#locations.add({ ...this.position(node, sourceText), absentHints });
   }
 
   position(node: hbs.AST.Node, sourceText: string): SourceLocation {
@@ -129,13 +134,15 @@ export class ExpressionCompiler {
       const arg = this.expression(param, scope, fn.acceptsAbsent);
       const paramType = fn.param(index);
       if (!isAssignable(paramType, arg.type)) {
+        const hint = name === 'concat' && arg.type === 'string' ? ': to join texts write (print …)' : '';
         throw this.#error(
           param,
-          `argument ${index + 1} of ${name} must be ${PARAM_DESCRIPTIONS[paramType]}, and ${arg.text} is ${TYPE_DESCRIPTIONS[arg.type]}`,
+          `argument ${index + 1} of ${name} must be ${PARAM_DESCRIPTIONS[paramType]}, and ${arg.text} is ${TYPE_DESCRIPTIONS[arg.type]}${hint}`,
         );
       }
       return arg;
     });
+    if (keyArgument(name) !== undefined) this.#rejectBraces(node.params[0]);
     if (name === 'include') this.#recordInclude(node);
     if (name === 'executeTemplate') {
       throw this.#error(
@@ -144,7 +151,7 @@ export class ExpressionCompiler {
       );
     }
     const callText = count === 0 ? name : `(${name} ${args.map((arg) => arg.text).join(' ')})`;
-    const locationId = this.addLocation(node.path, callText);
+    const locationId = this.addLocation(node.path, callText, args);
     return {
       node: call(
         `#call:${name}`,
@@ -154,6 +161,13 @@ export class ExpressionCompiler {
       type: toStaticType(fn.resultType),
       text: abbreviate(callText),
     };
+  }
+
+  /** Rejects a key such as "/services/{{name}}/*", which would silently match nothing. */
+  #rejectBraces(key: hbs.AST.Expression | undefined): void {
+    if (key?.type !== 'StringLiteral') return;
+    const message = bracesInKey((key as hbs.AST.StringLiteral).value);
+    if (message !== undefined) throw this.#error(key, message);
   }
 
   #recordInclude(node: CallNode): void {
@@ -182,7 +196,10 @@ export class ExpressionCompiler {
       );
     const { self } = outer;
     if (self.type === 'root') throw this.#unknownNameError(name, scope);
-    return this.#fields(name, bindingPath(self), self.type, name.parts);
+    const hint = outerPairHint(name, scope);
+    if (hint !== undefined && self.type !== 'unknown')
+      throw this.#error(name, `${TYPE_DESCRIPTIONS[self.type]} has no field ${first}${hint}`);
+    return { ...this.#fields(name, bindingPath(self), self.type, name.parts), absentHint: hint };
   }
 
   #unknownNameError(name: hbs.AST.PathExpression, scope: Scope): Error {
@@ -202,7 +219,9 @@ export class ExpressionCompiler {
         `unknown name ${first}: this looks like a Go template: give it the extension .tmpl`,
       );
     }
-    const suggestion = didYouMean(first, [...functions.keys(), ...scope.names()]);
+    const suggestion = DATA_VARIABLES.has(first)
+      ? ` (did you mean @${first}?)`
+      : suggestFunction(first, [...functions.keys(), ...scope.names()]);
     return this.#error(
       name,
       `unknown name ${first}: it is neither a block parameter nor a function, and there is no data here${suggestion}`,
@@ -309,7 +328,7 @@ export class ExpressionCompiler {
     }
     return this.#error(
       name,
-      `unknown function ${identifier}${isBare ? didYouMean(identifier, functions.keys()) : ''}`,
+      `unknown function ${identifier}${isBare ? suggestFunction(identifier, functions.keys()) : ''}`,
     );
   }
 
@@ -343,6 +362,18 @@ function isLoopVariable(name: string): name is LoopVariable {
  */
 export function isField({ name, arity }: TemplateFunction, { self }: Scope): boolean {
   return self.type === 'url' ? isUrlField(name) : self.type === 'unknown' && arity.min > 0;
+}
+
+/** Returns the advice for `key` or `value` in a block that is nested in that of a pair; otherwise undefined. */
+function outerPairHint({ original }: hbs.AST.PathExpression, scope: Scope): string | undefined {
+  if (original !== 'key' && original !== 'value') return undefined;
+  for (let levels = 0; levels <= scope.depth; levels++) {
+    if (scope.up(levels)?.self.type !== 'pair') continue;
+    return levels === 0
+      ? undefined
+      : `: for that of the enclosing pair write ${'../'.repeat(levels)}${original}`;
+  }
+  return undefined;
 }
 
 function isUrlField(name: string): boolean {

@@ -78,6 +78,8 @@ export function createHelpers(
     (locationId: number, value: Value): string => {
       try {
         const run = currentRun();
+        const hint = isAbsent(value) ? locations.at(locationId).absentHints?.[0] : undefined;
+        if (hint !== undefined) throw new FunctionError(`${locations.at(locationId).text} is absent${hint}`);
         const text = print(value, () => locations.at(locationId).text);
         run.tick();
         run.countOutput(text.length);
@@ -119,7 +121,13 @@ function functionHelper(
     try {
       const run = currentRun();
       args.pop();
-      for (let index = 0; index < args.length; index++) args[index] = convertArgument(fn, index, args[index]);
+      for (let index = 0; index < args.length; index++) {
+        if (!isAbsent(args[index])) args[index] = convertArgument(fn, index, args[index]);
+        else if (!fn.acceptsAbsent)
+          throw new FunctionError(
+            `argument ${index + 1} is absent${locations.at(locationId).absentHints?.[index] ?? ''}`,
+          );
+      }
       run.beforeCall(args);
       const result = fn.run(run, args);
       run.afterCall(result);
@@ -167,10 +175,6 @@ function partialContext(data: Value, fields: readonly Value[]): Value {
  * contains.
  */
 function convertArgument(fn: TemplateFunction, index: number, value: Value): Value {
-  if (isAbsent(value)) {
-    if (fn.acceptsAbsent) return value;
-    throw new FunctionError(`argument ${index + 1} is absent`);
-  }
   switch (fn.param(index)) {
     case 'any':
       return value;
@@ -230,12 +234,13 @@ function eachBlock(run: HandlebarsRun, context: unknown, value: Value, options: 
   const texts: string[] = [];
   let size = 0;
   for (let index = 0; index < count; index++) {
-    run.tick();
     const key = keys?.[index];
     const item = key === undefined ? list?.[index] : map?.[key];
     const blockParams =
       fn.blockParams === 1 ? [item] : [item, key ?? index, index, key, index === 0, index === count - 1];
+    const outer = run.beforeIteration(item);
     const text = fn(context, { data, blockParams });
+    run.afterIteration(outer);
     size += text.length;
     run.reserve(size);
     texts.push(text);

@@ -8,6 +8,8 @@ export interface SourceLocation {
   readonly line: number;
   readonly column: number;
   readonly text: string;
+  /** For each value that is passed here, what to append to the error if it is absent. */
+  readonly absentHints?: readonly (string | undefined)[];
 }
 
 /** The name of a partial that a file includes, and the position that includes it. */

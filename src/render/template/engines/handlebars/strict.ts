@@ -1,6 +1,6 @@
-import { didYouMean } from '../../../../lib/text/index.js';
 import type { ResultType, TemplateFunction } from '../../function.js';
 import { functions } from '../../functions/registry.js';
+import { suggestFunction } from '../../functions/suggestions.js';
 import { call, mustache, numberLiteral, path, stringLiteral } from './ast.js';
 import {
   type CompiledExpression,
@@ -94,7 +94,7 @@ class StrictRewriter {
     return mustache(
       node,
       raw ? '#raw' : '#print',
-      this.#expressions.addLocation(name, value.text),
+      this.#expressions.addLocation(name, value.text, [value]),
       value.node,
     );
   }
@@ -159,7 +159,7 @@ class StrictRewriter {
       parts?.length === 1 && !name.data && !isScoped(name) && scope.find(blockName) === undefined;
     const fn = isBare ? functions.get(blockName) : undefined;
     if (fn !== undefined && (node.params.length > 0 || !isField(fn, scope))) return fn;
-    const unknown = `unknown block ${blockName}${isBare && fn === undefined ? didYouMean(blockName, [...BLOCKS, ...functions.keys()]) : ''}`;
+    const unknown = `unknown block ${blockName}${isBare && fn === undefined ? suggestFunction(blockName, [...BLOCKS, ...functions.keys()]) : ''}`;
     if (isBare && node.params.length > 0) throw this.#error(name, unknown);
     throw this.#error(
       name,

@@ -94,7 +94,9 @@ describe('strings and paths', () => {
     ['indent', [2, ''], ''],
     ['nindent', [1, 'a'], '\n a'],
     ['quote', ['a"b\\c\n\u0001é'], '"a\\"b\\\\c\\n\\x01é"'],
-    ['squote', ["it's"], "'it's'"],
+    ['squote', ["it's"], "'it''s'"],
+    ['repeat', [-1, 'a'], ''],
+    ['indent', [-1, 'a'], 'a'],
     ['shquote', ["it's"], "'it'\\''s'"],
     ['sha256sum', ['abc'], 'ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad'],
     ['base64Encode', ['Value'], 'VmFsdWU='],
@@ -114,10 +116,6 @@ describe('strings and paths', () => {
     expect(go(name, ...args)).toEqual(expected);
   });
   test('invalid arguments are rejected', () => {
-    expect(() => go('repeat', -1, 'a')).toThrow('negative');
-    expect(() => callWith(contextFor('handlebars'), 'indent', -1, 'a')).toThrow(
-      'an indentation of -1 is negative',
-    );
     expect(() => go('base64Decode', 'a')).toThrow('illegal base64');
     expect(() => go('base64Decode', 'VmF*dWU=')).toThrow('illegal base64');
     expect(() => go('shquote', 'a\0')).toThrow('NUL');

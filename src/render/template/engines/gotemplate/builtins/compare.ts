@@ -12,7 +12,7 @@ import {
   Uint,
   type Value,
 } from '../../../values.js';
-import { type GoFunction, goFunction } from '../signature.js';
+import { type GoFunction, goFunction, INT_HINT } from '../signature.js';
 
 /** Maximum length of a value in an error message. */
 const MAX_SHOWN_LENGTH = 1_000_000;
@@ -41,7 +41,7 @@ function equal(a: Value, b: Value): boolean {
   if (kind !== otherKind) {
     if (isInteger(kind) && isInteger(otherKind)) return sameNumber(a, b);
     if (isAbsent(a) || isAbsent(b)) return false;
-    throw new FunctionError('incompatible types for comparison');
+    throw incompatibleTypes(kind, otherKind);
   }
   if (kind === 'string' || kind === 'bool') return a === b;
   if (kind === 'complex') {
@@ -50,6 +50,11 @@ function equal(a: Value, b: Value): boolean {
     );
   }
   return kind === 'invalid' ? sameStruct(a, b) : sameNumber(a, b);
+}
+
+function incompatibleTypes(...kinds: readonly BasicKind[]): FunctionError {
+  const isConvertible = kinds.includes('int') && (kinds.includes('float') || kinds.includes('string'));
+  return new FunctionError(`incompatible types for comparison${isConvertible ? INT_HINT : ''}`);
 }
 
 /** Structs are equal if their fields are. Lists and maps can only be compared with nil. */
@@ -88,7 +93,7 @@ function less(a: Value, b: Value): boolean {
   const otherKind = basicKind(b);
   if (kind === 'invalid' || otherKind === 'invalid') throw new FunctionError('invalid type for comparison');
   if (kind !== otherKind && !(isInteger(kind) && isInteger(otherKind))) {
-    throw new FunctionError('incompatible types for comparison');
+    throw incompatibleTypes(kind, otherKind);
   }
   if (kind === 'bool' || kind === 'complex') throw new FunctionError('invalid type for comparison');
   if (typeof a === 'string' && typeof b === 'string') return compareBytes(a, b) < 0;

@@ -1,9 +1,9 @@
 import { goQuote } from '../../../../../lib/text/index.js';
 import { sprintf } from '../../../fmt/printf.js';
+import type { Delimiters } from '../../../types.js';
 import { isKeyword, type Token, type TokenType } from './tokens.js';
 
-const LEFT_DELIMITER = '{{';
-const RIGHT_DELIMITER = '}}';
+const BRACES: Delimiters = ['{{', '}}'];
 /** Length of a trim marker: a minus and the adjacent space. */
 const TRIM_MARKER = 2;
 
@@ -11,16 +11,16 @@ const TRIM_MARKER = 2;
 type ScanResult = readonly [type: TokenType, end: number] | string;
 
 /** Splits a template into tokens like Go's text/template. The last one is `eof` or an error. */
-export function* tokenize(text: string): Generator<Token, undefined> {
+export function* tokenize(text: string, [opener, closer] = BRACES): Generator<Token, undefined> {
   let offset = 0;
-  for (let left = text.indexOf(LEFT_DELIMITER); left >= 0; left = text.indexOf(LEFT_DELIMITER, offset)) {
-    const trims = trimsLeft(text, left + LEFT_DELIMITER.length);
+  for (let left = text.indexOf(opener); left >= 0; left = text.indexOf(opener, offset)) {
+    const trims = trimsLeft(text, left + opener.length);
     let end = left;
     if (trims) while (end > offset && isWhitespace(text[end - 1])) end--;
     if (end > offset) yield createToken('text', text, offset, end);
-    const start = left + LEFT_DELIMITER.length + (trims ? TRIM_MARKER : 0);
+    const start = left + opener.length + (trims ? TRIM_MARKER : 0);
     if (text.startsWith('/*', start)) {
-      const after = endOfComment(text, start);
+      const after = endOfComment(text, start, closer);
       if (typeof after === 'string') {
         yield { type: 'error', offset: start, value: after };
         return;
@@ -28,8 +28,8 @@ export function* tokenize(text: string): Generator<Token, undefined> {
       offset = after;
       continue;
     }
-    yield createToken('left delimiter', text, left, left + LEFT_DELIMITER.length);
-    const after = yield* actionTokens(text, start);
+    yield createToken('left delimiter', text, left, left + opener.length);
+    const after = yield* actionTokens(text, start, closer);
     if (after === undefined) return;
     offset = after;
   }
@@ -42,30 +42,28 @@ function createToken(type: TokenType, text: string, offset: number, end: number)
 }
 
 /** Returns the offset after the comment's right delimiter, or an error message. */
-function endOfComment(text: string, start: number): number | string {
+function endOfComment(text: string, start: number, closer: string): number | string {
   const close = text.indexOf('*/', start + 2);
   if (close < 0) return 'unclosed comment';
   const end = close + 2;
-  if (trimsRight(text, end)) return matchEnd(WHITESPACE, text, end + TRIM_MARKER + RIGHT_DELIMITER.length);
-  return text.startsWith(RIGHT_DELIMITER, end)
-    ? end + RIGHT_DELIMITER.length
-    : 'comment ends before closing delimiter';
+  if (trimsRight(text, end, closer)) return matchEnd(WHITESPACE, text, end + TRIM_MARKER + closer.length);
+  return text.startsWith(closer, end) ? end + closer.length : 'comment ends before closing delimiter';
 }
 
 /** Reads up to the right delimiter. Returns the offset after it; undefined after an error. */
-function* actionTokens(text: string, start: number): Generator<Token, number | undefined> {
+function* actionTokens(text: string, start: number, closer: string): Generator<Token, number | undefined> {
   let offset = start;
   let parens = 0;
   for (;;) {
-    const trims = trimsRight(text, offset);
-    const isEnd = trims || text.startsWith(RIGHT_DELIMITER, offset);
+    const trims = trimsRight(text, offset, closer);
+    const isEnd = trims || text.startsWith(closer, offset);
     if (isEnd && parens === 0) {
       const right = trims ? offset + TRIM_MARKER : offset;
-      const end = right + RIGHT_DELIMITER.length;
+      const end = right + closer.length;
       yield createToken('right delimiter', text, right, end);
       return trims ? matchEnd(WHITESPACE, text, end) : end;
     }
-    const scanned = isEnd ? 'unclosed left paren' : scan(text, offset);
+    const scanned = isEnd ? 'unclosed left paren' : scan(text, offset, closer);
     if (typeof scanned === 'string') {
       yield { type: 'error', offset, value: scanned };
       return undefined;
@@ -104,7 +102,7 @@ function matchEnd(pattern: RegExp, text: string, offset: number): number {
 }
 
 /** Reads one token inside an action. */
-function scan(text: string, offset: number): ScanResult {
+function scan(text: string, offset: number, closer: string): ScanResult {
   const char = charAt(text, offset);
   const after = offset + char.length;
   const single = SINGLE_CHARACTER_TOKENS.get(char);
@@ -113,7 +111,7 @@ function scan(text: string, offset: number): ScanResult {
   if (isWhitespace(char)) {
     const end = matchEnd(WHITESPACE, text, offset);
     // The last space may belong to the trim marker of a right delimiter.
-    return ['space', trimsRight(text, end - 1) ? end - 1 : end];
+    return ['space', trimsRight(text, end - 1, closer) ? end - 1 : end];
   }
   if (char === ':') return text[after] === '=' ? ['declare', after + 1] : 'expected :=';
   if (char === '"')
@@ -127,13 +125,13 @@ function scan(text: string, offset: number): ScanResult {
     );
   if (char === '`')
     return terminatedLiteral(text.indexOf('`', after) + 1, 0, 'raw string', 'unterminated raw quoted string');
-  if (char === '$') return scanName(text, after, 'variable', 'variable');
+  if (char === '$') return scanName(text, after, closer, 'variable', 'variable');
   // A dot begins a field, unless a digit or the end of the text follows it.
   if (char === '.' && after < text.length && !isDigit(charAt(text, after)))
-    return scanName(text, after, 'field', '.');
+    return scanName(text, after, closer, 'field', '.');
   if (char === '.' || char === '+' || char === '-' || isDigit(char)) return scanNumber(text, offset);
   const end = matchEnd(ALPHANUMERICS, text, offset);
-  if (end > offset) return scanIdentifier(text, offset, end);
+  if (end > offset) return scanIdentifier(text, offset, end, closer);
   return char >= ' ' && char <= '~'
     ? ['char', after]
     : `unrecognized character in action: ${formatRune(char)}`;
@@ -145,14 +143,20 @@ function terminatedLiteral(end: number, notFound: number, type: TokenType, messa
 }
 
 /** Reads the name after a dot or a dollar sign. `bareType` is the token's type if no name follows. */
-function scanName(text: string, offset: number, type: TokenType, bareType: TokenType): ScanResult {
-  if (isTerminated(text, offset)) return [bareType, offset];
+function scanName(
+  text: string,
+  offset: number,
+  closer: string,
+  type: TokenType,
+  bareType: TokenType,
+): ScanResult {
+  if (isTerminated(text, offset, closer)) return [bareType, offset];
   const end = matchEnd(ALPHANUMERICS, text, offset);
-  return isTerminated(text, end) ? [type, end] : `bad character ${formatRune(charAt(text, end))}`;
+  return isTerminated(text, end, closer) ? [type, end] : `bad character ${formatRune(charAt(text, end))}`;
 }
 
-function scanIdentifier(text: string, offset: number, end: number): ScanResult {
-  if (!isTerminated(text, end)) return `bad character ${formatRune(charAt(text, end))}`;
+function scanIdentifier(text: string, offset: number, end: number, closer: string): ScanResult {
+  if (!isTerminated(text, end, closer)) return `bad character ${formatRune(charAt(text, end))}`;
   const name = text.slice(offset, end);
   if (isKeyword(name)) return [name, end];
   return [name === 'true' || name === 'false' ? 'bool' : 'identifier', end];
@@ -169,13 +173,10 @@ function scanNumber(text: string, offset: number): ScanResult {
 }
 
 /** Whether a word may end here; `$x+2` is rejected. */
-function isTerminated(text: string, offset: number): boolean {
+function isTerminated(text: string, offset: number, closer: string): boolean {
   const char = text[offset];
   return (
-    char === undefined ||
-    isWhitespace(char) ||
-    '.,|:)('.includes(char) ||
-    text.startsWith(RIGHT_DELIMITER, offset)
+    char === undefined || isWhitespace(char) || '.,|:)('.includes(char) || text.startsWith(closer, offset)
   );
 }
 
@@ -203,11 +204,9 @@ function trimsLeft(text: string, offset: number): boolean {
 }
 
 /** Whether ` -` precedes a right delimiter. */
-function trimsRight(text: string, offset: number): boolean {
+function trimsRight(text: string, offset: number, closer: string): boolean {
   return (
-    isWhitespace(text[offset]) &&
-    text[offset + 1] === '-' &&
-    text.startsWith(RIGHT_DELIMITER, offset + TRIM_MARKER)
+    isWhitespace(text[offset]) && text[offset + 1] === '-' && text.startsWith(closer, offset + TRIM_MARKER)
   );
 }
 

@@ -1,5 +1,6 @@
 import { goQuote, unquote } from '../../../../../lib/text/index.js';
-import { isFunction } from '../functions.js';
+import { suggestFunction } from '../../../functions/suggestions.js';
+import { goFunctions, isFunction } from '../functions.js';
 import { Scope } from '../scope.js';
 import { type CommandNode, formatNode, type OperandNode, type PipeNode, type VariableNode } from './nodes.js';
 import { parseNumber } from './numbers.js';
@@ -113,7 +114,8 @@ export class PipelineParser {
     const type: string = token.type;
     switch (type) {
       case 'identifier':
-        if (!isFunction(value)) tokens.fail(`function ${goQuote(value)} not defined`);
+        if (!isFunction(value))
+          tokens.fail(`function ${goQuote(value)} not defined${suggestFunction(value, goFunctions.keys())}`);
         return { type: 'identifier', offset, name: value };
       case '.':
         return { type: 'dot', offset };

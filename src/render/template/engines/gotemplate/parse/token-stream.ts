@@ -1,5 +1,6 @@
 import type { ErrorPosition } from '../../../../../lib/index.js';
 import { truncated } from '../../../../../lib/text/index.js';
+import type { Delimiters } from '../../../types.js';
 import { tokenize } from './lexer.js';
 import { formatToken, type Token, type TokenType } from './tokens.js';
 
@@ -7,6 +8,7 @@ import { formatToken, type Token, type TokenType } from './tokens.js';
 export interface TemplateSource {
   readonly name: string;
   readonly text: string;
+  readonly delimiters?: Delimiters | undefined;
 }
 
 /** Maximum nesting of blocks and parentheses, which is safe for the call stack during both parsing and rendering. */
@@ -54,7 +56,7 @@ export class TokenStream {
 
   constructor(source: TemplateSource) {
     this.source = source;
-    this.#lexer = tokenize(source.text);
+    this.#lexer = tokenize(source.text, source.delimiters);
   }
 
   next(): Token {

@@ -23,7 +23,7 @@ it('a template with a computed include is recompiled when a file below the direc
   const ports = renderDeps(new NodeClock(), silentLog);
   const templates = new Templates(directory, ports);
   const compiled = async (name: string) => {
-    const { template, error } = await templates.compile(join(directory, name));
+    const { template, error } = await templates.compile({ srcPath: join(directory, name) });
     if (template === undefined) throw new Error(error);
     return template;
   };

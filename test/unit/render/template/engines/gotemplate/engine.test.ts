@@ -5,6 +5,14 @@ import { compile, render, renderError } from './support.js';
 
 // The comparison with Go's own text/template is in test/compat/confd/gotemplate.test.ts.
 
+test('a missing file that is included conditionally is watched, and fails only the render that needs it', async () => {
+  const source = '{{if exists "/on"}}{{include "opt.tmpl"}}{{end}}ok';
+  expect((await compile(source)).files).toContain('templates/opt.tmpl');
+  expect(await render(source)).toBe('ok');
+  expect(await renderError(source, { keys: { '/on': '' } })).toContain('there is no template "opt.tmpl"');
+  expect(await renderError(source, { files: { 'opt.tmpl': '{{end}}' } })).toContain('unexpected {{end}}');
+});
+
 describe('a missing key', () => {
   test('names key, file, line, column and call', async () => {
     expect(await renderError('# é\nx = {{getv "/app/é"}}')).toBe(
@@ -94,7 +102,7 @@ describe('include', () => {
     },
   );
   test('a missing file is reported at compile time', async () => {
-    expect(await renderError('{{if false}}{{include "none.tmpl"}}{{end}}', { files })).toBe(
+    expect(await renderError('{{fail "not reached"}}{{include "none.tmpl"}}', { files })).toBe(
       "template: t.tmpl:1: templates/none.tmpl can't be read: there is no such file",
     );
   });
@@ -134,7 +142,7 @@ describe('include', () => {
     async (name) => {
       expect(await renderError('\n\n{{include (getv "/n")}}', { files, keys: { '/n': name } })).toBe(
         'template: t.tmpl:3:2: executing "t.tmpl" at <include (getv "/n")>: error calling include: ' +
-          `include path ${JSON.stringify(name)} is outside template directory`,
+          `include path ${JSON.stringify(name)} is outside template directory (while processing "/n")`,
       );
     },
   );

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { functions } from '../../../../../../src/render/template/functions/registry.js';
-import { compileError, render } from '../../support.js';
+import { compileError, render, renderError } from '../../support.js';
 
 describe('a field with the name of a function', () => {
   const names = [...functions.values()].filter(({ arity }) => arity.min > 0).map(({ name }) => name);
@@ -34,4 +34,27 @@ test.each([
   ['schema', 'a URL has no field schema: it has scheme, userinfo, host'],
 ])('the field %s of a URL is an error when the template is loaded', async (field, message) => {
   expect(await compileError(`{{#with (urlParse "") as |u|}}{{u.${field}}}{{/with}}`)).toContain(message);
+});
+
+test.each([
+  ['{{name}}', '(did you mean @name?)'],
+  ['{{key "/a"}}', 'unknown function key (did you mean getv?)'],
+  ['{{#keyExists "/a"}}{{/keyExists}}', '(did you mean exists?)'],
+  ['{{sprig_uniq (list)}}', '(did you mean uniq?)'],
+  ['{{concat "a" "b"}}', 'to join texts write (print …)'],
+  ['{{#gets "/s/{{svc}}/*"}}{{/gets}}', 'not replaced inside quotes: write (printf "/s/%s/*" svc)'],
+  ['{{getv "/1%/{{ base key }}/{{@name}}"}}', 'write (printf "/1%%/%s/%s" (base key) @name)'],
+  ['{{#gets "/*"}}{{#each (ls key)}}{{key}}{{/each}}{{/gets}}', 'enclosing pair write ../key'],
+])('%s leads to its fix', async (source, advice) => {
+  expect(await compileError(source)).toContain(advice);
+});
+
+test('key inside the block of a map is its field; if it has none, the error leads to the pair', async () => {
+  const setup = { keys: { '/a': '{"value":"v"}' } };
+  const nested = (body: string): string => `{{#gets "/*"}}{{#with (json value)}}${body}{{/with}}{{/gets}}`;
+  expect(await render(nested('{{value}} {{base ../key}}'), setup)).toBe('v a');
+  for (const body of ['{{base key}}', '{{#if true}}{{key}}{{/if}}'])
+    expect(await renderError(nested(body), setup)).toContain(
+      'is absent: for that of the enclosing pair write ../key',
+    );
 });

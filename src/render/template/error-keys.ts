@@ -1,0 +1,47 @@
+import { ConfetdError } from '../../lib/index.js';
+import { truncatedList } from '../../lib/text/index.js';
+import { quotedKey } from './skipped-keys.js';
+import type { KeyView } from './types.js';
+import { KeyValue, type Value } from './values.js';
+
+/** Maximum number of keys that an error names. */
+const MAX_NAMED_KEYS = 3;
+
+/** What a render was doing when it failed. */
+export interface Activity {
+  /** The arguments of the function that was running, if any. */
+  readonly args: readonly Value[] | undefined;
+  /** The current item of the innermost loop over pairs, if any. */
+  readonly pair: KeyValue | undefined;
+}
+
+/**
+ * Adds to an error the key that has caused it: in a loop over many keys, the position in the template doesn't say which
+ * of them to correct. Values are plain strings, so their key is found afterwards, at no cost to renders that succeed.
+ */
+export function withKeys(error: unknown, keys: KeyView, activity: Activity): unknown {
+  if (!(error instanceof ConfetdError)) return error;
+  const names = suspects(keys, activity).map((key) => quotedKey(keys, key));
+  if (names.length === 0) return error;
+  const note = ` (while processing ${truncatedList(names, MAX_NAMED_KEYS)})`;
+  const { code, message, summary, cause, position } = error;
+  return new ConfetdError(code, message + note, {
+    cause,
+    position,
+    // The names of keys aren't secret, but it is a secret that several keys have the same value.
+    summary: summary !== undefined && names.length === 1 ? summary + note : summary,
+  });
+}
+
+/** Returns the keys whose value a function such as `json` has rejected, or else the key of the current loop. */
+function suspects(keys: KeyView, { args = [], pair }: Activity): readonly string[] {
+  const [text] = args;
+  const sources = args.length === 1 && typeof text === 'string' ? keys.keysWithValue(text) : [];
+  if (pair === undefined || (sources.length > 0 && !sources.includes(pair.key))) return sources;
+  return [pair.key];
+}
+
+/** Whether an item is a pair with its whole key; those of `tree` and `safeLs` have relative ones. */
+export function isStoredPair(item: Value): item is KeyValue {
+  return item instanceof KeyValue && item.key.startsWith('/');
+}
