@@ -30,6 +30,8 @@ export interface RenderInput {
   readonly keys?: Keys;
   /** The variables for `getenv`. Default: `process.env`. */
   readonly env?: Environment;
+  /** Replace `{{` and `}}` in a Go template. */
+  readonly delimiters?: readonly [left: string, right: string];
   /** For the template of a `for_each`: the key of the item, such as `/sites/shop`. */
   readonly item?: string;
   /** Receives the warnings about keys that a function such as `validGets` has skipped. */

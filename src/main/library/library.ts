@@ -6,7 +6,7 @@ import { codeOf, messageOf, positionOf } from '../../lib/index.js';
 import { silentLog } from '../../lib/io/index.js';
 import { NodeClock } from '../../lib/node/index.js';
 import { flatten, LocalRevisions, Mirror } from '../../render/backends/index.js';
-import { BUILT_IN_DEFAULTS } from '../../render/confdir/index.js';
+import { areDelimiters, BUILT_IN_DEFAULTS } from '../../render/confdir/index.js';
 import { environmentOf, LOOKUP_TIMEOUT_MS, MirrorView, TextDisk } from '../../render/engine/index.js';
 import { validateConfdir } from '../../render/preview/index.js';
 import { renderWithLookups, type TemplateDisk } from '../../render/template/index.js';
@@ -24,8 +24,13 @@ export const render: typeof api.render = async (options) => {
   const deps = renderDeps(clock, silentLog);
   const engine = await deps.engine(extname(path), disk);
   if (engine === undefined) throw new TypeError(`${path}: name a Handlebars template *.hbs`);
+  const { delimiters } = options;
+  if (delimiters !== undefined && (engine.extension === '.hbs' || !areDelimiters(delimiters)))
+    throw new TypeError(
+      "delimiters are only for Go templates: two texts without spaces, such as ['[[', ']]']",
+    );
   try {
-    const template = await engine.compile(path, directory);
+    const template = await engine.compile(path, directory, { delimiters });
     // There is no memory budget: it would count the heap of the whole process, and force garbage collections in it.
     const context = {
       keys,

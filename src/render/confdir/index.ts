@@ -37,7 +37,7 @@ export { resolveGeneration } from './resolve.js';
 export { MAX_OUTPUT_BYTES } from './resource.js';
 export { confdSchema } from './schema/schema.js';
 export { isPrinted, resourcesFromArguments } from './template-argument.js';
-export { type TemplateSpec, templateId } from './template-spec.js';
+export { areDelimiters, type TemplateSpec, templateId } from './template-spec.js';
 export { Fields, openDocument } from './toml/fields.js';
 export { parseToml, type TomlTable } from './toml/parse.js';
 export { Positions } from './toml/positions.js';

@@ -15,18 +15,16 @@ const EXAMPLE = '["[[", "]]"]';
 export function readDelimiters(fields: Fields, src: string | undefined): Resource['delimiters'] {
   const words = fields.strings('delimiters', EXAMPLE);
   if (words === undefined) return undefined;
-  const [left, right] = words;
-  if (
-    left === undefined ||
-    right === undefined ||
-    words.length > 2 ||
-    !words.every((word) => /^\S+$/.test(word))
-  )
+  if (!areDelimiters(words))
     return fields.error('delimiters', `delimiters must be two texts without spaces, such as ${EXAMPLE}`);
   if (extname(src ?? '') === '.hbs')
     return fields.error(
       'delimiters',
       'delimiters are only for Go templates: in Handlebars, write \\{{ for literal braces',
     );
-  return [left, right];
+  return words;
+}
+
+export function areDelimiters(words: readonly string[]): words is NonNullable<Resource['delimiters']> {
+  return Array.isArray(words) && words.length === 2 && words.every((word) => /^\S+$/.test(word));
 }

@@ -30,6 +30,11 @@ describe('render', () => {
     expect(await render({ text, item: '/sites/shop' })).toBe('/sites/shop shop shop');
   });
 
+  test('takes other delimiters for a Go template', async () => {
+    const text = '{{a}} [[getv "/a"]]';
+    expect(await render({ text, language: 'go', delimiters: ['[[', ']]'], keys: { a: 1 } })).toBe('{{a}} 1');
+  });
+
   test('reports skipped keys', async () => {
     const warnings: string[] = [];
     const text = '{{validGetv "/port" "port" "80"}}';
@@ -60,6 +65,8 @@ describe('render', () => {
     { text: '', file: 'a' },
     { text: '', language: 'jinja' },
     { text: '', keys: 'a' },
+    { text: '', delimiters: ['[[', ']]'] },
+    { text: '', language: 'go', delimiters: ['', ''] },
   ])('rejects the options %j', async (options) => {
     await expect(render(options as never)).rejects.toThrow(TypeError);
   });
