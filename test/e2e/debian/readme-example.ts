@@ -7,7 +7,7 @@ const readme = new Page('README.md', readFileSync('README.md', 'utf8'));
 
 /** Gives a host the README's files for nginx, and a web server on port 8001 that responds with `hello`. */
 export async function addReadmeExample(host: BootedHost): Promise<void> {
-  for (const name of ['templates/nginx.conf.tmpl', 'conf.d/nginx.toml'])
+  for (const name of ['templates/nginx.conf.hbs', 'conf.d/nginx.toml'])
     await host.write(`/etc/confetd/${name}`, readme.block(name));
   await host.write(
     '/etc/systemd/system/hello.service',

@@ -176,7 +176,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('with a real nginx and HAProxy', () 
     const dest = join(host, 'etc/nginx/nginx.conf');
     for (const { language, info, text } of fences.filter(({ info }) => info !== '')) {
       expect([language, dirname(info)]).toEqual(
-        info.endsWith('.toml') ? ['toml', 'conf.d'] : ['text', 'templates'],
+        info.endsWith('.toml') ? ['toml', 'conf.d'] : ['hbs', 'templates'],
       );
       writeFiles(host, {
         [info]: text
@@ -232,17 +232,18 @@ test('both documented ways to run confetd work', async () => {
   await store.stop();
 });
 
-test('the one-shot renders the example of "Your own files" from the environment', async () => {
+test('the one-shot renders the example of "Your own files" from the environment, and then runs nginx', async () => {
   const directory = scratch();
   writeFiles(directory, {
     'conf.d/nginx.toml': block('[template]').replace('/etc/nginx/', '').replace('service = "nginx"', ''),
-    'templates/nginx.conf.tmpl': block('events {}'),
+    'templates/nginx.conf.hbs': block('events {}'),
   });
-  const env = { PATH: programs(directory, { confetd: node('confetd') }), CONFD_CONFDIR: directory };
+  const PATH = programs(directory, { confetd: node('confetd'), nginx: 'cat nginx.conf' });
+  const env = { PATH, CONFD_CONFDIR: directory };
   expect(await run('/bin/sh', ['-ec', block('--onetime')], { cwd: directory, env })).toMatchObject({
     code: 0,
+    stdout: expect.stringMatching(/upstream web {\s+server 10.0.0.7:80;/),
   });
-  expect(readFileSync(join(directory, 'nginx.conf'), 'utf8')).toMatch(/upstream web {\s+server 10.0.0.7:80;/);
 });
 
 test('the hook runs its command for a changed key', async () => {

@@ -1,0 +1,39 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { parse } from 'yaml';
+import { PASSWORD, PatroniNode } from '../../compat/clients/patroni-node.js';
+import { CLUSTER_TEST_TIMEOUT_MS } from '../../support/cluster.js';
+import { peers } from '../../support/peers.js';
+import { Reader } from './reader.js';
+
+test.skipIf(!peers('patroni', 'postgres', 'haproxy'))(
+  'HAProxy leads to the primary, also after a server has joined and taken over',
+  async () => {
+    const reader = await Reader.open('patroni', [5000]);
+    const daemon = await reader.startDaemon();
+    reader.stopServiceAfterTest();
+    const store = parse(reader.block('in patroni.yml').replace('127.0.0.1:2379', daemon.endpoint));
+    const [one, two] = [await PatroniNode.create('one', store), await PatroniNode.create('two', store)];
+    onTestFinished(async () => void (await Promise.all([one.stop(), two.stop()])));
+    const expectQueriesAt = async (node: PatroniNode): Promise<void> => {
+      await node.waitForRole('primary', CLUSTER_TEST_TIMEOUT_MS);
+      const query = async () => (await reader.run(reader.block('query'), { PGPASSWORD: PASSWORD })).stdout;
+      await expect.poll(query, { interval: 500 }).toBe(`${await node.sql('SHOW port')}|f\n`);
+    };
+    const servers = () =>
+      readFileSync(join(reader.directory, 'haproxy.cfg'), 'utf8').match(/^ +server \w+/gm);
+
+    one.start();
+    await expect.poll(servers, { timeout: CLUSTER_TEST_TIMEOUT_MS }).toEqual(['    server one']);
+    expect(await reader.run(reader.block('start'))).toMatchObject({ code: 0 });
+    await expectQueriesAt(one);
+
+    two.start();
+    await two.waitForRole('replica', CLUSTER_TEST_TIMEOUT_MS);
+    await one.stop();
+    await expectQueriesAt(two);
+    await expect.poll(servers).toEqual(['    server two']);
+  },
+  2 * CLUSTER_TEST_TIMEOUT_MS,
+);
