@@ -8,7 +8,7 @@ import { COMMANDS } from '../src/cli/confetctl/registry.js';
 import { API_2 } from '../src/cli/etcdctl-v2/registry.js';
 import { packageVersion } from '../src/cli/version.js';
 import type { FlagSet } from '../src/lib/flags/spec.js';
-import { flagRows, type Row } from '../src/lib/flags/usage.js';
+import { flagRows, type Row, wrapLines } from '../src/lib/flags/usage.js';
 import { DAEMON_FLAGS } from '../src/main/flags/flags.js';
 import { ABOUT, EXAMPLES, FLAG_SYNTAX, flagSections, splitFlags, USAGES } from '../src/main/help.js';
 import { SUBCOMMANDS } from '../src/main/subcommands.js';
@@ -52,7 +52,7 @@ const subcommands: string[] = [];
 for (const [name, entry] of Object.entries(SUBCOMMANDS)) {
   const { usage, flags: all } = await entry.load();
   const { main, others } = splitFlags(all);
-  const paragraphs = usage.trim().split('\n\n').map(prose);
+  const paragraphs = wrapLines(usage).trim().split('\n\n').map(prose);
   subcommands.push(`.SS confetd ${name}\n${paragraphs.join('.PP\n')}${flags(main)}`);
   const shared = Object.keys(others).map((flag) => `--${flag}`);
   if (shared.length > 0) subcommands.push(`.PP\n${prose(`Also, as under OPTIONS: ${shared.join(', ')}.`)}`);
@@ -68,7 +68,7 @@ page('confetd', 8, 'key-value store and renderer of configuration files', [
   `.SH EXIT STATUS\n${terms([
     ['0', 'success'],
     ['1', 'an error that may be temporary, a rejected setting, or with --onetime a resource that failed'],
-    ['2', 'a mistake in the command line'],
+    ['2', 'a mistake in the command line; render and validate have their own codes'],
     ['78', 'the data directory needs an operator; a restart would only repeat the error'],
   ])}`,
   `.SH FILES\n${terms([

@@ -1,7 +1,7 @@
 // Shell completion for both programs.
 import { type FlagSet, findFlag } from '../lib/flags/index.js';
+import { ConfetdError } from '../lib/index.js';
 import { type CommandSet, findCommand, leadingWords } from './command-set.js';
-import { failure } from './exit-error.js';
 
 /** Scripts by shell. They get the completions from `PROGRAM __complete`, so they needn't change with its commands. */
 const SCRIPTS: Readonly<Record<string, (program: string) => string>> = {
@@ -60,11 +60,11 @@ export function completionInstructions(program: string): string {
   fish  ${program} completion fish > ~/.config/fish/completions/${program}.fish`;
 }
 
-/** @throws unless the only argument is one of {@link SHELLS}. */
+/** @throws `usage` unless the only argument is one of {@link SHELLS}. */
 export function completionScript(program: string, [shell = '', ...more]: readonly string[]): string {
   const script = Object.hasOwn(SCRIPTS, shell) ? SCRIPTS[shell] : undefined;
   if (script === undefined || more.length > 0)
-    throw failure(`completion needs the name of a shell: ${SHELLS.join(', ')}`);
+    throw new ConfetdError('usage', `completion needs the name of a shell: ${SHELLS.join(', ')}`);
   return script(program);
 }
 

@@ -48,8 +48,8 @@ async function run(): Promise<number> {
   } catch (error) {
     // A setting that is well-formed but rejected is not a usage error: exit code 1, as in confd.
     const isRejected = codeOf(error) === 'config';
-    const advice = (await import('./help.js')).adviceAfterError(first);
-    writeStderr(`confetd: ${messageOf(error)}\n${advice}\n`);
+    const advice = (await import('./help.js')).referToConfetctl(first) ?? 'Try confetd --help.\n';
+    writeStderr(`confetd: ${messageOf(error)}\n${advice}`);
     return isRejected ? 1 : 2;
   }
   if (config === undefined) {

@@ -18,15 +18,18 @@ export const ABOUT = 'confetd stores keys like etcd, and renders configuration f
 
 export const USAGES: readonly Row[] = [
   ['confetd [flags]', 'store keys, and keep the files of conf.d up to date'],
-  ['confetd [flags] -- COMMAND', 'the same, and run a command once its files are rendered'],
   ['confetd --onetime [flags]', 'render once, and exit'],
+  ['confetd [flags] -- COMMAND', 'render, then supervise a command; with --onetime, become it'],
 ];
 
 const MAIN_FLAGS: Sections = {
   'Render files': [
     ['--confdir DIR', `has conf.d/ and templates/; default ${DAEMON_FLAGS.confdir.default}`],
-    ['--backend NAME', 'etcdv3, consul, vault, redis, env, file, directory, command; repeatable'],
-    ['--endpoints URL,…', 'where the backend listens; see also --cacert, --cert, --key, --user'],
+    [
+      '--backend NAME[=LOCATION]',
+      'read keys from etcdv3, consul, vault, redis, env, file, directory or command instead; if repeated, the later one wins',
+    ],
+    ['--endpoints URL,…', 'the backend’s address; see also --cacert, --cert, --key, --user'],
   ],
   'Store keys': [
     ['--name NAME, --data-dir DIR', 'this member’s name, and where it keeps its data'],
@@ -36,10 +39,12 @@ const MAIN_FLAGS: Sections = {
 };
 
 export const EXAMPLES: readonly Row[] = [
-  ['confetd --confdir .', 'run with ./conf.d and ./templates'],
+  ['confetd init nginx', 'start with a load balancer'],
   ['confetd render --diff', 'show what would change'],
   ['confetd validate --mock keys.yaml', 'check templates and their output, as in CI'],
-  ['confetd env --onetime -- app', 'render from environment variables, then run app'],
+  ['confetd env --onetime -- app', 'render from the environment, then run app'],
+  ['confetd render env --template app.hbs', 'print one template, without conf.d'],
+  ['confetd --backend file=defaults.yaml --backend env', 'let variables override a file'],
 ];
 
 const FURTHER_HELP = `
@@ -111,7 +116,7 @@ export function subcommandHelp(
   return `${start}\nconfetd ${name} --help-all also lists the flags for TLS, logins and limits.\n`;
 }
 
-/** The line below the error in a command line that begins with `first`. */
-export function adviceAfterError(first: string): string {
-  return isConfetctlCommand(first) ? `Did you mean confetctl ${first}?` : 'Try confetd --help.';
+/** Returns a line that refers to confetctl if these words, such as `put` or `render status`, are one of its commands. */
+export function referToConfetctl(words: string): string | undefined {
+  return isConfetctlCommand(words) ? `Did you mean confetctl ${words}?\n` : undefined;
 }

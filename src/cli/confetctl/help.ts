@@ -39,7 +39,7 @@ const MAIN_COMMANDS: Sections = {
     ['user, role, auth, certs', 'control access; create certificates'],
   ],
   Flags: [
-    ['--endpoints URL,…', `where confetd or etcd listens; default ${GLOBAL_FLAGS.endpoints.default}`],
+    ['--endpoints URL,…', `where confetd or etcd listens; default ${GLOBAL_FLAGS.endpoints.default.join()}`],
     ['--cacert, --cert, --key FILE', 'CA, client certificate and its key, for TLS'],
     ['--user NAME[:PASSWORD]', 'log in'],
     ['-w, --output json', 'print JSON'],
@@ -48,7 +48,10 @@ const MAIN_COMMANDS: Sections = {
 
 export const EXAMPLES: Sections[string] = [
   ['confetctl put /app/port 8080 --wait', 'store a key, and wait for its files'],
+  ['confetctl put /app/port 80 --check', 'store it only if the services accept their files'],
   ['confetctl get /app/ --prefix', 'read all keys below /app/'],
+  ['confetctl export /app > keys.yaml', 'save them, to edit them or keep them in git'],
+  ['confetctl apply keys.yaml --dry-run', 'show and check what the file would change'],
   ['confetctl render why /etc/app.conf', 'find out why a file has changed, or hasn’t'],
 ];
 

@@ -1,28 +1,16 @@
 import { complete, completionInstructions, completionScript, SHELLS } from '../../cli/index.js';
-import { parseFlags } from '../../lib/flags/index.js';
-import { messageOf } from '../../lib/index.js';
-import { writeStderr, writeStdout } from '../../lib/node/index.js';
 import { BACKENDS } from '../flags/confd-flags.js';
 import { DAEMON_FLAGS } from '../flags/flags.js';
-import { SUBCOMMANDS, type Subcommand } from '../subcommands.js';
+import { SUBCOMMANDS } from '../subcommands.js';
+import { simpleCommand } from './simple-command.js';
 
-const USAGE = `Usage: confetd completion ${SHELLS.join('|')}\n\n${completionInstructions('confetd')}\n`;
-
-export const completionSubcommand: Subcommand = {
-  usage: USAGE,
+export const completionSubcommand = simpleCommand({
+  name: 'completion',
+  usage: `Usage: confetd completion ${SHELLS.join('|')}\n\n${completionInstructions('confetd')}\n`,
   flags: {},
   suggestions: SHELLS,
-  async run(argv) {
-    try {
-      const { help, rest } = parseFlags({}, argv, { interspersed: true });
-      writeStdout(help ? USAGE : completionScript('confetd', rest));
-      return 0;
-    } catch (error) {
-      writeStderr(`confetd: ${messageOf(error)}\n`);
-      return 2;
-    }
-  },
-};
+  run: async (_flags, args) => completionScript('confetd', args),
+});
 
 /** Lists the completions of the last word of a command line of confetd. */
 export function completeConfetd(typed: readonly string[]): Promise<string> {

@@ -42,7 +42,10 @@ export async function runPreviewCommand<Flags extends FlagSet>(
     const message = messageOf(error);
     if (commandLine.commandFlags.output === 'json')
       printDocument({ ok: false, files: [], errors: [withoutPosition(message)] });
-    else writeStderr(`confetd: ${message}\n`);
+    else {
+      const advice = (await import('../help.js')).referToConfetctl(`${name} ${commandLine.args[0] ?? ''}`);
+      writeStderr(`confetd: ${message}\n${advice ?? ''}`);
+    }
     return 1;
   }
 }

@@ -35,12 +35,12 @@ import { abortOnSignals, abortOnTimeout, openCommandSource } from './source.js';
 const USAGE = `confetd render previews the files that conf.d describes, without writing them.
 
 Usage:
-  confetd render [flags] [DEST…]                  print the rendered files
-  confetd render --diff [DEST…]                   print a diff against the files on disk
-  confetd render --at-revision N [--diff] [DEST…] render the keys of revision N
-  confetd render --between N M [DEST…]            print how each file changed between revisions N and M
-  confetd render --mock FILE [--diff] [DEST…]     render the keys in FILE; no store is used
-  confetd render --template IN[:OUT]              render one template without conf.d; print it, or write OUT
+  confetd render [flags] [DEST…]      print the rendered files
+  confetd render --diff [DEST…]       print a diff against the files on disk
+  confetd render --at-revision N      render the keys of revision N
+  confetd render --between N M        print how each file changed between revisions N and M
+  confetd render --mock FILE          render the keys in FILE; no store is used
+  confetd render --template IN[:OUT]  render one template without conf.d; print it, or write OUT
 
 DEST is a destination path or a file of conf.d; default: all. Only the etcdv3 and embedded backends have revisions.
 Exit codes: 0; 2 with --exit-code if a file would change; 1 if a file failed or is blocked.

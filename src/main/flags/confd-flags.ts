@@ -86,7 +86,7 @@ export const BACKEND_FLAGS = {
 export const CONFD_FLAGS = {
   backend: flag.list(
     `backend that templates read keys from, as NAME[=LOCATION]: ${BACKENDS.join(', ')}; may be repeated, and the later one wins; also as the first argument: confetd env --onetime`,
-    { default: ['embedded'] },
+    { default: ['embedded'], suggestions: BACKENDS },
   ),
   ...BACKEND_FLAGS,
   table: flag.string('no effect', { hidden: true }),

@@ -3,7 +3,7 @@ import { findFlag, parseFlags } from '../../../src/lib/flags/parse.js';
 import { completeConfetd } from '../../../src/main/commands/completion.js';
 import { readConfig } from '../../../src/main/flags/config.js';
 import { DAEMON_FLAGS } from '../../../src/main/flags/flags.js';
-import { adviceAfterError, daemonHelp, subcommandHelp } from '../../../src/main/help.js';
+import { daemonHelp, referToConfetctl, subcommandHelp } from '../../../src/main/help.js';
 import { SUBCOMMANDS } from '../../../src/main/subcommands.js';
 import { confetctl } from '../../support/confetctl.js';
 import { expectOneScreen, expectWrapped, flagsIn, termsUnder } from '../../support/help-text.js';
@@ -31,7 +31,7 @@ test.each(termsUnder('Examples', SHORT_HELP))('the example is valid: %s', async 
 test('--help-all is wrapped, and has each flag once, under a heading', () => {
   const text = daemonHelp(['--help-all']);
   expectWrapped(text);
-  const listed = [...text.matchAll(/^ {6}--([\w-]+)/gm)].map(([, name]) => name);
+  const listed = [...text.matchAll(/^ {6}--([\w-]+)/gm)].map(([, name = '']) => name);
   const visible = Object.entries(DAEMON_FLAGS).filter(([, { hidden }]) => hidden !== true);
   expect(listed.toSorted()).toEqual(visible.map(([name]) => name).toSorted());
   expect(text).toMatch(/\nOther:\n +--version .*\n$/);
@@ -59,8 +59,10 @@ test.each([
 });
 
 test('a command of confetctl refers to confetctl', () => {
-  expect(adviceAfterError('put')).toBe('Did you mean confetctl put?');
-  expect(adviceAfterError('--nope')).toBe('Try confetd --help.');
+  expect(referToConfetctl('put')).toBe('Did you mean confetctl put?\n');
+  expect(referToConfetctl('render status')).toBe('Did you mean confetctl render status?\n');
+  for (const words of ['', '--nope', 'render ', 'render a.conf'])
+    expect(referToConfetctl(words)).toBeUndefined();
 });
 
 test.each(Object.keys(SUBCOMMANDS))('confetctl %s is a command, or refers to confetd', async (name) => {
@@ -79,6 +81,14 @@ test.each([
   [
     ['--proxy', 'o'],
     ['off', 'on'],
+  ],
+  [
+    ['--backend', 'c'],
+    ['command', 'consul'],
+  ],
+  [
+    ['init', 'h'],
+    ['haproxy', 'hook'],
   ],
   [['render', '--at'], ['--at-revision']],
   [['render', '--onet'], []],
