@@ -155,6 +155,24 @@ describe.skipIf(!peers('etcd'))('export and apply against a real etcd', () => {
     expect(await stored()).toEqual({ ...before, [key]: 'theirs' });
   });
 
+  test('batches that stop halfway print a command that undoes them, on the same cluster', async () => {
+    await put({ '/app/k0': 'old' });
+    const stderr = async (output: string | Buffer) => {
+      if (output.includes('not atomic')) await put({ '/app/k2': 'theirs' });
+      errors += output;
+    };
+    let errors = '';
+    const args = [`--endpoints=${etcd.endpoint}`, 'apply', '-', '--batches', '--max-txn-ops=2'];
+    const command = new RunningCommand(args, {}, { stderr });
+    command.write(manyKeys(3));
+    command.end();
+    expect((await command.result).exitCode).toBe(1);
+    expect(await stored()).toEqual({ '/app/k0': 'v', '/app/k1': 'v', '/app/k2': 'theirs' });
+    const undo = /^ +confetctl (.*)$/m.exec(errors)?.[1] ?? '';
+    expect(await confetctl(undo.split(' '))).toMatchObject({ exitCode: 0 });
+    expect(await stored()).toEqual({ '/app/k0': 'old', '/app/k2': 'theirs' });
+  });
+
   test('what exceeds a transaction needs --batches', async () => {
     expect((await apply(manyKeys(129))).stderr).toMatch(
       /^Error: applying 129 changes takes 129 operations and .* at most 128 \(--max-txn-ops\) and 1.6 MB \(--max-request-bytes\).*--batches/,

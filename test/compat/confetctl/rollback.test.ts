@@ -78,6 +78,15 @@ describe.skipIf(!peers('etcd'))('rollback against a real etcd', () => {
     expect(stdout).toContain(`"Lease" : ${BigInt(`0x${kept}`)}`);
   });
 
+  test('leaves a leased key that is newer than the revision, such as a registered service', async () => {
+    const revision = await put('a', '1');
+    await put('a', '2');
+    await put('server', 'up', '--ttl=600');
+    const run = await ctl('rollback', prefix, `--revision=${revision}`);
+    expect(run.stderr).toBe(`${prefix}server is attached to a lease: it is not deleted\n`);
+    expect(await all()).toEqual(['a', '1', 'server', 'up']);
+  });
+
   test('reports missing arguments and the server’s errors', async () => {
     expect((await ctl('rollback', prefix)).stderr).toContain('rollback needs --revision N');
     expect((await ctl('rollback', '--revision=3')).stderr).toContain('rollback needs one prefix');

@@ -16,7 +16,7 @@ export const rollback = command({
   synopsis: 'PREFIX --revision N',
   description:
     'Restores the keys under a prefix to an earlier revision. This is a new revision, which all hosts render.\n' +
-    'Stops if a key changes meanwhile. More keys than --max-txn-ops take several revisions. Keys whose lease is gone are not restored.',
+    'Stops if a key changes meanwhile. More keys than --max-txn-ops take several revisions. Leased keys are neither created nor deleted.',
   flags: {
     revision: flag.integer('the revision to restore'),
     ...MAX_TXN_OPS_FLAG,
@@ -31,11 +31,13 @@ export const rollback = command({
     const range = prefixRange(utf8(prefix));
     const latest = await readRanges(client, [range]);
     const earlier = await readRanges(client, [range], flags.revision);
-    const { changes, leased } = planRollback(earlier.pairs, latest.pairs);
+    const { changes, leased, kept } = planRollback(earlier.pairs, latest.pairs);
     for (const key of leased)
       await invocation.deps.stderr(
         `${key.toString('utf8')} was attached to a lease that is gone: it is not restored\n`,
       );
+    for (const key of kept)
+      await invocation.deps.stderr(`${key.toString('utf8')} is attached to a lease: it is not deleted\n`);
     if (flags['dry-run']) {
       for (const change of changes)
         await invocation.print(
@@ -116,17 +118,24 @@ interface Restoration {
 /**
  * Computes the changes that restore the earlier key-value pairs; both lists are in key order. An existing key keeps its
  * lease. A missing key that was attached to a lease expired with it or was deleted later; without the lease it would
- * exist forever, so it isn't restored but listed in `leased`.
+ * exist forever, so it isn't restored but listed in `leased`. A newer key with a lease is listed in `kept`: the program
+ * that keeps it alive, such as a registered service, might not notice that it was deleted.
  */
 function planRollback(
   earlier: readonly KeyValue[],
   latest: readonly KeyValue[],
-): { readonly changes: readonly Restoration[]; readonly leased: readonly Buffer[] } {
+): {
+  readonly changes: readonly Restoration[];
+  readonly leased: readonly Buffer[];
+  readonly kept: readonly Buffer[];
+} {
   const changes: Restoration[] = [];
   const leased: Buffer[] = [];
+  const kept: Buffer[] = [];
   let index = 0;
   const planDeletion = (pair: KeyValue): void => {
-    changes.push({ key: pair.key, modRevision: pair.modRevision, put: undefined });
+    if (pair.lease !== 0n) kept.push(pair.key);
+    else changes.push({ key: pair.key, modRevision: pair.modRevision, put: undefined });
   };
   for (const pair of earlier) {
     let current = latest[index];
@@ -144,5 +153,5 @@ function planRollback(
     }
   }
   for (const pair of latest.slice(index)) planDeletion(pair);
-  return { changes, leased };
+  return { changes, leased, kept };
 }

@@ -14,7 +14,14 @@ import { readInput } from './input.js';
 import { type Plan, planChanges } from './plan.js';
 import { review } from './review.js';
 import { undoAdvice } from './undo.js';
-import { explainLimit, type Transactions, toTransactions, transactionLimits, write } from './write.js';
+import {
+  explainLimit,
+  type Transactions,
+  toTransactions,
+  transactionLimits,
+  type WriteDeps,
+  write,
+} from './write.js';
 
 export const apply = command({
   synopsis: 'FILE|- [--prefix P [--prune]] [--dry-run] [--wait]',
@@ -62,14 +69,15 @@ export const apply = command({
         );
       if (flags['dry-run']) return await report(`dry run, nothing was written: ${countsText(plan)}\n`, {});
 
-      const revisions = await writeWithProgress(invocation, transactions, plan.changes.length);
+      const keys = plan.changes.map(({ key }) => key);
+      const undo = (firstRevision: number) => undoAdvice(keys, firstRevision - 1, globals);
+      const revisions = await writeWithProgress(invocation, transactions, keys.length, undo);
       await report(`${revisionsText(revisions)}: ${countsText(plan)}\n`, { revisions });
       const [first = 0, last = 0] = [revisions[0], revisions.at(-1)];
       try {
         await waitIfRequested(invocation, report, { ...flags, fleet: true }, last, ANY_KEY, first);
       } catch (error) {
-        const keys = plan.changes.map(({ key }) => key);
-        throw failure(`${messageOf(error)}\n${undoAdvice(keys, first - 1)}`);
+        throw failure(`${messageOf(error)}\n${undo(first)}`);
       }
     });
   },
@@ -79,14 +87,16 @@ async function writeWithProgress(
   invocation: Invocation,
   transactions: Transactions,
   total: number,
+  undo: WriteDeps['undo'],
 ): Promise<readonly number[]> {
   const client = await invocation.client();
   const progress = invocation.progress();
   let written = 0;
   progress.show(() => `${progressBar(written / total)} ${written} of ${plural(total, 'key')} written`);
-  return await write(client, transactions, (count) => {
+  const onWritten = (count: number): void => {
     written = count;
-  }).finally(() => progress.done());
+  };
+  return await write({ client, onWritten, undo }, transactions).finally(() => progress.done());
 }
 
 function countsText({ changes, unchanged }: Plan): string {

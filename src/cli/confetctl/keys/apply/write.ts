@@ -72,20 +72,28 @@ function tooLarge(
   );
 }
 
-/** Runs the transactions, and returns the revisions that they have created. `onWritten` gets the number of keys so far. */
+export interface WriteDeps {
+  readonly client: Pick<Client, 'txn'>;
+  /** Gets the number of keys so far. */
+  readonly onWritten: (count: number) => void;
+  /** Explains how to undo the writes that began at this revision. */
+  readonly undo: (firstRevision: number) => string;
+}
+
+/** Runs the transactions, and returns the revisions that they have created. */
 export async function write(
-  client: Pick<Client, 'txn'>,
+  { client, onWritten, undo }: WriteDeps,
   { preconditions, writes }: Transactions,
-  onWritten: (count: number) => void,
 ): Promise<readonly number[]> {
   const revisions: number[] = [];
   let count = 0;
-  const stopped = (reason: string) =>
-    failure(
-      count === 0
-        ? reason
-        : `${reason}\n${plural(count, 'key')} had been written, from revision ${revisions[0]} on`,
+  const stopped = (reason: string) => {
+    const [first] = revisions;
+    if (first === undefined) return failure(reason);
+    return failure(
+      `${reason}\n${plural(count, 'key')} had been written, from revision ${first} on\n${undo(first)}`,
     );
+  };
   for (const steps of [...preconditions, ...writes]) {
     const success = steps.flatMap(({ op }) => op ?? []);
     const { succeeded, header } = await client

@@ -159,7 +159,9 @@ test('--wait writes nothing if the user may not see the hosts', async () => {
 test('--wait says how to undo a change that fails, and -w json is one document even then', async () => {
   const { exitCode, stdout, stderr } = await apply({ check: {} }, '--wait', '-w', 'json');
   expect(exitCode).toBe(1);
-  expect(stderr).toMatch(/the port is taken\n.*\nTo undo.*\n {4}confetctl rollback --revision 7 \/app\/\n$/);
+  expect(stderr).toMatch(
+    /the port is taken\n.*\nTo undo.*\n {4}confetctl --endpoints=\S+ rollback --revision 7 \/app\/\n$/,
+  );
   expect(JSON.parse(stdout)).toMatchObject({
     check: { host: 'web1' },
     revisions: [8],
