@@ -78,7 +78,7 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
     const removeSignalListeners = abortOnSignals(abort);
     try {
       const { signal } = abort;
-      const previewer = new Previewer({ deps, confdir, strict: flags.strict, signal });
+      const previewer = new Previewer({ deps, confdir, strict: flags.strict, emulatesRoot: true, signal });
       const path = commandFlags.mock;
       const keys = await loadMockKeys(path, signal);
       const checked = await checkMockOutput(previewer, resources, {

@@ -5,14 +5,21 @@ import {
   type RenderPreviewResponse,
   FileCheck_Result as Result,
 } from '../../proto/generated/render.js';
-import { combinedSubtrees, inSubtrees, type Snapshot, type Subtree } from '../backends/index.js';
+import {
+  cleanKey,
+  combinedSubtrees,
+  inSubtree,
+  inSubtrees,
+  type Snapshot,
+  type Subtree,
+} from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
 import { type Redact, type RenderOptions, sharingGroups } from '../engine/index.js';
 import type { Verdict } from './checks.js';
-import { byDest, type Previewer, problemOf } from './previewer.js';
+import { byDest, type Previewer, type PreviewFile, problemOf } from './previewer.js';
 import { compareFiles, MAX_DIFF_CHARACTERS, MAX_FILES, type ProposedKey, withKeys } from './proposal.js';
 
-export type OutdatedFile = Pick<Resource, 'dest' | 'subtrees'>;
+export type OutdatedFile = Pick<Resource, 'dest' | 'subtrees'> & { readonly sensitive: boolean };
 
 export interface CheckProposalDeps {
   readonly previewer: Previewer;
@@ -69,9 +76,11 @@ export async function checkProposedKeys(
   const newFiles = byDest(await after.render(isShown, { disk: true, ignoreGroups: true }));
 
   const changed = all.flatMap((resource) => {
-    const file = compareFiles(oldFiles.get(resource.dest), newFiles.get(resource.dest));
-    // A related file may have been failing all along.
-    return file === undefined || (file.effect === Effect.FAILED && !mayChange(resource)) ? [] : file;
+    const [oldFile, newFile] = [oldFiles.get(resource.dest), newFiles.get(resource.dest)];
+    const file = compareFiles(oldFile, newFile);
+    if (file?.effect !== Effect.FAILED) return file ?? [];
+    // A related file, or another item, may have been failing all along.
+    return mayChange(resource) && !isOtherFailingItem(oldFile, keys) ? file : [];
   });
   const changedDests = new Set(changed.map(({ dest }) => dest));
   const pruning = new Set<string | undefined>(
@@ -86,10 +95,13 @@ export async function checkProposedKeys(
     : await previewer.check({
         files,
         isChecked: ({ resource }) => changedDests.has(resource.dest),
-        secret: [
-          ...hidden,
-          ...[...newFiles.values()].filter((one) => one.isSensitive).map((one) => one.resource),
-        ],
+        // Which services read an outdated file is unknown, so any output may quote it.
+        secret: (await hasSecrets(outdated, mayRead))
+          ? all
+          : [
+              ...hidden,
+              ...[...newFiles.values()].filter((one) => one.isSensitive).map((one) => one.resource),
+            ],
         redact,
         skipsMissingPrograms: options.skipsUnavailable === true,
         revision: snapshot.revision,
@@ -105,6 +117,23 @@ export async function checkProposedKeys(
     host: '',
     hidden: hidden.filter(mayChange).length + unknown.hidden,
   };
+}
+
+/** The items of a `for_each` may share their subtrees, but one that is broken must not prevent changes of the others. */
+function isOtherFailingItem(file: PreviewFile | undefined, keys: readonly ProposedKey[]): boolean {
+  if (file?.failure === undefined) return false;
+  const { dependencies, resource } = file;
+  const { item } = resource;
+  if (item === undefined || dependencies === undefined) return false;
+  return !keys.some(({ key }) => inSubtree(item.key, key) || dependencies.isAffectedBy(cleanKey(key)));
+}
+
+async function hasSecrets(
+  files: readonly OutdatedFile[],
+  mayRead: CheckProposalDeps['mayRead'],
+): Promise<boolean> {
+  const isReadable = await mayRead(files.map(({ subtrees }) => subtrees));
+  return files.some(({ sensitive }, index) => sensitive || isReadable[index] !== true);
 }
 
 async function reportOutdated(

@@ -62,7 +62,7 @@ export async function checkFiles(
     const isSecret = command.files.some(({ resource }) =>
       sharingGroups(resource).some((group) => secretGroups.has(group)),
     );
-    const result = results[index] ?? { type: 'skipped', reason: 'its check has no result' };
+    const result = results[index] ?? { type: 'unfinished', reason: 'it has no result' };
     const verdict = judge(command, result, isSecret ? request.redact : (text) => text, request);
     const unread = new Set(result.type === 'ran' && result.ok ? result.unread : []);
     for (const { dest } of command.files.map(({ resource }) => resource)) {
@@ -130,6 +130,8 @@ function judge(
   { skipsMissingPrograms }: Pick<CheckRequest, 'skipsMissingPrograms'>,
 ): Verdict {
   if (result.type === 'skipped') return { result: 'unchecked', detail: result.reason };
+  if (result.type === 'unfinished')
+    return { result: 'failed', detail: `its check didn't finish: ${result.reason}`, missingProgram: false };
   if (result.ok) return { result: 'passed' };
   if (result.type === 'denied')
     return {

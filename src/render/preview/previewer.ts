@@ -21,6 +21,8 @@ export interface PreviewOptions {
   readonly stateDirectory?: string | undefined;
   /** Whether warnings are treated as errors. */
   readonly strict: boolean;
+  /** Whether checks stand for those of a daemon that runs as root, even if this process doesn't. */
+  readonly emulatesRoot?: boolean;
   /** Replaces the host's sandbox in tests. */
   readonly sandbox?: Sandbox;
   /** Aborts lookups and checks. */
@@ -70,7 +72,11 @@ export class Previewer {
 
   /** See {@link checkFiles}. */
   check(request: CheckRequest): Promise<ReadonlyMap<string, Verdict>> {
-    const { sandbox = hostSandbox(this.#deps), signal } = this.#options;
+    const {
+      emulatesRoot = false,
+      sandbox = hostSandbox(this.#deps, { emulatesRoot }),
+      signal,
+    } = this.#options;
     return checkFiles({ sandbox, accounts: this.#deps.accounts }, request, signal);
   }
 }

@@ -3,8 +3,8 @@ import {
   type PreviewedFile,
   type RenderPreviewResponse,
 } from '../../proto/generated/render.js';
-import type { Snapshot, Subtree } from '../backends/index.js';
-import { combinedSubtrees, inSubtrees, withStorePairs } from '../backends/index.js';
+import type { Change, Snapshot, Subtree } from '../backends/index.js';
+import { combinedSubtrees, inSubtrees, withStoreChanges } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
 import { encodeReason, type Reason, unifiedDiff } from '../engine/index.js';
 import { byDest, type Previewer, type PreviewFile } from './previewer.js';
@@ -60,9 +60,13 @@ export async function previewProposedKeys(
 }
 
 export function withKeys(snapshot: Snapshot, keys: readonly ProposedKey[]): Snapshot {
-  const proposed = new Set(keys.map(({ key }) => key));
-  const put = keys.flatMap(({ key, value }) => (value === undefined ? [] : { key, value, modRevision: 0 }));
-  return withStorePairs(snapshot, (pairs) => [...pairs.filter(({ key }) => !proposed.has(key)), ...put]);
+  const changes = keys.map(
+    ({ key, value }): Change =>
+      value === undefined
+        ? { type: 'delete', key, modRevision: 0 }
+        : { type: 'put', pair: { key, value, modRevision: 0 } },
+  );
+  return withStoreChanges(snapshot, changes);
 }
 
 /** Returns undefined if the file stays as it is. */

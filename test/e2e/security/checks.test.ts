@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { chmodSync, existsSync, readdirSync, readFileSync } from 'node:fs';
+import { chmodSync, chownSync, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { run } from '../../support/child.js';
@@ -8,6 +8,7 @@ import { CAN_ISOLATE } from '../../support/isolated-host.js';
 import { peer } from '../../support/peers.js';
 
 const CONFETD = resolve(import.meta.dirname, '../../../bin/confetd.cjs');
+const CONFETCTL = resolve(import.meta.dirname, '../../../bin/confetctl.cjs');
 const AS_USER = ['--reuid=61001', '--regid=61001', '--clear-groups'];
 const HAS_USER_NAMESPACES =
   CAN_ISOLATE &&
@@ -126,6 +127,37 @@ describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed
     expect(await validate({ isRoot: true, hasNamespaces: true }, cwd, {})).toContain(
       'a.out is unchecked: its check has succeeded without reading it',
     );
+  });
+
+  test('a check that needs a capability which the sandbox lacks has not failed', async () => {
+    const cwd = directoryWith({
+      'templates/a': 'a',
+      'conf.d/a.toml': resource('a', 'a.out', 'check_cmd = "cat {{.src}} && mknod node c 1 3"'),
+    });
+    expect(await validate({ isRoot: true, hasNamespaces: true }, cwd, {})).toMatch(
+      /a\.out is unchecked: .*needed privileges.*exit 0$/s,
+    );
+  });
+
+  test.skipIf(!HAS_USER_NAMESPACES)('a daemon without root refuses a port that it may not bind', async () => {
+    const bind = `${process.execPath} -e "net.createServer().listen(+fs.readFileSync(process.argv[1]), process.exit).on('error', (e) => { console.log(e.message); process.exit(1) })"`;
+    const cwd = directoryWith({
+      'templates/a': '{{getv "/port" "0"}}',
+      'conf.d/a.toml': resource(
+        'a',
+        'a.out',
+        `keys = ["/port"]\ncheck_cmd = ${JSON.stringify(`${bind} {{.src}}`)}`,
+      ),
+    });
+    chownSync(cwd, 61_001, 61_001);
+    // In a network of its own, the default ports are free, and those below 1024 are privileged.
+    const script = `ip link set lo up; setpriv ${AS_USER.join(' ')} "$0" ${CONFETD} --confdir . >log 2>&1 &
+      until [ -e a.out ]; do sleep 0.05; done; "$0" ${CONFETCTL} put --check /port 80`;
+    const isolated = ['--net', '--pid', '--mount-proc', '--fork', '--kill-child'];
+    const { code, stdout } = await run('unshare', [...isolated, 'sh', '-c', script, process.execPath], {
+      cwd,
+    });
+    expect([code, stdout]).toEqual([1, expect.stringMatching(/check FAILED.*permission denied/s)]);
   });
 
   test('a daemon checks a certificate with its key, logs that, and changes and reveals nothing', async () => {

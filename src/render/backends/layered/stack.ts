@@ -1,5 +1,7 @@
+import { assert } from '../../../lib/index.js';
 import { Mirror } from '../mirror.js';
-import type { Change, ChangeBatch, Pair, Snapshot, SourcePosition, Subtree } from '../source.js';
+import type { Change, ChangeBatch, Snapshot, SourcePosition, Subtree } from '../source.js';
+import { keyOfChange } from '../subtree.js';
 import { mergeChanges, mergeLayers } from './merge.js';
 
 /**
@@ -66,22 +68,23 @@ export class LayerStack {
   }
 }
 
-/** Returns the snapshot as it would be if the store had other pairs. Higher layers still override them. */
-export function withStorePairs(
-  snapshot: Snapshot,
-  edit: (pairs: readonly Pair[]) => readonly Pair[],
-): Snapshot {
+/** Returns the snapshot that would follow if the store had these changes. */
+export function withStoreChanges(snapshot: Snapshot, changes: readonly Change[]): Snapshot {
   const { origin, revision } = snapshot;
-  const layers = snapshot.layers?.map((layer) =>
-    layer.origin === origin
-      ? new Mirror({ origin, revision, pairs: edit(mergeLayers([layer], [''])) })
-      : layer,
-  );
-  return {
-    ...snapshot,
-    layers,
-    pairs: layers === undefined ? edit(snapshot.pairs) : mergeLayers(layers, ['']),
-  };
+  if (snapshot.layers === undefined) {
+    const changed = new Set(changes.map(keyOfChange));
+    const put = changes.flatMap((change) => (change.type === 'put' ? change.pair : []));
+    return { ...snapshot, pairs: [...snapshot.pairs.filter(({ key }) => !changed.has(key)), ...put] };
+  }
+  const layers = snapshot.layers.map((layer) => {
+    if (layer.origin !== origin) return layer;
+    // Only the mirror knows which stored key, such as `web/a`, is behind the name `/web/a`.
+    assert(layer instanceof Mirror, 'the layers of a snapshot are those of a LayerStack');
+    const changed = layer.clone();
+    changed.apply({ revision, changes, committedAtMs: 0 });
+    return changed;
+  });
+  return { ...snapshot, layers, pairs: mergeLayers(layers, ['']) };
 }
 
 /** Marks a change as one of a layer beside the store. */

@@ -39,7 +39,7 @@ export async function runOnCopies(
     if (withheld.has(dest)) return skip('it is sensitive');
     const subject = { dests, revision, staged: root + dest };
     const result = await runForFiles(runUnprivileged, command, subject, { timeoutMs, signal });
-    if (signal.aborted) return { type: 'skipped', reason: OUT_OF_TIME } as const;
+    if (signal.aborted) return { type: 'unfinished', reason: OUT_OF_TIME } as const;
     const other = result.ok ? undefined : [...withheld].find((path) => result.output.includes(path));
     if (other !== undefined) return skip('its check needs a sensitive file');
     const isDenied = wasDenied(result) || (isRoot && wasNotExecutable(result));

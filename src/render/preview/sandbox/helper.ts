@@ -3,9 +3,15 @@ import { text } from 'node:stream/consumers';
 import type { RunCommand } from '../../../lib/subprocess/index.js';
 import { runForFiles } from '../../service/index.js';
 import { loadLinux } from './linux.js';
-import { wasDenied } from './privileges.js';
+import { lacksCapability, wasDenied } from './privileges.js';
 import { ThrowawayRoot } from './root.js';
-import { type HelperJob, READY, type SandboxCommand, type SandboxResult } from './types.js';
+import {
+  type HelperJob,
+  READY,
+  type SandboxCommand,
+  type SandboxOptions,
+  type SandboxResult,
+} from './types.js';
 
 /**
  * What root keeps: enough to use files, switch accounts and bind ports, but not to mount, load modules, create devices
@@ -28,31 +34,34 @@ const CAPABILITIES = {
 export async function serveSandbox(run: RunCommand): Promise<void> {
   if (process.pid !== 1)
     throw new Error('this program only runs in the namespaces that confetd creates for it');
-  const { files, commands } = JSON.parse(await text(process.stdin)) as HelperJob;
+  const { files, commands, emulatesRoot } = JSON.parse(await text(process.stdin)) as HelperJob;
   const isRoot = process.geteuid?.() === 0;
   const linux = loadLinux();
   new ThrowawayRoot(linux, isRoot).enter(files);
   if (isRoot) linux.limitCapabilities(new Set(Object.values(CAPABILITIES)));
   process.stdout.write(`${READY}\n`);
   for (const command of commands)
-    process.stdout.write(`${JSON.stringify(await runCommand(run, command, isRoot))}\n`);
+    process.stdout.write(`${JSON.stringify(await runCommand(run, command, { isRoot, emulatesRoot }))}\n`);
 }
 
 async function runCommand(
   run: RunCommand,
   { kind, command, dests, revision, timeoutMs }: SandboxCommand,
-  isRoot: boolean,
+  { isRoot, emulatesRoot }: SandboxOptions & { readonly isRoot: boolean },
 ): Promise<SandboxResult> {
   const subject = { dests, revision, staged: kind === 'check' ? dests[0] : undefined };
   const limits = { timeoutMs, signal: new AbortController().signal };
   const unread = watchReads(dests);
   const result = await runForFiles(run, command, subject, limits);
+  if (isRoot && lacksCapability(result)) return { type: 'denied', ...result };
   if (isRoot || !wasDenied(result)) return { type: 'ran', ...result, unread: unread() };
   // An ordinary account can bind port 80 in a network of its own. That comes second, because no name resolves there.
   const inOwnNetwork: RunCommand = (spec, options) =>
     run(['unshare', '--net', '--', ...(typeof spec === 'string' ? ['/bin/sh', '-c', spec] : spec)], options);
   const second = await runForFiles(inOwnNetwork, command, subject, limits);
-  return second.ok ? { type: 'ran', ...second, unread: unread() } : { type: 'denied', ...result };
+  if (!second.ok) return { type: 'denied', ...result };
+  // The host's network has denied it, as it would deny the check of a daemon with this account.
+  return { type: 'ran', ...(emulatesRoot ? second : result), unread: unread() };
 }
 
 /**

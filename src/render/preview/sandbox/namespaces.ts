@@ -9,6 +9,7 @@ import {
   READY,
   type SandboxCommand,
   type SandboxFile,
+  type SandboxOptions,
   type SandboxResult,
 } from './types.js';
 
@@ -27,6 +28,7 @@ export async function runInNamespaces(
   deps: Pick<RenderDeps, 'run' | 'files'>,
   files: readonly SandboxFile[],
   commands: readonly SandboxCommand[],
+  { emulatesRoot }: SandboxOptions,
   signal: AbortSignal,
 ): Promise<{ readonly results: readonly SandboxResult[] } | { readonly unavailable: string }> {
   const placed: HelperFile[] = [];
@@ -38,7 +40,7 @@ export async function runInNamespaces(
       uid,
       gid,
     });
-  const job: HelperJob = { files: placed, commands };
+  const job: HelperJob = { files: placed, commands, emulatesRoot };
   // The helper may run a command twice.
   const totalMs = commands.reduce((sum, { timeoutMs }) => sum + 2 * (timeoutMs + COMMAND_OVERHEAD_MS), 0);
   const chunks: Buffer[] = [];
@@ -61,7 +63,7 @@ export async function runInNamespaces(
     .filter((line) => line.startsWith('{'))
     .map((line) => JSON.parse(line) as SandboxResult);
   const reason = signal.aborted ? OUT_OF_TIME : `the sandbox has ended early: ${describeExit(exit)}`;
-  return { results: commands.map((_command, index) => results[index] ?? { type: 'skipped', reason }) };
+  return { results: commands.map((_command, index) => results[index] ?? { type: 'unfinished', reason }) };
 }
 
 /** Follows links by the daemon's rules, so that no other account can have a proposed file replace a program. */

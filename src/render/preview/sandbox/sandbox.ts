@@ -3,13 +3,13 @@ import { messageOf } from '../../../lib/index.js';
 import type { RenderDeps } from '../../engine/index.js';
 import { runOnCopies } from './copies.js';
 import { runInNamespaces } from './namespaces.js';
-import type { Sandbox } from './types.js';
+import type { Sandbox, SandboxOptions } from './types.js';
 
 /** The best sandbox that this host allows. No command runs as root outside of namespaces. Never rejects. */
-export function hostSandbox(deps: Pick<RenderDeps, 'run' | 'files'>): Sandbox {
+export function hostSandbox(deps: Pick<RenderDeps, 'run' | 'files'>, options: SandboxOptions): Sandbox {
   return async (files, commands, signal) => {
     try {
-      const attempt = await runInNamespaces(deps, files, commands, signal);
+      const attempt = await runInNamespaces(deps, files, commands, options, signal);
       if ('results' in attempt) return attempt.results;
       return await runOnCopies(deps, files, commands, attempt.unavailable, signal);
     } catch (error) {

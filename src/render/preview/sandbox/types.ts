@@ -29,7 +29,14 @@ export type SandboxResult =
   | ({ readonly type: 'ran'; readonly unread?: readonly string[] } & CommandResult)
   /** It has failed for lack of privileges, which says nothing about the files. */
   | ({ readonly type: 'denied' } & CommandResult)
-  | { readonly type: 'skipped'; readonly reason: string };
+  | { readonly type: 'skipped'; readonly reason: string }
+  /** It should have run, but didn't get to its end. The files may be the cause. */
+  | { readonly type: 'unfinished'; readonly reason: string };
+
+export interface SandboxOptions {
+  /** Whether an ordinary account checks for a daemon that runs as root, and so may bind any port. */
+  readonly emulatesRoot: boolean;
+}
 
 /** Runs commands, one at a time, on files that aren't written to their destinations. Returns a result for each. */
 export type Sandbox = (
@@ -39,7 +46,7 @@ export type Sandbox = (
 ) => Promise<readonly SandboxResult[]>;
 
 /** The standard input of the helper process, as JSON. */
-export interface HelperJob {
+export interface HelperJob extends SandboxOptions {
   readonly files: readonly HelperFile[];
   readonly commands: readonly SandboxCommand[];
 }

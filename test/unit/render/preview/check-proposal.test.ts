@@ -3,6 +3,7 @@ import {
   PreviewedFile_Effect as Effect,
   FileCheck_Result as Result,
 } from '../../../../src/proto/generated/render.js';
+import { LayeredSource } from '../../../../src/render/backends/layered/source.js';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import { type CheckProposalDeps, checkProposedKeys } from '../../../../src/render/preview/check-proposal.js';
 import { Previewer } from '../../../../src/render/preview/previewer.js';
@@ -12,6 +13,7 @@ import { Rig, resource, sourceOf } from '../engine/rig.js';
 /** Each command fails, quoting all files, if its first file contains `bad`. */
 function setUp(resources: readonly Resource[], deps: Partial<CheckProposalDeps> = {}) {
   const rig = new Rig({ source: sourceOf({ '/web/a': '1', '/db': 'password' }, 7) })
+    .template('site', 'site $/missing')
     .template('web', 'web $/web/a')
     .template('db', 'db $/db');
   const seen: SandboxFile[] = [];
@@ -25,7 +27,7 @@ function setUp(resources: readonly Resource[], deps: Partial<CheckProposalDeps> 
   };
   const { signal } = new AbortController();
   const previewer = new Previewer({ deps: rig.deps, confdir: '/c', strict: false, signal, sandbox });
-  const check = (value: string) =>
+  const check = (value: string, key = '/web/a') =>
     checkProposedKeys(
       {
         previewer,
@@ -36,7 +38,7 @@ function setUp(resources: readonly Resource[], deps: Partial<CheckProposalDeps> 
         ...deps,
       },
       resources,
-      [{ key: '/web/a', value }],
+      [{ key, value }],
     );
   return { check, seen };
 }
@@ -99,6 +101,46 @@ test('a daemon with --sync-only runs no check', async () => {
 });
 
 test('a file that the daemon renders from an earlier configuration is unchecked', async () => {
-  const { files } = await setUp([], { outdated: [WEB, DB] }).check('2');
+  const { files } = await setUp([], {
+    outdated: [WEB, DB].map((file) => ({ ...file, sensitive: false })),
+  }).check('2');
   expect(files).toMatchObject([{ dest: '/out/web', check: { result: Result.UNCHECKED } }]);
+});
+
+test('output is redacted if a sensitive file is rendered from an earlier configuration', async () => {
+  const found = await setUp([WEB], { outdated: [{ ...DB, sensitive: true }] }).check('bad');
+  expect(found.files).toMatchObject([{ check: { detail: expect.stringContaining('[redacted') } }]);
+});
+
+test.each(['web/a', '/web//a', '/web/a/'])(
+  'with layers, a new value of the key %s is checked',
+  async (key) => {
+    const store = sourceOf({ [key]: '1' });
+    const layered = new LayeredSource([Object.assign(sourceOf({}), { origin: 'file:a' }), store], store);
+    const { check } = setUp([WEB], { load: () => layered.load([''], new AbortController().signal) });
+    expect((await check('bad', key)).files).toMatchObject([{ check: { result: Result.FAILED } }]);
+  },
+);
+
+test('an item that is already failing counts only if the proposed keys concern it', async () => {
+  const forEach = { glob: '/web/*', root: '/web', subtrees: ['/web', '/missing'], prune: true };
+  const { check } = setUp([resource('site', { dest: '/out/{{name}}', subtrees: forEach.subtrees, forEach })]);
+  const dests = async (key: string) => (await check('x', key)).files.map(({ dest }) => dest);
+  expect(await dests('/web/b')).toEqual(['/out/b']);
+  expect(await dests('/web/a')).toEqual(['/out/a']);
+  expect(await dests('/missing')).toEqual(['/out/a']);
+});
+
+test('a check that the time limit cuts short has failed', async () => {
+  const { deps, source } = new Rig({ source: sourceOf({ '/web/a': '1' }) }).template('web', 'web $/web/a');
+  const abort = new AbortController();
+  const run: typeof deps.run = async () => {
+    abort.abort();
+    return { ok: false, exit: { type: 'exited', code: 1 }, output: '', durationMs: 1 };
+  };
+  const options = { deps: { ...deps, run }, confdir: '/c', strict: false, signal: abort.signal };
+  const { check } = setUp([WEB], { previewer: new Previewer(options), load: () => source.load() });
+  expect((await check('2')).files).toMatchObject([
+    { check: { result: Result.FAILED, detail: expect.stringContaining('has run out') } },
+  ]);
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { EnvSource } from '../../../../../src/render/backends/env/source.js';
 import { LayeredSource } from '../../../../../src/render/backends/layered/source.js';
-import { withStorePairs } from '../../../../../src/render/backends/layered/stack.js';
+import { withStoreChanges } from '../../../../../src/render/backends/layered/stack.js';
 import type { Change, Source, SourceListener } from '../../../../../src/render/backends/source.js';
 import { HookFeed } from '../../../../../src/render/hooks/feed.js';
 import { type ManualSource, sourceOf } from '../../engine/rig.js';
@@ -76,8 +76,9 @@ describe('a load', () => {
   it('shows proposed keys as if they were in the store', async () => {
     const store = sourceOf({ '/a': 'store' });
     const source = new LayeredSource([local({ '/a': 'default' }), store, local({ '/b': 'override' })], store);
-    const proposed = withStorePairs(await source.load([''], signal), () => [
-      { key: '/b', value: 'new', modRevision: 0 },
+    const proposed = withStoreChanges(await source.load([''], signal), [
+      { type: 'delete', key: '/a', modRevision: 0 },
+      { type: 'put', pair: { key: '/b', value: 'new', modRevision: 0 } },
     ]);
     expect(proposed.pairs.map(({ value }) => value)).toEqual(['default', 'override']);
   });
