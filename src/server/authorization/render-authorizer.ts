@@ -25,8 +25,12 @@ export function memberRenderAuthorizer(
   const { authRules } = member;
   const allowsSubtree = (user: string, subtree: string, access: KeyAccess['access']) => {
     const ranges = subtreeRanges(subtree, access);
-    const denied = ranges.filter((range) => !authRules.allows(user, [range]));
-    return denied.length < ranges.length && !denied.some((range) => member.hasVersions(range));
+    const slashless = subtree === '' ? [] : subtreeRanges(subtree.slice(1), access);
+    const isAllowed = (range: KeyAccess) => authRules.allows(user, [range]);
+    return (
+      ranges.some(isAllowed) &&
+      [...ranges, ...slashless].every((range) => isAllowed(range) || !member.hasVersions(range))
+    );
   };
   return {
     method: (spec) => gate.method({ ...spec, learner: () => true }),
@@ -47,18 +51,18 @@ export function memberRenderAuthorizer(
 }
 
 /**
- * A subtree consists of a key and everything below it, each with and without the leading slash. Permission for one of
- * these ranges is enough if the others have never had a key. History counts, because the diffs of earlier changes would
- * reveal it.
+ * A subtree consists of two ranges: a key, and everything below it. Permission for one range is enough if the other has
+ * never had a key. History counts, because the diffs of earlier changes would reveal it. The ranges without the leading
+ * slash can only take access away: they may belong to a user who has nothing to do with the file.
  */
 function subtreeRanges(subtree: string, access: KeyAccess['access']): readonly KeyAccess[] {
   if (subtree === '') return [{ key: '\0', end: FROM_KEY_END, access }];
-  const path = utf8ToByteString(subtree);
-  return [path, path.slice(1)].flatMap((key) => [
+  const key = utf8ToByteString(subtree);
+  // '0' follows '/' in byte order.
+  return [
     { key, end: '', access },
-    // '0' follows '/' in byte order.
     { key: `${key}/`, end: `${key}0`, access },
-  ]);
+  ];
 }
 
 /** Represents the local callers that may control this daemon; compared by identity. */

@@ -225,6 +225,12 @@ describe('in a cluster with users', () => {
     expect((await methods.status({}, as('web'))).resources).toEqual([]);
   });
 
+  test('access to keys without a leading slash gives no access to a file', async () => {
+    member.authRules.set('other', ['web']);
+    expect((await methods.status({}, as('other'))).resources).toEqual([]);
+    await expect(methods.pause({ dest: '/etc/web', forMs: 0 }, as('other'))).rejects.toThrow(DENIED);
+  });
+
   test('access to one key is enough for a file only while the history has no others', async () => {
     for (const user of ['key', 'below']) member.authRules.set(user, []);
     member.authRules.allows = (user, accesses) =>
