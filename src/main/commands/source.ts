@@ -16,7 +16,15 @@ export function openCommandSource(
     throw new ConfetdError('internal', 'this command has no member of its own');
   };
   const watch: SourceDeps['watch'] = (paths, listeners) => watchPaths(paths, { clock, ...listeners });
-  return openSource(spec, { clock, random: new NodeRandom(), log: silentLog, env, watch, embedded });
+  return openSource(spec, {
+    clock,
+    random: new NodeRandom(),
+    log: silentLog,
+    quotesCommands: true,
+    env,
+    watch,
+    embedded,
+  });
 }
 
 /** Implements --timeout. Cancel the timer once the keys are loaded. */

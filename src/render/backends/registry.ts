@@ -46,6 +46,8 @@ export interface SourceDeps {
   readonly random: Random;
   readonly log: Log;
   readonly env: Readonly<Record<string, string | undefined>>;
+  /** Lets errors quote what a command has said. Not for a daemon, whose errors reach health checks and other hosts. */
+  readonly quotesCommands?: boolean;
   /** Watches the files of the `file` backend. */
   readonly watch: WatchPaths;
   /** Creates the source for the keys of this process's own member. */
@@ -97,7 +99,11 @@ async function openBackend(
     }
     case 'command': {
       const { CommandStore } = await import('./command/store.js');
-      return relistingSource(new CommandStore(spec.command, commandRunner(clock)), spec, deps);
+      return relistingSource(
+        new CommandStore(spec.command, { ...deps, run: commandRunner(clock) }),
+        spec,
+        deps,
+      );
     }
     // Also the `etcd` backend, which is `etcdv3` with a v2 client in front of it.
     case 'etcdv3': {

@@ -1,8 +1,9 @@
 import { isUtf8 } from 'node:buffer';
 import { hash } from 'node:crypto';
 import { messageOf } from '../../../lib/index.js';
+import type { Log } from '../../../lib/io/index.js';
 import { describeExit, type RunCommand } from '../../../lib/subprocess/index.js';
-import { printableLine, truncated } from '../../../lib/text/index.js';
+import { printableLine, truncated, withoutVolatile } from '../../../lib/text/index.js';
 import { parseKeysFile } from '../file/keys-file.js';
 import type { KeyStore, Listing, RelistOptions } from '../relisting.js';
 import type { Subtree } from '../source.js';
@@ -18,6 +19,13 @@ export interface CommandBackendSpec extends RelistOptions {
 const MAX_OUTPUT_BYTES = 16 << 20;
 const MAX_QUOTED_CHARACTERS = 300;
 
+export interface CommandStoreDeps {
+  readonly run: RunCommand;
+  readonly log: Log;
+  /** Whether an error has the last line of the command's standard error, which may contain a secret. If not, the log has. */
+  readonly quotesCommands?: boolean | undefined;
+}
+
 /** A command that prints a keys file, as JSON or YAML. */
 export class CommandStore implements KeyStore {
   readonly name = 'command';
@@ -25,13 +33,15 @@ export class CommandStore implements KeyStore {
   readonly id: string;
   readonly disconnects = 0;
   readonly #command: string;
-  readonly #run: RunCommand;
+  readonly #deps: CommandStoreDeps;
+  /** What was last logged about the current outage. */
+  #logged: string | undefined;
 
-  constructor(command: string, run: RunCommand) {
+  constructor(command: string, deps: CommandStoreDeps) {
     this.nodes = programOf(command);
     this.id = hash('sha256', command).slice(0, 16);
     this.#command = command;
-    this.#run = run;
+    this.#deps = deps;
   }
 
   async list(subtrees: readonly Subtree[], _watch: boolean, signal: AbortSignal): Promise<Listing> {
@@ -57,7 +67,7 @@ export class CommandStore implements KeyStore {
     const chunks: Buffer[] = [];
     let bytes = 0;
     const overflow = new AbortController();
-    const { ok, exit, output } = await this.#run(this.#command, {
+    const { ok, exit, output } = await this.#deps.run(this.#command, {
       // The signal has the deadline.
       timeoutMs: Number.POSITIVE_INFINITY,
       signal: AbortSignal.any([signal, overflow.signal]),
@@ -70,13 +80,22 @@ export class CommandStore implements KeyStore {
     if (overflow.signal.aborted) throw new Error(`it has printed more than ${MAX_OUTPUT_BYTES >> 20} MiB`);
     if (!ok) {
       const how = exit.type === 'cancelled' ? `killed: ${messageOf(signal.reason)}` : describeExit(exit);
-      const lastLine = output.trimEnd().split('\n').at(-1) ?? '';
-      throw new Error(
-        lastLine === '' ? how : `${how}: ${printableLine(truncated(lastLine, MAX_QUOTED_CHARACTERS))}`,
-      );
+      throw new Error(this.#describeFailure(how, output));
     }
+    this.#logged = undefined;
     const stdout = Buffer.concat(chunks);
     if (!isUtf8(stdout)) throw new Error('its output is not UTF-8 text');
     return new TextDecoder().decode(stdout);
+  }
+
+  #describeFailure(how: string, stderr: string): string {
+    const lastLine = stderr.trimEnd().split('\n').at(-1) ?? '';
+    if (lastLine === '') return how;
+    const quoted = `${how}: ${printableLine(truncated(lastLine, MAX_QUOTED_CHARACTERS))}`;
+    if (this.#deps.quotesCommands === true) return quoted;
+    const fingerprint = withoutVolatile(quoted);
+    if (fingerprint !== this.#logged) this.#deps.log.warn({}, `${this.name} (${this.nodes}): ${quoted}`);
+    this.#logged = fingerprint;
+    return `${how}: see this host's log for its message`;
   }
 }

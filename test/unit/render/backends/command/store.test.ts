@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
-import { openSource } from '../../../../../src/render/backends/registry.js';
+import { openSource, type SourceDeps } from '../../../../../src/render/backends/registry.js';
 import type { SourceTiming } from '../../../../../src/render/backends/source.js';
 import { eventually, removeScratch, scratch, waitForFile } from '../../../../support/daemon.js';
 import { deps } from '../deps.js';
@@ -9,8 +9,15 @@ import { Recorder } from '../recorder.js';
 
 afterEach(removeScratch);
 
-async function open(command: string, timing: SourceTiming = {}) {
-  const source = await openSource({ type: 'command', command, intervalMs: 10, watch: true, timing }, deps);
+async function open(
+  command: string,
+  timing: SourceTiming = {},
+  more: Partial<SourceDeps> = { quotesCommands: true },
+) {
+  const source = await openSource(
+    { type: 'command', command, intervalMs: 10, watch: true, timing },
+    { ...deps, ...more },
+  );
   onTestFinished(() => source.close());
   return source;
 }
@@ -71,4 +78,14 @@ it('runs again at each interval, and keeps the keys while it fails', async () =>
   expect(recorder.state.get('/a')).toBe('1');
   writeFileSync(path, '{"a": 3}');
   await recorder.until(() => recorder.state.get('/a') === '3');
+});
+
+it("a daemon logs a command's complaint once, and keeps it out of the error that others see", async () => {
+  const logged: string[] = [];
+  const log = { ...deps.log, warn: (_fields: object, message: string) => void logged.push(message) };
+  const source = await open('echo bad token hunter2 >&2; exit 3', {}, { log });
+  const fail = () => source.load([''], new AbortController().signal).catch((error: Error) => error.message);
+  const message = "command (echo): exit 3: see this host's log for its message";
+  expect([await fail(), await fail()]).toEqual([message, message]);
+  expect(logged).toEqual(['command (echo): exit 3: bad token hunter2']);
 });
