@@ -50,10 +50,11 @@ export async function runPreviewCommand<Flags extends FlagSet>(
   }
 }
 
-/** Exits with code 0 if the reader closes standard output early, as in `confetd render | head`. */
+/** Exits with code 0 if the reader closes standard output early, as in `confetd render | head`, and with 1 if a write fails. */
 export function exitOnClosedPipe(): void {
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code !== 'EPIPE') throw error;
-    process.exit(0);
+    if (error.code === 'EPIPE') process.exit(0);
+    writeStderr(`confetd: can't write the output: ${error.message}\n`);
+    process.exit(1);
   });
 }

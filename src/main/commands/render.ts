@@ -7,6 +7,7 @@ import {
   isPrinted,
   load,
   type Resource,
+  rejectLinkedOverlaps,
   requireDefinitions,
   resourcesFromArguments,
 } from '../../render/confdir/index.js';
@@ -100,6 +101,7 @@ export async function runRender(
   const { resources, problems } = isFromArguments
     ? { resources: resourcesFromArguments(commandFlags.template, confdirOptions(flags)), problems: [] }
     : await loadConfdir();
+  if (isFromArguments) await rejectLinkedOverlaps(resources);
   const disk = commandFlags.diff || commandFlags['exit-code'];
   if (isFromArguments && disk && resources.some(isPrinted))
     throw new ConfetdError('usage', 'there is no file to compare with: write --template IN:OUT');

@@ -36,7 +36,7 @@ export { BUILT_IN_DEFAULTS, defaultWait } from './reloading.js';
 export { resolveGeneration } from './resolve.js';
 export { MAX_OUTPUT_BYTES } from './resource.js';
 export { confdSchema } from './schema/schema.js';
-export { isPrinted, resourcesFromArguments } from './template-argument.js';
+export { isPrinted, rejectLinkedOverlaps, resourcesFromArguments } from './template-argument.js';
 export { areDelimiters, type TemplateSpec, templateId } from './template-spec.js';
 export { Fields, openDocument } from './toml/fields.js';
 export { parseToml, type TomlTable } from './toml/parse.js';

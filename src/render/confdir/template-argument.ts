@@ -1,5 +1,6 @@
 import { basename, dirname, resolve } from 'node:path';
 import { ConfetdError } from '../../lib/index.js';
+import { realPaths } from '../../lib/node/index.js';
 import { type LoadOptions, optionsContext } from './load.js';
 import { recipesFromCopies } from './recipes/recipes.js';
 import { readResource } from './resource.js';
@@ -16,13 +17,32 @@ const STANDARD_OUTPUT = ['-', '/dev/stdout'];
  */
 export function resourcesFromArguments(args: readonly string[], options: LoadOptions): readonly Resource[] {
   const resources = args.map((arg) => resourceFromArgument(arg, options));
-  for (const resource of resources) {
-    const others = resources.filter((other) => other !== resource);
-    const isOverwritten = !isPrinted(resource) && others.some(({ srcPath }) => srcPath === resource.dest);
-    if (isOverwritten || others.some(({ dest }) => dest === resource.dest))
-      throw new ConfetdError('usage', `--template names ${resource.dest} twice: remove one of them`);
-  }
+  rejectOverlaps(resources, (path) => path);
   return resources;
+}
+
+/**
+ * Finds the overlaps of {@link resourcesFromArguments} that only links reveal.
+ * @throws `usage`
+ */
+export async function rejectLinkedOverlaps(resources: readonly Resource[]): Promise<void> {
+  const real = await realPaths(resources.flatMap(({ srcPath, dest }) => [srcPath, dest]));
+  rejectOverlaps(resources, (path) => real.get(path) ?? path);
+}
+
+function rejectOverlaps(resources: readonly Resource[], real: (path: string) => string): void {
+  for (const resource of resources) {
+    const dest = real(resource.dest);
+    const others = resources.filter((other) => other !== resource);
+    if (!isPrinted(resource) && dest === real(resource.srcPath))
+      throw new ConfetdError(
+        'usage',
+        `--template: ${resource.dest} would replace the template: choose another name`,
+      );
+    const isOverwritten = !isPrinted(resource) && others.some(({ srcPath }) => real(srcPath) === dest);
+    if (isOverwritten || others.some((other) => real(other.dest) === dest))
+      throw new ConfetdError('usage', `--template names ${dest} twice: remove one of them`);
+  }
 }
 
 /** Whether a resource of {@link resourcesFromArguments} has no OUT. It goes by the path of its template then. */

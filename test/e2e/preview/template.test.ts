@@ -1,5 +1,6 @@
-import { chmodSync, readdirSync, readFileSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { spawnSync } from 'node:child_process';
+import { chmodSync, readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 
@@ -48,4 +49,31 @@ test.each([
   const result = await render(['b.tmpl:out', 'a/in.hbs', failing]);
   expect(result).toMatchObject({ code: 1, stdout: '', stderr: expect.stringContaining(message) });
   expect(out()).toBe('old\n');
+});
+
+test('a link does not make the output replace its template', async () => {
+  const { cwd, render } = workspace();
+  symlinkSync('b.tmpl', join(cwd, 'link'));
+  expect(await render(['b.tmpl:link'])).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('would replace the template'),
+  });
+  expect(readFileSync(join(cwd, 'b.tmpl'), 'utf8')).toContain('getv');
+});
+
+test('a full disk behind standard output is an error of one line', () => {
+  const script = '"$0" "$1" render env --template b.tmpl > /dev/full';
+  const { status, stderr } = spawnSync(
+    '/bin/sh',
+    ['-c', script, process.execPath, resolve('bin/confetd.cjs')],
+    {
+      cwd: workspace().cwd,
+      env: { OTHER: 'x' },
+      encoding: 'utf8',
+    },
+  );
+  expect([status, stderr]).toEqual([
+    1,
+    expect.stringMatching(/^confetd: can't write the output: ENOSPC.*\n$/),
+  ]);
 });
