@@ -88,8 +88,11 @@ export class ServiceObserver {
     const host = this.#host;
     const previous = this.#crashes.current;
     if (previous?.pid === main.pid && previous.started === main.started) return;
+    // A container with systemd is a host of its own. There, units have their own mounts, and so has each start of confetd.
     this.#isInOtherContainer =
-      (await host.processes.isContained()) && (await host.processes.hasOtherMounts(main.pid));
+      (await host.processes.isContained()) &&
+      !(await host.hasSystemd()) &&
+      (await host.processes.hasOtherMounts(main.pid));
     if (spec.startCmd !== undefined && (await host.hasSystemd()))
       this.#detectedUnit = await findOwningUnit(main.pid, spec, host, signal).catch(() => this.#detectedUnit);
     const unit = await findUnit(this.withUnit(spec), host, signal);

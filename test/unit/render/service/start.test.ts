@@ -268,6 +268,14 @@ describe('in a container', () => {
     expect(await apply('second')).toMatchObject({ status: 'active' });
   });
 
+  test('with systemd, as in LXC, other mounts are those of a unit, and the service is started', async () => {
+    host.systemd = true;
+    Object.assign(web.main ?? {}, { hasOtherMounts: true });
+    await host.finish(services(spec).health());
+    web.crash();
+    expect(await apply('second')).toMatchObject({ status: 'active' });
+  });
+
   test('a service that was seen in another container is left to that container', async () => {
     Object.assign(web.main ?? {}, { hasOtherMounts: true });
     await host.finish(services(spec).health());
