@@ -97,7 +97,7 @@ export class HttpNodes {
       this.#failovers++;
       this.#current = (this.#nodes.indexOf(node) + 1) % this.#nodes.length;
     }
-    const hint = networkError === undefined ? '' : ': start it, or name another with --node';
+    const hint = networkError === undefined ? '' : ': start it, or name another with --node or in --backend';
     throw new Error(failures.join('; ') + hint, { cause: networkError });
   }
 

@@ -144,7 +144,7 @@ function describeError(error: unknown): string {
     return `${message}: give --password, and --username where it isn't "default"`;
   }
   if (/ECONNREFUSED|ENOENT/.test(message)) {
-    return 'nothing listens there: start redis, or name another with --node';
+    return 'nothing listens there: start redis, or name another with --node or in --backend';
   }
   return message;
 }
