@@ -2,8 +2,8 @@ import { bulkLoad } from 'sorted-btree/extended/bulkLoad.js';
 import { assert, RESERVED_DIRECTORY } from '../../lib/index.js';
 import { compareBytes, hasSurrogates } from '../../lib/text/index.js';
 import { DirectoryCache } from './directory-cache.js';
-import type { ChangeBatch, LayerKeys, Pair, Snapshot } from './source.js';
-import { cleanKey, keyOfChange } from './subtree.js';
+import type { ChangeBatch, LayerKeys, Pair, Snapshot, Subtree } from './source.js';
+import { cleanKey, inSubtrees, keyOfChange } from './subtree.js';
 
 /**
  * Names directly under a directory, each list sorted. A name is in both lists if `directory/name` and
@@ -121,6 +121,12 @@ export class Mirror {
     ) {
       if (visit(pair) === false) return;
     }
+  }
+
+  storedPairs(subtrees: readonly Subtree[]): readonly Pair[] {
+    return this.withPrefix('')
+      .filter(({ key }) => inSubtrees(subtrees, key))
+      .flatMap((pair) => this.#aliases.get(pair.key) ?? pair);
   }
 
   /**

@@ -47,6 +47,8 @@ export interface LayerKeys extends Pick<SourcePosition, 'origin'> {
   get(name: string): Pair | undefined;
   /** Visits the pairs whose names begin with `prefix`, in order, until `visit` returns false. */
   scan(prefix: string, visit: (pair: Pair) => boolean | undefined): void;
+  /** Returns the pairs in the subtrees as the backend has them: `a/b` isn't renamed, nor hidden by `/a/b`. */
+  storedPairs(subtrees: readonly Subtree[]): readonly Pair[];
 }
 
 export type Change =

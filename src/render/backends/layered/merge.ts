@@ -1,6 +1,7 @@
 // What several layers, lowest first, amount to: each key has the value of the highest layer that has it.
 
 import { variableFor } from '../env/names.js';
+import { isHiddenKey } from '../mirror.js';
 import type { Change, LayerKeys, Pair, Subtree } from '../source.js';
 import { cleanKey, inSubtrees, keyOfChange, revisionOfChange } from '../subtree.js';
 
@@ -22,15 +23,25 @@ export function mergeLayers(layers: readonly LayerKeys[], subtrees: readonly Sub
 }
 
 /**
- * Returns what the changes of the layer at `index` do to the merged keys; `layers` already include them. A change that
- * a higher layer overrides is left out, and a deletion that uncovers a lower value becomes a put.
+ * Returns what the changes of the layer at `index` do to the merged keys; `layers` already include them, and `before`
+ * is that layer without them. A change that a higher layer overrides is left out, and a deletion that uncovers a lower
+ * value becomes a put.
  */
 export function mergeChanges(
   layers: readonly LayerKeys[],
   index: number,
+  before: LayerKeys,
   changes: readonly Change[],
 ): Change[] {
-  const named = changes.map((change) => ({ change, key: cleanKey(keyOfChange(change)) }));
+  // Hooks get the clean name, so a change of `a/b` must not pass for one of the `/a/b` that hides it.
+  const isShadowed = (change: Change, name: string): boolean => {
+    if (name === keyOfChange(change)) return false;
+    const [old, current] = [before.get(name), layers[index]?.get(name)];
+    return old !== undefined && old.value === current?.value && old.modRevision === current.modRevision;
+  };
+  const named = changes
+    .map((change) => ({ change, key: cleanKey(keyOfChange(change)) }))
+    .filter(({ change, key }) => !isHiddenKey(key) && !isShadowed(change, key));
   const lastChanges = new Map(named.map(({ key, change }) => [key, change]));
   return named.flatMap(({ change, key }): Change | [] => {
     const modRevision = revisionOfChange(change);

@@ -46,14 +46,15 @@ export class LayerStack {
   /** Applies a batch of one layer, and returns its effect on the merged keys. */
   apply(index: number, batch: ChangeBatch): ChangeBatch {
     const changes = index === this.#storeIndex ? batch.changes : batch.changes.map(withoutRevision);
-    const layer = this.#layers[index]?.clone() ?? new Mirror();
+    const before = this.#layers[index] ?? new Mirror();
+    const layer = before.clone();
     layer.apply({ ...batch, changes });
     this.#replace(index, layer);
     const layers = this.#layers;
     return {
       ...batch,
       revision: this.position.revision,
-      changes: mergeChanges(layers, index, changes),
+      changes: mergeChanges(layers, index, before, changes),
       layers,
     };
   }

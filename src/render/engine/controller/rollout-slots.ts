@@ -12,7 +12,7 @@ export interface SlotRequest {
   readonly watchedSince: number;
   /** The keys that the files may depend on. */
   readonly subtrees: readonly string[];
-  /** Number of keys in the subtrees. */
+  /** Number of the store's keys in the subtrees. */
   readonly keyCount: number;
   /**
    * Whether a key has changed since the files in place were rendered. If not, only this host's configuration has

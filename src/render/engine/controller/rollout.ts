@@ -5,7 +5,6 @@ import type { ServiceSpec } from '../../service/index.js';
 import type { Reason, Warning } from '../core/reasons.js';
 import { stateOf } from '../core/status.js';
 import type { Result } from '../core/types.js';
-import { countKeys } from '../desired/key-guard.js';
 import type { Draft } from '../file/draft.js';
 import { describeReason } from '../status/messages.js';
 import type { SlotRequest } from './rollout-slots.js';
@@ -35,7 +34,7 @@ export function slotRequest(
     observedRevision: keys.revision,
     watchedSince: keys.since,
     subtrees,
-    keyCount: countKeys(keys, subtrees, Number.POSITIVE_INFINITY),
+    keyCount: countStoredKeys(keys, subtrees),
     hasKeyChange: drafts.some(
       (draft) => newestChange(draft) > (draft.file.record.value.applied?.revision ?? 0),
     ),
@@ -62,4 +61,10 @@ export function slotFailure(results: readonly Result[], unverified: Warning | un
 function newestChange({ dirty, file }: Draft): number {
   const keys = [...(dirty.cause?.keys ?? []), ...(file.history.cause?.keys ?? [])];
   return Math.max(file.renderer.dependencies?.newest ?? 0, ...keys.map(({ revision }) => revision));
+}
+
+/** Counts the keys as the store does, which compares the numbers: it knows nothing of other layers or of clean names. */
+function countStoredKeys(keys: Mirror, subtrees: readonly string[]): number {
+  const store = keys.layers.find(({ origin }) => origin === keys.origin) ?? keys;
+  return store.storedPairs(subtrees).length;
 }

@@ -1,11 +1,12 @@
 import { expect, it } from 'vitest';
+import { LayeredSource } from '../../../../src/render/backends/layered/source.js';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import type {
   RolloutSlots,
   SlotDecision,
   SlotRequest,
 } from '../../../../src/render/engine/controller/rollout-slots.js';
-import { Rig, resource, sourceOf } from './rig.js';
+import { type ManualSource, Rig, resource, sourceOf } from './rig.js';
 import { SPEC } from './simulated-service.js';
 
 const WEB: Partial<Resource> = {
@@ -306,4 +307,30 @@ it('the renderer is ready although a file waits for its slot', async () => {
     files: files.reboot('all'),
   });
   expect(again.events.map(({ type }) => type)).toContain('ready');
+});
+
+// The store counts its keys too. If the numbers differ, a host waits forever, or replaces a rollout that was halted.
+it('a request counts the keys of the store, not those of other layers', async () => {
+  const defaults = Object.assign(sourceOf({ '/a': '0', '/c': '0' }), { origin: 'file:a' });
+  const store = sourceOf({ '/a': '1', '/b': '1' });
+  const source = Object.assign(new LayeredSource([defaults, store], store), {
+    sendSnapshot() {
+      for (const layer of [defaults, store]) {
+        layer.find('there');
+        layer.sendSnapshot();
+      }
+    },
+  });
+  const slots = new FakeSlots();
+  const rig = await started(slots, { source: source as unknown as ManualSource });
+  store.put({ '/a': '2' });
+  await rig.renderer.idle();
+  expect(slots.asked.at(-1)).toMatchObject({ keyCount: 2 });
+});
+
+it('a request counts a key that is stored with and without the leading slash twice', async () => {
+  const slots = new FakeSlots();
+  const rig = await started(slots);
+  await rig.put({ '/a': '2', a: '3' });
+  expect(slots.asked.at(-1)).toMatchObject({ keyCount: 3 });
 });

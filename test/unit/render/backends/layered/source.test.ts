@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { EnvSource } from '../../../../../src/render/backends/env/source.js';
 import { LayeredSource } from '../../../../../src/render/backends/layered/source.js';
-import { withStoreChanges } from '../../../../../src/render/backends/layered/stack.js';
+import { LayerStack, withStoreChanges } from '../../../../../src/render/backends/layered/stack.js';
 import type { Change, Source, SourceListener } from '../../../../../src/render/backends/source.js';
 import { HookFeed } from '../../../../../src/render/hooks/feed.js';
+import { withKeys } from '../../../../../src/render/preview/proposal.js';
 import { type ManualSource, sourceOf } from '../../engine/rig.js';
 
 const { signal } = new AbortController();
@@ -83,6 +84,16 @@ describe('a load', () => {
     expect(proposed.pairs.map(({ value }) => value)).toEqual(['default', 'override']);
   });
 
+  it('shows a proposed change of a key that is stored without a leading slash', async () => {
+    const store = sourceOf({ a: 'old', b: 'old' });
+    const snapshot = await new LayeredSource([local({}), store], store).load([''], signal);
+    const { pairs } = withKeys(snapshot, [
+      { key: 'a', value: 'new' },
+      { key: 'b', value: undefined },
+    ]);
+    expect(pairs).toMatchObject([{ key: '/a', value: 'new' }]);
+  });
+
   it('names the layer that has failed, and stops the others', async () => {
     const hanging = Object.assign(local({}), {
       load: (_subtrees?: unknown, stop?: AbortSignal) =>
@@ -125,6 +136,15 @@ describe('a subscription', () => {
     defaults.put({ '/a': 'hidden', '/b': 'new' });
     overrides.put({ '/c': null });
     expect(events()).toEqual(['5: /b=new@0', '5: /c=store@0']);
+  });
+
+  it('never has the value of a key that one with a leading slash hides', () => {
+    const changes = [6, 7].map(
+      (modRevision): Change => ({ type: 'put', pair: { key: 'a', value: 'other', modRevision } }),
+    );
+    const stack = new LayerStack(2, 1, ['']);
+    stack.load(1, { origin: 'c1', revision: 5, pairs: [{ key: '/a', value: 'real', modRevision: 5 }] });
+    expect(stack.apply(1, { revision: 7, changes, committedAtMs: undefined }).changes).toEqual([]);
   });
 
   it('passes on leases', () => {
