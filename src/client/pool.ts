@@ -25,6 +25,8 @@ export interface ClientOptions extends Pick<ConnectionOptions, 'maxSendBytes' | 
   readonly tls?: () => Promise<TlsOptions>;
   /** Credentials for etcd's authentication, used to log in on each connection. */
   readonly credentials?: UserCredentials;
+  /** Ends the error if no endpoint can be reached: what the user can do about it. */
+  readonly connectAdvice?: string;
 }
 
 /** Whether a call may be retried: a `write` whose outcome is unknown is never sent again. */
@@ -72,10 +74,12 @@ export class Pool {
 
   /** Returns an established connection. Rejects with `unavailable` and lists the endpoints that were tried. */
   async ready(timeoutMs: number, signal?: AbortSignal): Promise<Connection> {
-    const { clock, random, dialTimeoutMs = 2_000 } = this.options;
+    const { clock, random, dialTimeoutMs = 2_000, connectAdvice } = this.options;
     const connectTimeoutMs = Math.min(dialTimeoutMs, timeoutMs);
     const startMs = clock.monotonicMs();
     const failures = new Map<string, string>();
+    const describeFailures = (): string =>
+      `can't connect: ${[...failures.values(), ...(connectAdvice === undefined ? [] : [connectAdvice])].join('; ')}`;
     for (let attempt = 0; ; attempt++) {
       const endpoint = this.current;
       const connection = await this.connection(endpoint);
@@ -88,13 +92,12 @@ export class Pool {
         this.#advancePast(endpoint);
       }
       if (signal?.aborted === true) {
-        const message =
-          failures.size === 0 ? abortReason(signal) : `can't connect: ${[...failures.values()].join('; ')}`;
+        const message = failures.size === 0 ? abortReason(signal) : describeFailures();
         throw new ConfetdError('cancelled', message);
       }
       const triedAll = attempt + 1 >= this.endpoints.length;
       if (triedAll && clock.monotonicMs() - startMs >= connectTimeoutMs) {
-        throw new ConfetdError('unavailable', `can't connect: ${[...failures.values()].join('; ')}`);
+        throw new ConfetdError('unavailable', describeFailures());
       }
       if (triedAll) await sleep(clock, backoffMs(attempt, CONNECT_BACKOFF, random), signal);
     }

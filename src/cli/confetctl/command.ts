@@ -7,6 +7,8 @@ import type { CliDeps } from './deps.js';
 import { type Globals, loadTlsOptions, withHostCertificate } from './globals.js';
 import { lineReader } from './lines.js';
 
+const CONNECT_ADVICE = 'check that the server runs, and --endpoints or ETCDCTL_ENDPOINTS';
+
 /** One run of one command. */
 export class Invocation {
   readonly args: readonly string[];
@@ -78,6 +80,8 @@ export class Invocation {
       maxSendBytes: this.globals['max-request-bytes'] || undefined,
       maxReceiveBytes: this.globals['max-recv-bytes'] || undefined,
       ...(credentials === undefined ? {} : { credentials }),
+      // Other endpoints are those that the cluster has named, or single ones of which a command reports the health.
+      ...(endpoints === this.globals.endpoints ? { connectAdvice: CONNECT_ADVICE } : {}),
     });
     this.#clients.push(client);
     return client;

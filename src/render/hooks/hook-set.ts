@@ -11,7 +11,7 @@ import {
 } from './checkpoints.js';
 import { isHookKey } from './feed.js';
 import type { HookReport } from './report.js';
-import { HookWorker, type HookWorkerDeps, sharedId } from './worker.js';
+import { HookWorker, type HookWorkerDeps, sharedId, type WaitOutcome } from './worker.js';
 
 export interface HookSetDeps extends Omit<HookWorkerDeps, 'save'> {
   readonly notes: Notes;
@@ -22,7 +22,7 @@ const LOST_CHECKPOINT: Checkpoint = { origin: '', revision: 0, subtrees: [] };
 
 /** What a caller that waits for a revision learns about a hook that it concerns. */
 export interface HookOutcome {
-  readonly outcome: 'delivered' | 'failed' | 'aborted';
+  readonly outcome: WaitOutcome;
   readonly report: HookReport;
 }
 
@@ -71,7 +71,7 @@ export class HookSet {
 
   /**
    * Waits until the hooks that read `key` ('' for any) have processed the changes up to `revision`. Hooks that had
-   * nothing to do for it are left out of the result.
+   * nothing to do for it are left out of the result, unless they have failed.
    */
   async wait(revision: number, key: string, signal: AbortSignal): Promise<readonly HookOutcome[]> {
     // Each worker listens to the signal.

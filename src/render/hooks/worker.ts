@@ -33,6 +33,9 @@ export interface HookWorkerDeps {
   readonly onChange: (report: HookReport, run?: HookRun) => void;
 }
 
+/** How the wait for a revision ends. `failedEarlier`: the hook is stuck on older changes, and the revision has none for it. */
+export type WaitOutcome = 'delivered' | 'failed' | 'failedEarlier' | 'aborted';
+
 /** Consecutive failed runs. */
 interface Failure {
   readonly run: HookRun;
@@ -145,7 +148,7 @@ export class HookWorker {
   }
 
   /** Resolves when the changes up to `revision` have been delivered or can't be, or when the signal aborts. */
-  wait(revision: number, signal: AbortSignal): Promise<'delivered' | 'failed' | 'aborted'> {
+  wait(revision: number, signal: AbortSignal): Promise<WaitOutcome> {
     void this.#subscription?.catchUp?.(revision, signal);
     return new Promise((resolve) => {
       const check = (): void => {
@@ -185,17 +188,19 @@ export class HookWorker {
     return activity.is === 'Idle' && !this.#backlog.isEmpty ? { is: 'Running' } : activity;
   }
 
-  #outcome(revision: number): 'delivered' | 'failed' | 'aborted' | undefined {
+  #outcome(revision: number): WaitOutcome | undefined {
     const received = this.#feed?.checkpoint?.revision;
     // The revisions of a source without history aren't those that the caller knows.
-    const wanted = this.#deps.source.canResume === true ? revision : received;
+    const hasHistory = this.#deps.source.canResume === true;
+    const wanted = hasHistory ? revision : received;
     if (received !== undefined && wanted !== undefined) {
       const own = this.#checkpoint;
       const isDelivered =
         own !== undefined && own.origin === this.#feed?.checkpoint?.origin && own.revision >= wanted;
       if (isDelivered && this.#activity.is !== 'Starting') return 'delivered';
       if (this.#failure !== undefined && received >= wanted) {
-        if (this.#failure.through >= Math.min(wanted, this.#newestEventRevision)) return 'failed';
+        if (this.#failure.through >= Math.min(wanted, this.#newestEventRevision))
+          return hasHistory && this.#newestEventRevision < revision ? 'failedEarlier' : 'failed';
         // The change may be the correction, so the caller needn't wait for the backoff.
         this.retry();
       }

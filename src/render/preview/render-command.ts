@@ -192,8 +192,8 @@ function printContents({ files }: RenderResult, { showsSensitive, color }: Rende
 /** Explains why a file failed to render or is blocked; undefined if neither is the case. */
 function describeFailure(file: PreviewFile, difference: Difference | undefined): string | undefined {
   const problem = explainProblem(file, difference);
-  return (
-    problem &&
-    `${file.resource.dest}: ${stateOf(problem.reason) === 'Failed' ? 'failed' : 'blocked'}: ${problem.message}`
-  );
+  if (problem === undefined) return undefined;
+  // A template that is only printed has no destination, and its errors name it.
+  if (isPrinted(file.resource) && problem.reason.code === 'TemplateFailed') return problem.message;
+  return `${file.resource.dest}: ${stateOf(problem.reason) === 'Failed' ? 'failed' : 'blocked'}: ${problem.message}`;
 }

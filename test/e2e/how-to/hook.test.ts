@@ -13,6 +13,12 @@ test('a hook that fails says why, and gets its change once it is repaired', asyn
     stderr: expect.stringContaining('log/releases.txt'),
   });
   expect(await status()).toMatchObject({ code: 1 });
+  // A change that the hook doesn't read has succeeded nevertheless.
+  expect(await reader.run(`echo 'other: 1' | confetctl apply --wait -`)).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('warning: releases#1: hook failed'),
+  });
+  expect(await reader.run('confetctl render wait')).toMatchObject({ code: 1 });
 
   const { code, stdout } = await reader.run(reader.block('repair'));
   expect([code, stdout.slice(-reader.block('output').length)]).toEqual([0, reader.block('output')]);

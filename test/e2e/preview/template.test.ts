@@ -41,6 +41,11 @@ test('--template IN:OUT replaces OUT and keeps its mode, unless it is only compa
   expect(readdirSync(cwd).sort()).toEqual(['a', 'b.tmpl', 'missing.tmpl', 'out']);
 });
 
+test('an error names the template once', async () => {
+  const { stderr } = await workspace().render(['missing.tmpl']);
+  expect(stderr).toMatch(/^confetd: template: missing\.tmpl:1:/);
+});
+
 test.each([
   ['missing.tmpl', 'key does not exist: /none'],
   ['b.tmpl:nowhere/out', 'nowhere'],

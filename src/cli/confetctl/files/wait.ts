@@ -92,7 +92,9 @@ function summarize(
     state: status?.state ?? Status_State.FAILED,
     reason: status?.reason,
   }));
-  const hookErrors = problems.filter(({ dest }) => after.hooks.some(({ name }) => name === dest));
+  const hookErrors = [...problems, ...notices].filter(({ dest }) =>
+    after.hooks.some(({ name }) => name === dest),
+  );
   // An error in a template is also the reason of each file that is made from it.
   const reported = new Set(
     after.resources

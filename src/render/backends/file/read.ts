@@ -33,11 +33,6 @@ export async function readKeys(
   /** The path that is being read, and the one of `paths` that it belongs to. */
   let current = '';
   let root = '';
-  // A directory may contain other files, such as a README.
-  const hint = (): string =>
-    current === root || /\.(?:ya?ml|json)$/.test(current)
-      ? ''
-      : '; if it contains no keys, leave it out with --filter "*.yaml"';
   try {
     for (const path of paths) {
       current = root = path;
@@ -45,14 +40,14 @@ export async function readKeys(
         current = file;
         const options = { name: file, isJson: file.endsWith('.json'), strict };
         const parsed = await parseKeysFile(await readText(file, strict), options);
-        if (parsed.error !== undefined) return { error: `${parsed.error}${hint()}` };
+        if (parsed.error !== undefined) return { error: `${parsed.error}${formatHint(file, root)}` };
         for (const [key, value] of parsed.keys) keys.set(key, value);
         if (parsed.hasDocument) documents.add(file);
       }
     }
     return { keys, documents };
   } catch (error) {
-    return { error: `${current}: ${describeError(error)}${hint()}` };
+    return { error: `${current}: ${describeError(error)}${formatHint(current, root)}` };
   }
 }
 
@@ -98,9 +93,19 @@ async function readText(path: string, strict: boolean): Promise<string> {
   }
 }
 
+/** Advice for a file whose name suggests that it is neither YAML nor JSON. `root` is the path that the user gave. */
+function formatHint(file: string, root: string): string {
+  if (/\.(?:ya?ml|json)$/.test(file)) return '';
+  // A directory may contain other files, such as a README.
+  if (file !== root) return '; if it contains no keys, leave it out with --filter "*.yaml"';
+  return file.endsWith('.env')
+    ? '; a .env file is not read: export its variables, and use --backend env'
+    : '';
+}
+
 function describeError(error: unknown): string {
   if (error instanceof TypeError) return 'not UTF-8 text: save the file in that encoding';
-  if (systemCode(error) === 'ENOENT') return 'no such file: check --file, or create it';
+  if (systemCode(error) === 'ENOENT') return 'no such file: correct the path, or create it';
   if (systemCode(error) === 'EACCES') return 'no permission to read it: change its mode or its owner';
   return messageOf(error);
 }

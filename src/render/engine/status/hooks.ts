@@ -45,17 +45,19 @@ export function withHookOutcomes(
   files: RenderWaitResponse,
   outcomes: readonly HookOutcome[],
 ): RenderWaitResponse {
-  const problems = outcomes.flatMap(({ outcome, report: { hook, state } }) => {
-    const reason = outcome === 'failed' ? reasonOf(state) : undefined;
-    if (reason === undefined) return [];
-    return [
-      { dest: hook.name, state: encodeState(stateOf(reason)), reason: encodeReason(reason, hook.name) },
-    ];
-  });
+  const problemsWith = (wanted: HookOutcome['outcome']) =>
+    outcomes.flatMap(({ outcome, report: { hook, state } }) => {
+      const reason = outcome === wanted ? reasonOf(state) : undefined;
+      if (reason === undefined) return [];
+      return [
+        { dest: hook.name, state: encodeState(stateOf(reason)), reason: encodeReason(reason, hook.name) },
+      ];
+    });
   return {
     ...files,
     timedOut: files.timedOut || outcomes.some(({ outcome }) => outcome === 'aborted'),
-    problems: [...files.problems, ...problems],
+    problems: [...files.problems, ...problemsWith('failed')],
+    notices: [...files.notices, ...problemsWith('failedEarlier')],
     hooks: outcomes.filter(({ outcome }) => outcome === 'delivered').map(({ report }) => report.hook.name),
   };
 }

@@ -55,9 +55,10 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
 
     case 'ConfigInvalid':
     case 'TemplateFailed':
-    case 'WriteFailed':
     case 'StateFailed':
       return reason.detail;
+    case 'WriteFailed':
+      return reason.detail + writeAdvice(reason.errno);
     case 'CheckFailed':
       // confd's wording.
       return lines(
@@ -237,4 +238,11 @@ function serviceText({ detail, output }: { readonly detail: string; readonly out
 
 function lines(...parts: readonly (string | undefined)[]): string {
   return parts.filter((part) => part !== undefined && part !== '').join('\n');
+}
+
+/** The system's message names only a temporary file, which doesn't show that its directory is the obstacle. */
+function writeAdvice(errno: string | undefined): string {
+  if (errno === 'EACCES')
+    return ': run confetd as a user who may write to the directory of dest, or change dest';
+  return errno === 'EROFS' ? ': mount a writable volume at the directory of dest, or change dest' : '';
 }

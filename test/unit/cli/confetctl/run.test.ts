@@ -77,6 +77,7 @@ describe('without a server', () => {
     ]);
     expect(run.exitCode).toBe(1);
     expect(run.stderr).toMatch(/^Error: can't connect: 127\.0\.0\.1:1: .*ECONNREFUSED.*\n$/);
+    expect(run.stderr).toContain('check that the server runs, and --endpoints or ETCDCTL_ENDPOINTS');
   });
 
   test('CONFETCTL_ overrides ETCDCTL_, a flag overrides both, and an unknown variable causes a warning', async () => {

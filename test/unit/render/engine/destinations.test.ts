@@ -24,6 +24,17 @@ describe('destinations', () => {
     expect(rig.commands).toEqual(['reload']);
   });
 
+  it.each([
+    ['EACCES', 'run confetd as a user who may write to the directory of dest, or change dest'],
+    ['EROFS', 'mount a writable volume at the directory of dest, or change dest'],
+  ])('says what to do about %s', async (code, advice) => {
+    const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
+    rig.files.fail = (step, path) =>
+      step === 'create' && path.startsWith('/out') ? systemError(code, path) : undefined;
+    await rig.start(resource('x'));
+    expect(rig.status('x').lastError).toContain(advice);
+  });
+
   it('does not swap what it could not record', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.files.put('/out/x', 'old');

@@ -217,6 +217,16 @@ describe('an operator', () => {
     host.fails = () => false;
     expect(await wait('/a/2')).toEqual(['delivered']);
   });
+
+  test.each([
+    ['/a/1', 'failed'],
+    ['/b/1', 'failedEarlier'],
+  ])('that waits for any key after a change of %s gets the outcome %s', async (key, outcome) => {
+    const { source, clock, host } = await stuck();
+    const waited = host.hooks.wait(await source.put(key), '', new AbortController().signal);
+    await clock.advance(100);
+    expect(await waited).toMatchObject([{ outcome }]);
+  });
 });
 
 describe('once = "cluster"', () => {

@@ -189,9 +189,17 @@ describe('a broken file', () => {
     );
   });
 
+  it('that is a .env file is reported with the way to load it', async () => {
+    expect(await failure({ 'app.env': 'APP_PORT=80\n' })).toContain(
+      'export its variables, and use --backend env',
+    );
+  });
+
   it('that is missing is reported', async () => {
     const source = new FileSource([at('none.yaml')], never);
-    await expect(source.load([''], signal)).rejects.toThrow(`${at('none.yaml')}: no such file`);
+    await expect(source.load([''], signal)).rejects.toThrow(
+      `${at('none.yaml')}: no such file: correct the path, or create it`,
+    );
   });
 
   it('may be empty', async () => {
