@@ -145,7 +145,7 @@ describe('confetd --onetime', () => {
     });
     const startMs = performance.now();
     const { code, stderr } = await once(directory, '--backend', 'etcdv3', '--node', 'http://127.0.0.1:1');
-    expect([code, stderr]).toEqual([1, expect.stringContaining('ECONNREFUSED')]);
+    expect([code, stderr]).toEqual([1, expect.stringMatching(/ECONNREFUSED.*with --backend/)]);
     expect(performance.now() - startMs).toBeGreaterThan(2_500);
     expect(performance.now() - startMs).toBeLessThan(6_000);
   });

@@ -20,6 +20,10 @@ import { rangeFields } from './spans.js';
 
 /** Longer than it takes to detect a hung member, so that time remains to try the next one. */
 const REQUEST_TIMEOUT_MS = 15_000;
+const CLIENT_DEFAULTS = {
+  requestTimeoutMs: REQUEST_TIMEOUT_MS,
+  connectAdvice: 'start the store, or take the keys from elsewhere with --backend',
+};
 const WATCH_BACKOFF: Backoff = { initialMs: 50, maxMs: 5_000 };
 /** Limit for one subscription. Each watcher costs a stream, and a read for each change that another one reports. */
 const MAX_WATCHERS = 64;
@@ -42,7 +46,7 @@ export class EtcdV3Source implements Source {
   readonly #subscriptions = new Subscriptions();
 
   constructor(options: EtcdV3Options) {
-    this.#cluster = { ...options, client: new Client({ requestTimeoutMs: REQUEST_TIMEOUT_MS, ...options }) };
+    this.#cluster = { ...options, client: new Client({ ...CLIENT_DEFAULTS, ...options }) };
     this.history = {
       loadAt: (subtrees, revision, signal) => this.#loadAt(subtrees, revision, signal),
       deletedAt: (key, from, to, signal) => this.#deletedAt(key, from, to, signal),
