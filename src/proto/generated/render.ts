@@ -182,10 +182,7 @@ export interface RenderPreviewResponse {
   errors: string[];
   /** The name of the host that has run the checks; empty for Preview. */
   host: string;
-  /**
-   * Check only: files that may change, but were neither checked nor listed, because the user may not read all their keys.
-   * A for_each counts once.
-   */
+  /** Check only: files that may change, but were neither checked nor listed, because the user may not read all their keys. */
   hidden: number;
   /** Check only: how many of `more` weren't checked. */
   moreUnchecked: number;
