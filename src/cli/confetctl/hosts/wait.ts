@@ -36,7 +36,8 @@ export const fleetWait = command({
 
 /**
  * Waits until every running host has processed the changes up to a revision, prints the progress of each, and fails
- * if one of them hasn't applied it. Changes before the revision `since` are ignored. Returns false if no host reports.
+ * if one of them hasn't applied it. Changes before the revision `since` are ignored. Returns false for a single
+ * member to which no host reports.
  */
 export async function awaitHosts(
   invocation: Invocation,
@@ -52,6 +53,8 @@ export async function awaitHosts(
   let waitingFor: readonly string[] = [];
   progress.show((elapsedMs) => `waiting for ${abbreviateList(waitingFor)} for ${formatElapsed(elapsedMs)}`);
   let results: readonly HostResult[];
+  /** Only known if no host had reported at first, as in a cluster that has just been created. */
+  let memberCount: number | undefined;
   try {
     for (;;) {
       const hosts = await readHosts(client);
@@ -59,18 +62,24 @@ export async function awaitHosts(
         explainDenial,
       );
       const elapsedMs = clock.monotonicMs() - startMs;
-      const awaitedStates =
-        elapsedMs < Math.min(STARTUP_GRACE_MS, timeoutMs) ? ['pending', 'offline'] : ['pending'];
+      const isStarting = elapsedMs < Math.min(STARTUP_GRACE_MS, timeoutMs);
+      const awaitedStates = isStarting ? ['pending', 'offline'] : ['pending'];
       waitingFor = results
         .filter((result) => awaitedStates.includes(result.progress))
         .map(({ host }) => host.name);
+      if (hosts.length === 0) memberCount ??= (await client.memberList()).members.length;
+      if (isStarting && memberCount !== undefined && memberCount > Math.max(1, hosts.length))
+        waitingFor = [...waitingFor, 'the first reports'];
       if (waitingFor.length === 0 || elapsedMs >= timeoutMs) break;
       await sleep(clock, POLL_INTERVAL_MS);
     }
   } finally {
     progress.done();
   }
-  if (results.length === 0) return false;
+  if (results.length === 0) {
+    if ((memberCount ?? 0) > 1) throw failure(NO_HOSTS);
+    return false;
+  }
   const width = Math.max(...results.map(({ host }) => host.name.length));
   const lines = results.flatMap((result) => [
     ...labeled(result.host.name.padEnd(width), describeProgress(result)),

@@ -1,7 +1,13 @@
 import { type sendUnaryData, status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import type { HostReport } from '../../../../../src/fleet/report.js';
-import { KVService, PutResponse, RangeResponse } from '../../../../../src/proto/generated/etcd_rpc.js';
+import {
+  ClusterService,
+  KVService,
+  MemberListResponse,
+  PutResponse,
+  RangeResponse,
+} from '../../../../../src/proto/generated/etcd_rpc.js';
 import {
   type ChangesRequest,
   ChangesResponse,
@@ -28,20 +34,26 @@ const HEALTHY: HostReport = {
 
 /**
  * Runs the command against a cluster in which these hosts have reported; a name with a `!` is that of an offline host.
- * The host `restarted` is back at the second poll.
+ * The host `restarted` is back at the second poll. Each `+` delays a host's first report by one poll.
  */
 async function fleet(hosts: Readonly<Record<string, Partial<HostReport>>>, ...args: readonly string[]) {
   let reads = 0;
   const keys = Object.entries(hosts).flatMap(([host, report]) => {
-    const name = host.replace('!', '');
+    const name = host.replace(/[!+]/g, '');
+    const delay = host.split('+').length - 1;
     return [
-      [`/_confetd/hosts/${name}`, JSON.stringify({ ...HEALTHY, ...report })],
-      ...(host === name ? [[`/_confetd/alive/${name}`, '1']] : []),
+      { key: `/_confetd/hosts/${name}`, value: JSON.stringify({ ...HEALTHY, ...report }), delay },
+      ...(host.includes('!') ? [] : [{ key: `/_confetd/alive/${name}`, value: '1', delay }]),
     ];
   });
-  const kvs = keys.map(([key = '', value = '']) => ({ key: Buffer.from(key), value: Buffer.from(value) }));
+  keys.push({ key: '/_confetd/alive/restarted', value: '1', delay: 1 });
+  const memberList = (_call: unknown, done: sendUnaryData<MemberListResponse>): void =>
+    done(null, MemberListResponse.fromPartial({ members: Object.keys(hosts).map(() => ({})) }));
   const range = (_call: unknown, done: sendUnaryData<RangeResponse>): void => {
-    if (++reads === 2) kvs.push({ key: Buffer.from('/_confetd/alive/restarted'), value: Buffer.from('1') });
+    const kvs = keys
+      .filter(({ delay }) => delay <= reads)
+      .map(({ key, value }) => ({ key: Buffer.from(key), value: Buffer.from(value) }));
+    reads++;
     done(null, RangeResponse.fromPartial({ header: { revision: REVISION }, kvs }));
   };
   const put = (_call: unknown, done: sendUnaryData<PutResponse>): void =>
@@ -56,6 +68,7 @@ async function fleet(hosts: Readonly<Record<string, Partial<HostReport>>>, ...ar
   const server = await serve([
     [KVService, { range, put }],
     [HistoryService, { changes }],
+    [ClusterService, { memberList }],
   ]);
   try {
     return await confetctl([...args, '--endpoints', server.endpoint]);
@@ -108,6 +121,14 @@ test('put --wait --fleet waits for the first report of a host that has just been
   expect(await fleet({ 'restarted!': {} }, 'put', '--wait', '--fleet', '/web', '1')).toMatchObject({
     exitCode: 0,
     stdout: 'OK\nrestarted  up to date\n',
+  });
+});
+
+test('put --wait --fleet does not take a new cluster, whose hosts have yet to report, for a single host', async () => {
+  const hosts = { 'm1+': {}, 'm2++': { errors: ['bad'], revision: 3 } };
+  expect(await fleet(hosts, 'put', '--wait', '--fleet', '--wait-timeout=1s', '/web', '1')).toMatchObject({
+    exitCode: 1,
+    stdout: expect.stringMatching(/m1 +up to date\nm2 .*bad/),
   });
 });
 
