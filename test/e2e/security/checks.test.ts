@@ -1,9 +1,9 @@
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { chmodSync, chownSync, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { run } from '../../support/child.js';
-import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
+import { Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
 import { CAN_ISOLATE } from '../../support/isolated-host.js';
 import { peer } from '../../support/peers.js';
 
@@ -105,6 +105,22 @@ describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed
       `${cwd}/templates/a`,
     ]);
     expect(spawnSync('pgrep', ['-xf', sleep]).status).toBe(1);
+  });
+
+  test('a check ends if confetd is killed', async () => {
+    const sleep = `sleep 62.${process.pid}`;
+    const cwd = directoryWith({
+      'keys.json': '{}',
+      'templates/a': 'a',
+      'conf.d/a.toml': resource('a', 'a.out', `check_cmd = "${sleep}"`),
+    });
+    const isRunning = () => spawnSync('pgrep', ['-xf', sleep]).status === 0;
+    const child = spawn(process.execPath, [CONFETD, 'validate', '--confdir', '.', '--mock', 'keys.json'], {
+      cwd,
+    });
+    await eventually(() => expect(isRunning()).toBe(true));
+    child.kill('SIGKILL');
+    await eventually(() => expect(isRunning()).toBe(false), { timeoutMs: 5_000 });
   });
 
   test('without namespaces, no check runs as root, and none gets a sensitive file', async () => {

@@ -30,6 +30,8 @@ const CAPABILITIES = {
   SYS_RESOURCE: 24,
 };
 
+const HEARTBEAT_MS = 500;
+
 /** The first process of the namespaces that `namespaces.ts` creates. When it exits, Linux kills all others in them. */
 export async function serveSandbox(run: RunCommand): Promise<void> {
   if (process.pid !== 1)
@@ -40,8 +42,15 @@ export async function serveSandbox(run: RunCommand): Promise<void> {
   new ThrowawayRoot(linux, isRoot).enter(files);
   if (isRoot) linux.limitCapabilities(new Set(Object.values(CAPABILITIES)));
   process.stdout.write(`${READY}\n`);
+  exitWithReader();
   for (const command of commands)
     process.stdout.write(`${JSON.stringify(await runCommand(run, command, { isRoot, emulatesRoot }))}\n`);
+}
+
+/** If confetd is killed, nothing else would stop the commands. Only a write shows that its end of the pipe is closed. */
+function exitWithReader(): void {
+  process.stdout.on('error', () => process.exit(1));
+  setInterval(() => process.stdout.write('\n'), HEARTBEAT_MS).unref();
 }
 
 async function runCommand(

@@ -57,7 +57,7 @@ export interface HelperFile extends Pick<SandboxFile, 'mode' | 'uid' | 'gid'> {
   readonly base64: string | undefined;
 }
 
-/** The helper prints this line once the files are in place, and then each {@link SandboxResult} as a line of JSON. */
+/** The helper prints this line once the files are in place, and then each {@link SandboxResult} as a line of JSON. Empty lines mean nothing. */
 export const READY = 'ready';
 
 export const OUT_OF_TIME = 'the time for all checks has run out';

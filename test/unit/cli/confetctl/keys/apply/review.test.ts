@@ -50,7 +50,10 @@ async function apply({ check, sensitiveSubtrees = [], hidesReports }: Daemon, ..
       KVService,
       { txn, range: respond(hidesReports ? status.PERMISSION_DENIED : RangeResponse.fromPartial({})) },
     ],
-    [ClusterService, { memberList: respond(MemberListResponse.fromPartial({ members: hidesReports ? [{}, {}] : [{}] })) }],
+    [
+      ClusterService,
+      { memberList: respond(MemberListResponse.fromPartial({ members: hidesReports ? [{}, {}] : [{}] })) },
+    ],
     [
       RenderService,
       {
