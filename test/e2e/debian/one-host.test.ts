@@ -59,6 +59,12 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on one host of %s', (
     await expectServed(host, 'web');
   });
 
+  test('the service can check a value before it is stored', async () => {
+    const output = await host.sh('confetctl put --check --wait /services/checked/a 127.0.0.1:8001 2>&1');
+    expect(output).toContain('check passed');
+    await host.sh('confetctl del --wait /services/checked/a');
+  });
+
   test('only root and the group confetd-admin can read or change keys', expectOnlyAdministrators);
 
   test('a single-member cluster does not listen for peers', async () => {
