@@ -12,7 +12,7 @@ import { explainPrefixDenial, MAX_TXN_OPS_FLAG, rangesUnder, revisionsText } fro
 import { ANY_KEY, validateWaitFlags, WAIT_FLAGS, waitIfRequested } from '../wait-flags.js';
 import { readInput } from './input.js';
 import { type Plan, planChanges } from './plan.js';
-import { review } from './review.js';
+import { review, tooLargeToCheck } from './review.js';
 import { undoAdvice } from './undo.js';
 import {
   explainLimit,
@@ -32,6 +32,7 @@ export const apply = command({
   flags: {
     prefix: flag.string('the path under which all keys of the file must be'),
     prune: flag.boolean('delete the other keys under --prefix, except leased ones'),
+    check: flag.boolean('run the checks; --check=false writes the keys without them', { default: true }),
     'dry-run': flag.boolean('show and check the changes without writing them'),
     wait: flag.boolean('wait until all hosts have applied the change'),
     'wait-timeout': WAIT_FLAGS['wait-timeout'],
@@ -62,7 +63,8 @@ export const apply = command({
         return await report(`nothing to do: ${plural(plan.unchanged.length, 'key')} unchanged\n`, {});
       const transactions = toTransactions(plan, limits, flags.batches);
       const count = transactions.writes.length;
-      await review(invocation, report, plan.changes, limits.maxBytes);
+      const skipReason = flags.check ? tooLargeToCheck(plan.changes, limits.maxBytes) : '--check is false';
+      await review(invocation, report, plan.changes, skipReason);
       if (count > 1)
         await deps.stderr(
           `warning: ${count} transactions are not atomic: hosts may render the states between them\n`,

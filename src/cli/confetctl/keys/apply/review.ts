@@ -22,19 +22,18 @@ import { type CheckOutcome, changesJson, changesText, checkJson, checkText } fro
 const KEY_OVERHEAD_BYTES = 12;
 
 /**
- * Reports the changes and the results of the checks, and fails if a check or a template fails. Changes that exceed
- * `maxCheckBytes` aren't checked: a part of them would give files that no host is meant to keep.
+ * Reports the changes and the results of the checks, and fails if a check or a template fails. With a `skipReason`, no
+ * check is run.
  */
 export async function review(
   invocation: Invocation,
   report: Report,
   changes: readonly KeyChange[],
-  maxCheckBytes = Number.POSITIVE_INFINITY,
+  skipReason?: string,
 ): Promise<void> {
   const client = await invocation.client();
-  const progress = invocation.progress();
-  progress.show((elapsedMs) => `checking the files for ${formatElapsed(elapsedMs)}`);
-  const outcome = await check(client, changes, maxCheckBytes).finally(() => progress.done());
+  const outcome: CheckOutcome =
+    skipReason === undefined ? await check(invocation, changes) : { type: 'skipped', reason: skipReason };
   const files = outcome.type === 'checked' ? outcome.response.files : [];
   // A file that the changes would create isn't in the status of its host yet.
   const sensitive = [
@@ -49,22 +48,31 @@ export async function review(
   if (outcome.type === 'checked') rejectFailures(outcome.response);
 }
 
-async function check(client: Client, changes: readonly KeyChange[], maxBytes: number): Promise<CheckOutcome> {
-  const keys = changes.map(({ key, value }) => ({ key, value }));
-  const bytes = keys.reduce(
+/**
+ * Says why the changes are too large for a check, if they are. A part of them would give files that no host is meant
+ * to keep.
+ */
+export function tooLargeToCheck(changes: readonly KeyChange[], maxBytes: number): string | undefined {
+  const bytes = changes.reduce(
     (sum, { key, value }) => sum + key.length + (value?.length ?? 0) + KEY_OVERHEAD_BYTES,
     0,
   );
-  if (bytes > maxBytes)
-    return {
-      type: 'skipped',
-      reason: `the changes have ${humanBytes(bytes)}, and a check is one request of at most ${humanBytes(maxBytes)} (--max-request-bytes)`,
-    };
+  if (bytes <= maxBytes) return undefined;
+  return `the changes have ${humanBytes(bytes)}, and a check is one request of at most ${humanBytes(maxBytes)} (--max-request-bytes)`;
+}
+
+async function check(invocation: Invocation, changes: readonly KeyChange[]): Promise<CheckOutcome> {
+  const client = await invocation.client();
+  const keys = changes.map(({ key, value }) => ({ key, value }));
+  const progress = invocation.progress();
+  progress.show((elapsedMs) => `checking the files for ${formatElapsed(elapsedMs)}`);
   try {
     return { type: 'checked', response: await client.renderCheck(keys) };
   } catch (error) {
     if (codeOf(error) === 'unimplemented') return { type: 'skipped', reason: NO_FILES };
     throw failure(`nothing was written, because the files could not be checked: ${messageOf(error)}`);
+  } finally {
+    progress.done();
   }
 }
 
@@ -93,7 +101,7 @@ function rejectFailures({ files, errors, host }: RenderPreviewResponse): void {
   const count = files.filter(hasFailed).length + errors.length;
   if (count > 0)
     throw failure(
-      `nothing was written, because ${plural(count, 'file')} would fail on ${host}: correct the keys`,
+      `nothing was written, because ${plural(count, 'file')} would fail on ${host}: correct the keys, or skip the checks with --check=false`,
     );
 }
 

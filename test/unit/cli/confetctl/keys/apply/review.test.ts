@@ -171,3 +171,13 @@ test('--wait says how to undo a change that fails, and -w json is one document e
     wait: { errors: [{ dest: '/etc/a' }] },
   });
 });
+
+test('--check=false writes keys whose check would fail, and says that nothing was checked', async () => {
+  const daemon = { check: { files: [changed('/etc/a', Result.FAILED, 'no such socket')] } };
+  expect(await apply(daemon)).toMatchObject({ writes: 0, stderr: expect.stringContaining('--check=false') });
+  expect(await apply(daemon, '--check=false')).toMatchObject({
+    exitCode: 0,
+    writes: 1,
+    stdout: expect.stringContaining('nothing was checked: --check is false'),
+  });
+});
