@@ -27,10 +27,12 @@ test('only the files that filter messages write to the standard streams', () => 
       /process\.std(out|err)\.write|console\.(log|warn)\(/.test(readFileSync(`src/${path}`, 'utf8')),
     );
   expect(writers.sort(), 'use writeStdout and writeStderr of lib/node/stdio.ts').toEqual([
-    // For the colored output of render/engine/report/terminal.ts, which filters its events.
+    // For the colored output of render/engine/status/terminal.ts, which filters its events.
     'cli/progress.ts',
     'lib/node/stdio.ts',
     // For runConfetctl, which filters the messages of all commands.
     'main/confetctl.ts',
+    // Writes JSON to a pipe that only confetd reads.
+    'render/preview/sandbox/helper.ts',
   ]);
 });
