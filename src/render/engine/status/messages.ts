@@ -240,7 +240,7 @@ function lines(...parts: readonly (string | undefined)[]): string {
   return parts.filter((part) => part !== undefined && part !== '').join('\n');
 }
 
-/** The system's message names only a temporary file, which doesn't show that its directory is the obstacle. */
+/** The system's message names only a temporary file, which doesn't show that its directory is the cause. */
 function writeAdvice(errno: string | undefined): string {
   if (errno === 'EACCES')
     return ': run confetd as a user who may write to the directory of dest, or change dest';
