@@ -21,15 +21,19 @@ export interface Activity {
  */
 export function withKeys(error: unknown, keys: KeyView, activity: Activity): unknown {
   if (!(error instanceof ConfetdError)) return error;
-  const names = suspects(keys, activity).map((key) => quotedKey(keys, key));
+  const names = suspects(keys, activity);
   if (names.length === 0) return error;
-  const note = ` (while processing ${truncatedList(names, MAX_NAMED_KEYS)})`;
+  const note = (named: readonly string[]): string => {
+    const quoted = named.map((key) => quotedKey(keys, key));
+    return ` (while processing ${truncatedList(quoted, MAX_NAMED_KEYS)})`;
+  };
+  const { pair } = activity;
   const { code, message, summary, cause, position } = error;
-  return new ConfetdError(code, message + note, {
+  return new ConfetdError(code, message + note(names), {
     cause,
     position,
-    // The names of keys aren't secret, but it is a secret that several keys have the same value.
-    summary: summary !== undefined && names.length === 1 ? summary + note : summary,
+    // A sensitive file shows only the summary. Keys that were found by their value would let a writer test guesses.
+    summary: summary !== undefined && pair !== undefined ? summary + note([pair.key]) : summary,
   });
 }
 

@@ -367,9 +367,7 @@ describe('which files are sensitive', () => {
     ]);
     onTestFinished(async () => void (await daemon.end('SIGTERM')));
     await daemon.printed(/a\.tmpl:1:\d+: executing .*\[redacted/);
-    await daemon.printed(
-      /b\.hbs:1:\d+: .*\/kv\/db\/password.*key does not exist \(while processing .*\): \[redacted/,
-    );
+    await daemon.printed(/b\.hbs:1:\d+: .*\/kv\/db\/password.*key does not exist: \[redacted/);
     vault.play(secret(`${MARKER}-2`));
     await daemon.printed(/hook failed/);
     expect(daemon.output).not.toContain(MARKER);

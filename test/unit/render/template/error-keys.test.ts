@@ -46,7 +46,6 @@ describe.each([
   ])('an error names the key, and its summary no value: %s', async (_, sources, key) => {
     const { message, summary, position } = await fail(sources);
     expect(message).toMatch(new RegExp(`\\(while processing "${key}"\\)$`));
-    expect(summary).toContain(`(while processing "${key}")`);
     expect(summary).not.toContain('TOPSECRET');
     expect(position?.line).toBe(1);
   });
@@ -57,6 +56,13 @@ describe.each([
     expect(message).toContain('(while processing "/p/s/a", "/p/s/b", "/p/s/c" and 2 more)');
     expect(summary).not.toContain('/p/s/');
     expect((await fail(jsonOfPairs, equal)).summary).toContain('(while processing "/p/s/a")');
+  });
+
+  test('the summary is the same whether or not another key has guessed the value', async () => {
+    const source = '{{getv "/guess"}}{{atoi (getv "/s/b")}}';
+    const withGuess = async (guess: string) =>
+      (await fail([source, source], { keys: { ...keys, '/p/guess': guess } })).summary;
+    expect(await withGuess('TOPSECRET')).toBe(await withGuess('wrong'));
   });
 
   test('the name of a key cannot add a line', async () => {
