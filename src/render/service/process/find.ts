@@ -5,6 +5,8 @@ import { SHARE_PROCESSES, signOfOtherContainer, type UnmatchedPid } from './othe
 import { runsProgram, searchByProgram } from './search.js';
 import { describeUnit, describeUnresponsiveSystemd, findUnit, type Unit } from './systemd.js';
 
+const MAX_UNIT_QUERIES = 3;
+
 /** Whether a service is running, and as which process. */
 export type ProcessLookup =
   | {
@@ -43,8 +45,7 @@ export async function findMainProcess(
   if (file.main !== undefined) return { state: 'running', main: file.main, hasPidFile: true };
   if (file.isAmbiguous === true) return { state: 'unknown', reason: file.problem };
 
-  const unit = await findUnit(spec, host, signal);
-  const unitMain = unit?.mainPid === undefined ? undefined : await host.processes.find(unit.mainPid);
+  const { unit, main: unitMain } = await findUnitProcess(spec, host, signal);
   if (unitMain !== undefined) return { state: 'running', main: unitMain, hasPidFile: false };
 
   const { certain, possible } = await searchByProgram(spec, host, lastMain);
@@ -93,6 +94,25 @@ export async function findMainProcess(
   const hint = pids === '' ? '' : `; if it is process ${pids}, ${pidFileHint(spec)}`;
   const reason = `${unit === undefined ? file.problem : describeUnit(unit)}${hint}`;
   return { state: hasCrashed ? 'crashed' : 'stopped', reason, unit, exitedPid };
+}
+
+/**
+ * A main process can exit just after systemd has named it, and its unit would then pass for one that is active without
+ * a process. So systemd is asked again, until it repeats the PID: that process is hidden from confetd.
+ */
+async function findUnitProcess(
+  spec: ServiceSpec,
+  host: Host,
+  signal: AbortSignal,
+): Promise<{ readonly unit: Unit | undefined; readonly main?: ProcessInfo | undefined }> {
+  let missingPid: number | undefined;
+  for (let query = 1; ; query++) {
+    const unit = await findUnit(spec, host, signal);
+    if (unit?.mainPid === undefined || unit.mainPid === missingPid) return { unit };
+    const main = await host.processes.find(unit.mainPid);
+    if (main !== undefined || query === MAX_UNIT_QUERIES) return { unit, main };
+    missingPid = unit.mainPid;
+  }
 }
 
 /**

@@ -80,7 +80,7 @@ async function change(service: Service, text: string): Promise<ServiceResult> {
   const files = [{ dest: file, before: after, after: before }];
   if (result.notified) {
     const restored = await service.apply({ files, purpose: 'rollback', checkMs: 0 }, signal);
-    expect(restored).toMatchObject({ status: 'active' });
+    expect(restored, restored.reason).toMatchObject({ status: 'active' });
   }
   return result;
 }

@@ -147,6 +147,13 @@ describe('with systemd', () => {
     expect(await status()).toBe(expected);
   });
 
+  test('a process that exits just after systemd has named it has crashed', async () => {
+    const outdated = [`LoadState=loaded\nActiveState=active\nMainPID=${web.main?.pid}`];
+    web.crash();
+    host.commands.set(SHOW, () => ({ output: outdated.pop() ?? 'LoadState=loaded\nActiveState=failed' }));
+    expect(await status()).toBe('crashed');
+  });
+
   test('the restarts of a failed unit don’t count for a process that was started by hand', async () => {
     Object.assign(unit, { ActiveState: 'failed', NRestarts: 5 });
     expect(await status()).toBe('running');
