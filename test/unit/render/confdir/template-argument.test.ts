@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { isPrinted, resourcesFromArguments } from '../../../../src/render/confdir/template-argument.js';
 
-const make = (...args: readonly string[]) => resourcesFromArguments(args, { cwd: '/work' });
+const make = (...args: readonly string[]) => resourcesFromArguments(args, { cwd: '/srv' });
 
 test('paths are taken literally, relative to the working directory', () => {
   // biome-ignore lint/suspicious/noTemplateCurlyInString: this is conf.d's syntax for a variable
   const name = '${HOME}';
   expect(make(`../${name}.hbs:${name}`)).toMatchObject([
-    { srcPath: `/${name}.hbs`, dest: `/work/${name}`, subtrees: [''] },
+    { srcPath: `/${name}.hbs`, dest: `/srv/${name}`, subtrees: [''] },
   ]);
 });
 
@@ -30,8 +30,8 @@ test.each([
   [['a:b:nginx -s reload'], /expected IN or IN:OUT/],
   [['a:b/'], /b\/ is a directory/],
   [['a:./a'], /would replace the template/],
-  [['a:out', 'b:out'], /names \/work\/out twice/],
-  [['a:b', 'b:out'], /names \/work\/b twice/],
+  [['a:out', 'b:out'], /names \/srv\/out twice/],
+  [['a:b', 'b:out'], /names \/srv\/b twice/],
 ])('%j is rejected', (args, message) => {
   expect(() => make(...args)).toThrow(message);
 });
