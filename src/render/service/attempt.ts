@@ -6,7 +6,7 @@ import { type Address, addedAddresses, listenAddresses } from './addresses.js';
 import type { Host, ProcessInfo } from './host.js';
 import { type OldWorkers, seesWorkers } from './old-workers.js';
 import { type ProbeResult, probe } from './probe.js';
-import { findMainProcess, type NotRunning, type ProcessLookup } from './process/find.js';
+import { findMainProcess, findUnitProcess, type NotRunning, type ProcessLookup } from './process/find.js';
 import { describeUnresponsiveSystemd, findUnit, resetStartLimit, type Unit } from './process/systemd.js';
 import { describeObservationError, prove, STOPPING } from './proof/prove.js';
 import type { ProofPoll, ProofStrategy } from './proof/strategy.js';
@@ -300,11 +300,12 @@ export class Attempt {
       reloadByCommand(command, spec, host, signal),
     );
     if (signal.aborted) return { status: 'unverified', reason: STOPPING, output, notified };
-    const { state, mainPid } = (await findUnit(spec, host, signal)) ?? {};
+    const { unit: reloaded, main } = await findUnitProcess(spec, host, signal);
+    const { state, mainPid } = reloaded ?? {};
     if (!ok || state !== 'active')
       return { status: 'rejected', reason: ok ? `${name} is ${state}` : text, output, notified };
     // /proc may hide the processes of other users.
-    if (mainPid !== undefined && (await host.processes.find(mainPid)) === undefined) {
+    if (mainPid !== undefined && main === undefined) {
       const reason = `confetd can't see process ${mainPid} of ${name}: run confetd as root or as the user of the service`;
       return this.#probe({ status: 'unverified', reason, output, notified });
     }

@@ -100,7 +100,7 @@ export async function findMainProcess(
  * A main process can exit just after systemd has named it, and its unit would then pass for one that is active without
  * a process. So systemd is asked again, until it repeats the PID: that process is hidden from confetd.
  */
-async function findUnitProcess(
+export async function findUnitProcess(
   spec: ServiceSpec,
   host: Host,
   signal: AbortSignal,

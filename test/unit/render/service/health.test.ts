@@ -175,6 +175,17 @@ describe('with systemd', () => {
     expect([web.loaded, await status()]).toEqual(['corrected', 'running']);
   });
 
+  test('a process that exits right after the reload of its unit is not taken for a hidden one', async () => {
+    const outdated = [`LoadState=loaded\nActiveState=active\nMainPID=${web.main?.pid}`];
+    web.crash();
+    setSpec({ ...spec, reload: { command: 'sudo reload' } });
+    host.commands.set('sudo reload', () => {
+      host.commands.set(SHOW, () => ({ output: outdated.pop() ?? 'LoadState=loaded\nActiveState=failed' }));
+      return {};
+    });
+    expect(await apply('second')).toMatchObject({ status: 'rejected', reason: 'web.service is failed' });
+  });
+
   test('a change is unverified if /proc hides the process of the unit', async () => {
     setSpec({ ...spec, reload: { command: 'sudo reload' } });
     host.commands.set('sudo reload', () => ({}));
