@@ -63,7 +63,7 @@ export async function checkFiles(
       sharingGroups(resource).some((group) => secretGroups.has(group)),
     );
     const result = results[index] ?? { type: 'unfinished', reason: 'it has no result' };
-    const verdict = judge(command, result, isSecret ? request.redact : (text) => text, request);
+    const verdict = verdictOf(command, result, isSecret ? request.redact : (text) => text, request);
     const unread = new Set(result.type === 'ran' && result.ok ? result.unread : []);
     for (const { dest } of command.files.map(({ resource }) => resource)) {
       // Without having read the file, a command that succeeds says nothing about it.
@@ -123,7 +123,7 @@ async function withOwners(
   return owned;
 }
 
-function judge(
+function verdictOf(
   command: PlannedCommand,
   result: SandboxResult,
   redact: Redact,
