@@ -1,6 +1,5 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { connect as connectTls } from 'node:tls';
 import { framed } from '../src/proto/grpc-framing.js';
 import {
   DEFAULT_WINDOW,
@@ -87,11 +86,10 @@ export class Connection {
   static async open(
     host: string,
     port: number,
-    secure: boolean,
     { timeoutMs = 10_000, token }: ConnectionOptions = {},
   ): Promise<Connection> {
     let connection: Connection | undefined;
-    const options = {
+    const socket = connect({
       host,
       port,
       noDelay: true,
@@ -102,20 +100,17 @@ export class Connection {
           return true;
         },
       },
-    };
-    const socket = secure
-      ? connectTls({ ...options, ALPNProtocols: ['h2'], rejectUnauthorized: false })
-      : connect(options);
+    });
     connection = new Connection(socket, `${host}:${port}`, token);
-    await connection.#start(timeoutMs, secure ? 'secureConnect' : 'connect');
+    await connection.#start(timeoutMs);
     return connection;
   }
 
-  async #start(timeoutMs: number, connected: string): Promise<void> {
+  async #start(timeoutMs: number): Promise<void> {
     const socket = this.#socket;
     const timer = setTimeout(() => socket.destroy(new Error(`no HTTP/2 within ${timeoutMs} ms`)), timeoutMs);
     try {
-      await once(socket, connected);
+      await once(socket, 'connect');
       socket.on('error', (error) => this.#fail(error));
       socket.on('close', () => this.#fail(new Error('the connection was closed')));
       await new Promise<void>((resolve, reject) => {
@@ -134,27 +129,21 @@ export class Connection {
     }
   }
 
-  /** Starts a call with its first message; `last` means that it is the only one. Returns the stream's ID for `send`. */
-  call(path: string, message: Uint8Array, last: boolean, events: CallEvents): number {
+  /** Starts a unary call. */
+  call(path: string, message: Uint8Array, events: CallEvents): void {
     if (this.#failure !== undefined) throw this.#failure;
     const id = this.#nextStream;
     this.#nextStream += 2;
     this.#streams.set(id, { events, sendWindow: this.#initialSendWindow, partial: undefined });
     this.#outgoing.headers(id, this.#headers(path), false);
-    this.#data(id, message, last);
-    return id;
-  }
-
-  /** Sends another message of a streaming call. */
-  send(id: number, message: Uint8Array): void {
-    this.#data(id, message, false);
+    this.#data(id, message);
   }
 
   close(): void {
     this.#socket.destroy();
   }
 
-  #data(id: number, message: Uint8Array, last: boolean): void {
+  #data(id: number, message: Uint8Array): void {
     const stream = this.#streams.get(id);
     if (stream === undefined) throw new Error('the call has ended');
     const body = framed(message);
@@ -167,7 +156,7 @@ export class Connection {
       this.#pendingData.push({
         stream: id,
         part,
-        flags: last && at + part.length === length ? FLAG.endStream : 0,
+        flags: at + part.length === length ? FLAG.endStream : 0,
       });
     }
     this.#flushData();

@@ -1,7 +1,7 @@
-import { type CallEvents, Connection, type ConnectionOptions } from './grpc-connection.js';
+import { Connection, type ConnectionOptions } from './grpc-connection.js';
 import { PATHS, putAll } from './messages.js';
 
-/** The gRPC client that generates the load for every server, over several connections. */
+/** The gRPC client for the measurements that don't use etcd's Go client, over several connections. */
 export class LoadClient {
   readonly #connections: readonly Connection[];
   #next = 0;
@@ -10,23 +10,11 @@ export class LoadClient {
     this.#connections = connections;
   }
 
-  /** `endpoint` is HOST:PORT, or https://HOST:PORT. */
-  static connect(endpoint: string, connections = 1, options?: ConnectionOptions): Promise<LoadClient> {
-    return LoadClient.connectAll([endpoint], connections, options);
-  }
-
-  /** Opens this many connections in total, spread over the endpoints. Calls use them round-robin. */
-  static async connectAll(
-    endpoints: readonly string[],
-    connections: number,
-    options?: ConnectionOptions,
-  ): Promise<LoadClient> {
+  /** `endpoint` is HOST:PORT. Calls use the connections round-robin. */
+  static async connect(endpoint: string, connections = 1, options?: ConnectionOptions): Promise<LoadClient> {
+    const [host, port] = endpoint.split(':') as [string, string];
     const opened = await Promise.allSettled(
-      Array.from({ length: connections }, (_, index) => {
-        const endpoint = endpoints[index % endpoints.length] ?? '';
-        const [host, port] = endpoint.replace('https://', '').split(':') as [string, string];
-        return Connection.open(host, Number(port), endpoint.startsWith('https://'), options);
-      }),
+      Array.from({ length: connections }, () => Connection.open(host, Number(port), options)),
     );
     const client = new LoadClient(
       opened.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : [])),
@@ -46,7 +34,7 @@ export class LoadClient {
     done: (error: Error | undefined, responseBytes: number) => void,
   ): void {
     let responseBytes = 0;
-    this.#connection().call(path, message, true, {
+    this.#connection().call(path, message, {
       message: (bytes) => {
         responseBytes = bytes.length;
       },
@@ -58,18 +46,13 @@ export class LoadClient {
   call(path: string, message: Uint8Array): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       let response: Buffer = Buffer.alloc(0);
-      this.#connection().call(path, message, true, {
+      this.#connection().call(path, message, {
         message: (bytes) => {
           response = Buffer.from(bytes);
         },
         end: (error) => (error === undefined ? resolve(response) : reject(error)),
       });
     });
-  }
-
-  /** Begins a streaming call over the next connection with its first message; `events` receives the responses. */
-  stream(path: string, message: Uint8Array, events: CallEvents): void {
-    this.#connection().call(path, message, false, events);
   }
 
   /** Puts all pairs, by default 100 per transaction (servers allow 128), with 32 transactions at a time. */

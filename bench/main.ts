@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { etcdVersion } from '../test/support/peers.js';
-import { cluster } from './cluster/cluster.js';
+import { failures } from './cluster/failures.js';
 import { puts } from './cluster/puts.js';
 import { writePage } from './page/page.js';
 import type { PartName } from './page/sections.js';
@@ -11,6 +11,7 @@ import { describeMachine, save } from './results.js';
 import { Bench, type Options } from './runner.js';
 import { command } from './scenarios/command.js';
 import { kv } from './scenarios/kv.js';
+import { largeReads } from './scenarios/large-reads.js';
 import { longPoll } from './scenarios/long-poll.js';
 import { million } from './scenarios/million.js';
 import { change } from './scenarios/render/change.js';
@@ -30,6 +31,7 @@ const PARTS: Readonly<Record<PartName, Scenario>> = {
   reloads,
   'long-requests': longRequests,
   kv,
+  'large-reads': largeReads,
   command,
   tls,
   users,
@@ -38,12 +40,14 @@ const PARTS: Readonly<Record<PartName, Scenario>> = {
   million,
   render,
   scale,
-  cluster,
+  cluster: puts,
+  failures,
 };
 
 /** The scenarios that measure main figures. */
 const MAIN: Readonly<Partial<Record<PartName, readonly Scenario[]>>> = {
   kv: [kv],
+  'large-reads': [largeReads],
   command: [command],
   watch: [watch],
   v2: [v2],
@@ -52,7 +56,7 @@ const MAIN: Readonly<Partial<Record<PartName, readonly Scenario[]>>> = {
   cluster: [puts],
 };
 
-/** With this, the main figures take less than a minute on two slow cores. */
+/** With this, the main figures take about a minute on two slow cores. */
 const FIRST_RUN = { rounds: 3, warmUpCalls: 7_000 };
 
 const USAGE = `usage: npm run bench -- [${Object.keys(PARTS).join('] [')}] [--quick]
@@ -65,7 +69,8 @@ figures again that are more than 15 % lower, and fails if they stay so.
 BENCH_ROUNDS=5        pairs of short measurements
 BENCH_LONG_ROUNDS=1   repetitions of measurements that take minutes
 BENCH_KINDS=confetd,etcd
-BENCH_ONLY=REGEXP     in reloads, long-requests and render: only the measurements whose names match
+BENCH_ONLY=REGEXP     only the measurements whose names match, such as '^puts, 100 '
+BENCH_NODE_FLAGS=…    for confetd's store, such as '--cpu-prof --cpu-prof-dir=/tmp/profiles'
 `;
 
 function isPart(name: string): name is PartName {

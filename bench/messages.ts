@@ -4,7 +4,6 @@ export const PATHS = {
   put: '/etcdserverpb.KV/Put',
   range: '/etcdserverpb.KV/Range',
   txn: '/etcdserverpb.KV/Txn',
-  watch: '/etcdserverpb.Watch/Watch',
   status: '/etcdserverpb.Maintenance/Status',
   renderStatus: '/confetdpb.Render/Status',
 } as const;
@@ -15,8 +14,8 @@ export function put(key: string, value: Buffer | string): Uint8Array {
   return rpc.PutRequest.encode(putRequest(key, value)).finish();
 }
 
-export function range(key: string, serializable = false): Uint8Array {
-  return rpc.RangeRequest.encode(rangeRequest(key, serializable)).finish();
+export function range(key: string): Uint8Array {
+  return rpc.RangeRequest.encode({ ...rpc.RangeRequest.decode(NOTHING), key: Buffer.from(key) }).finish();
 }
 
 /** Counts all keys. */
@@ -30,26 +29,6 @@ export function countAll(): Uint8Array {
   }).finish();
 }
 
-/** Compares a key's version, puts the key and reads it, like a lock or a counter. */
-export function compareAndPut(key: string, value: Buffer): Uint8Array {
-  return rpc.TxnRequest.encode({
-    compare: [
-      {
-        result: rpc.Compare_CompareResult.Greater,
-        target: rpc.Compare_CompareTarget.Version,
-        key: Buffer.from(key),
-        targetUnion: { $case: 'version', value: 0 },
-        rangeEnd: NOTHING,
-      },
-    ],
-    success: [
-      { request: { $case: 'requestPut', value: putRequest(key, value) } },
-      { request: { $case: 'requestRange', value: rangeRequest(key, false) } },
-    ],
-    failure: [],
-  }).finish();
-}
-
 export function putAll(pairs: readonly (readonly [string, Buffer | string])[]): Uint8Array {
   return rpc.TxnRequest.encode({
     compare: [],
@@ -58,11 +37,6 @@ export function putAll(pairs: readonly (readonly [string, Buffer | string])[]): 
     })),
     failure: [],
   }).finish();
-}
-
-export function watchKey(key: string): Uint8Array {
-  const create = { ...rpc.WatchCreateRequest.decode(NOTHING), key: Buffer.from(key) };
-  return rpc.WatchRequest.encode({ requestUnion: { $case: 'createRequest', value: create } }).finish();
 }
 
 function putRequest(key: string, value: Buffer | string): rpc.PutRequest {
@@ -74,8 +48,4 @@ function putRequest(key: string, value: Buffer | string): rpc.PutRequest {
     ignoreValue: false,
     ignoreLease: false,
   };
-}
-
-function rangeRequest(key: string, serializable: boolean): rpc.RangeRequest {
-  return { ...rpc.RangeRequest.decode(NOTHING), key: Buffer.from(key), serializable };
 }

@@ -1,7 +1,8 @@
 import { messageOf } from '../src/lib/errors.js';
-import { closedLoop, type Load, type LoadResult } from './closed-loop.js';
+import { closedLoop, type Load } from './closed-loop.js';
+import { type GoLoad, type Rate, reportRate, runGoLoad } from './go-load.js';
 import { type Failure, type Figure, Report, type Row, type TextTable } from './report.js';
-import type { ServerKind } from './servers.js';
+import type { Server, ServerKind } from './servers.js';
 
 const WARM_UP = { calls: 12_000, stepMs: 500, maxSteps: 20 };
 
@@ -37,6 +38,10 @@ export interface Measurement<K, S> {
   readonly run: (subject: S, kind: K) => Promise<void>;
   /** For slow measurements: limits the number of rounds, and skips the warm-up round. */
   readonly maxRounds?: number;
+}
+
+function p99Of({ name }: Figure): Figure {
+  return { name: `${name}: p99`, unit: 'ms', better: 'lower' };
 }
 
 /** The options of a run, and the report that its scenarios write to. */
@@ -107,16 +112,32 @@ export class Bench {
     }
   }
 
-  /** Reports the throughput under this load in requests per second, and the 99th percentile of the latency. */
-  async rate(figure: Figure, kind: string, load: Requests): Promise<LoadResult> {
-    // With 1,000 clients, a single request may take 200 ms.
-    const measureMs = this.quick ? Math.max(120, 0.25 * load.clients) : 1000;
+  /** How long a short measurement runs. */
+  get timing(): Pick<GoLoad, 'length' | 'warmUpMs'> {
+    return this.quick ? { warmUpMs: 50, length: { ms: 250 } } : { warmUpMs: 250, length: { ms: 1500 } };
+  }
+
+  /** Reports the requests per second of etcd's Go client, what they cost, and the 99th percentile of their latency. */
+  async goRate(rate: Rate, kind: string, load: Omit<GoLoad, 'length'>): Promise<void> {
+    const result = await runGoLoad({ ...load, ...this.timing });
+    reportRate(this.report, rate, kind, result);
+    this.report.add(p99Of(rate), kind, result.p99Ms);
+  }
+
+  /** Lets V8 optimize the paths of a put. */
+  async warmUpWithPuts(servers: readonly Server[]): Promise<void> {
+    const length = { requests: this.#warmUpCalls };
+    await runGoLoad({ workload: 'put', servers, clients: 100, connections: 12, length });
+  }
+
+  /** Reports the requests per second of another client, and the 99th percentile of their latency. */
+  async rate(figure: Figure, kind: string, load: Requests): Promise<void> {
+    const measureMs = this.quick ? 120 : 1000;
     const result = await closedLoop({ ...load, warmUpMs: measureMs / 5, measureMs }).finally(() =>
       load.client.close(),
     );
     this.report.add(figure, kind, result.perSecond);
-    this.report.add({ name: `${figure.name}: p99`, unit: 'ms', better: 'lower' }, kind, result.p99Ms);
-    return result;
+    this.report.add(p99Of(figure), kind, result.p99Ms);
   }
 
   /** Lets V8 optimize the hot paths. That takes a number of requests rather than a fixed time. */

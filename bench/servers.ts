@@ -1,6 +1,6 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -16,6 +16,9 @@ export type ServerKind = 'confetd' | 'etcd';
 export const root = fileURLToPath(new URL('..', import.meta.url));
 
 export const confetdCommand = join(root, 'bin/confetd.cjs');
+
+/** For profiling: Node.js doesn't accept all its flags in NODE_OPTIONS, which would also apply to the benchmark. */
+const NODE_FLAGS = process.env.BENCH_NODE_FLAGS?.split(' ') ?? [];
 
 const START_TIMEOUT_MS = 60_000;
 const STOP_TIMEOUT_MS = 30_000;
@@ -44,7 +47,7 @@ export class Server {
     this.endpoint = `127.0.0.1:${ports[0]}`;
     this.#peerPort = ports[1];
     this.#flags = flags;
-    this.#command = kind === 'etcd' ? [etcd] : [process.execPath, confetdCommand];
+    this.#command = kind === 'etcd' ? [etcd] : [process.execPath, ...NODE_FLAGS, confetdCommand];
   }
 
   /** Starts a new, empty server and waits until it serves. It only stores keys, unless confetd is given other flags. */
@@ -70,6 +73,10 @@ export class Server {
   static async prepare(kind: ServerKind, flags: () => readonly string[], etcd?: string): Promise<Server> {
     const directory = await makeDirectory(kind);
     return new Server(kind, directory, [await freePort(), await freePort()], flags, etcd);
+  }
+
+  get pid(): number | undefined {
+    return this.#process?.pid;
   }
 
   get peerUrl(): string {
@@ -149,21 +156,35 @@ export class Server {
   }
 
   async remove(): Promise<void> {
-    await this.stop('SIGKILL');
+    // A profile is written only at a normal exit.
+    await this.stop(NODE_FLAGS.length > 0 ? 'SIGTERM' : 'SIGKILL');
     await removeDirectory(this.directory);
   }
 
   /** Anonymous resident memory in bytes, without the pages of mapped files, which the kernel can drop. */
   anonymousBytes(): number {
-    const status = readFileSync(`/proc/${this.#process?.pid}/status`, 'utf8');
-    const kilobytes = /RssAnon:\s+(\d+) kB/.exec(status)?.[1];
-    if (kilobytes === undefined) throw new Error('this kernel doesn’t report RssAnon');
+    return this.#statusBytes('RssAnon');
+  }
+
+  /** The most resident memory since {@link resetPeakBytes}, with the pages of mapped files. */
+  peakBytes(): number {
+    return this.#statusBytes('VmHWM');
+  }
+
+  resetPeakBytes(): void {
+    writeFileSync(`/proc/${this.pid}/clear_refs`, '5');
+  }
+
+  #statusBytes(field: string): number {
+    const status = readFileSync(`/proc/${this.pid}/status`, 'utf8');
+    const kilobytes = new RegExp(`${field}:\\s+(\\d+) kB`).exec(status)?.[1];
+    if (kilobytes === undefined) throw new Error(`this kernel doesn’t report ${field}`);
     return Number(kilobytes) * 1024;
   }
 
   /** Processor time since its start, in milliseconds. */
   cpuMs(): number {
-    const stat = readFileSync(`/proc/${this.#process?.pid}/stat`, 'utf8');
+    const stat = readFileSync(`/proc/${this.pid}/stat`, 'utf8');
     // After the name, which may contain spaces: utime and stime are the 12th and 13th field, in ticks of 10 ms.
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     return (Number(fields[11]) + Number(fields[12])) * 10;

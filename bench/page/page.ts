@@ -14,9 +14,11 @@ const INTRODUCTION = `# Benchmarks
 confetd compared with etcd, and with confd and consul-template, which also render configuration files, each on the same machine.
 `;
 
-const METHOD = `The columns with the programs' names contain medians over all rounds. “Times better” is the median ratio of both in the same round: with 2.00, confetd handles twice as many requests, or needs half the time or memory; below 1.00, the other program is better. The programs are measured in turn and share the processor with the clients. The requests come from the benchmark's own client, which needs little processor time. With etcd's Go client, confetd handles only 1.1 to 1.3 times as many reads as etcd. A difference of a few percent means nothing: the same program varies as much from run to run.
+const METHOD = `The columns with the programs' names contain medians over all rounds. “Times better” is the median ratio of both in the same round: with 2.00, confetd handles twice as many requests, or needs half the time or memory; below 1.00, the other program is better. The programs are measured in turn and share the processor with the clients. A difference of a few percent means nothing: the same program varies as much from run to run.
 
-To repeat the measurements, build etcd with \`npm run peers\` and consul-template with \`test/support/peers/consul.sh\`, put confd 0.16.0 into \`~/.cache/confetd-peers/confd-0.16/\`, then run \`npm run bench\` on a machine that does nothing else. That takes about half an hour and rewrites this page. \`npm run bench -- kv\` measures only one part. The values of all rounds are written to \`out/bench/\`.
+Figures that name a number of connections, and those of watches, are measured with etcd's Go client, clientv3, which can need more processor time than the server. The others use a lighter client of the benchmark's own. “Processor time” is the server's, for one request unless the section says otherwise. “Peak memory” is the most resident memory that the server had during the measurement, including the pages of its database file.
+
+To repeat the measurements, install Go, build consul-template with \`test/support/peers/consul.sh\`, put confd 0.16.0 into \`~/.cache/confetd-peers/confd-0.16/\`, then run \`npm run bench\` on a machine that does nothing else. That takes about half an hour and rewrites this page. \`npm run bench -- kv\` measures only one part. The values of all rounds are written to \`out/bench/\`.
 `;
 
 /** Rewrites the section of this part, and the table and the chart of the main figures. Returns the page's path. */

@@ -30,6 +30,11 @@ consul-template runs once without and once with its \`wait\` setting, which is 2
     about:
       'One member with 10,000 keys and values of 256 bytes. Each client sends its next request when it has the response to the previous one. p99 is the time within which 99 % of the requests are answered.',
   },
+  'large-reads': {
+    title: 'Large reads',
+    about:
+      'Each client reads all of 1,000 keys with values of 5,000 bytes, again and again. The processor time is that for one MB.',
+  },
   command: {
     title: 'One command',
     about:
@@ -46,7 +51,8 @@ consul-template runs once without and once with its \`wait\` setting, which is 2
   },
   watch: {
     title: 'Watches',
-    about: 'The time from a put until the last of 500 watchers, each with its own stream, has seen it.',
+    about:
+      'One client puts a key 500 times, and each of 500 watchers receives these events on its own stream; the processor time is that for one event at one watcher. Then the time from a single put until the last watcher has seen it.',
   },
   v2: {
     title: 'Clients of the v2 API',
@@ -70,7 +76,12 @@ consul-template runs once without and once with its \`wait\` setting, which is 2
   cluster: {
     title: 'Clusters of three',
     about:
-      'All three members and the clients share one machine. Measured are puts, how long no write succeeds after the leader was killed, how a member that catches up affects the others, and what a stopped member costs the leader.',
+      'All three members and the clients share one machine. The clients are spread over all members, or all use the leader. The processor time is the sum of the three members, and the memory that of the largest.',
+  },
+  failures: {
+    title: 'Failures in a cluster of three',
+    about:
+      'How long no write succeeds after the leader was killed, how a member that catches up affects the others, and what a stopped member costs the leader.',
   },
 } as const satisfies Record<string, Section>;
 

@@ -1,76 +1,51 @@
-import { LoadClient } from '../grpc-load.js';
-import { compareAndPut, PATHS, put, range } from '../messages.js';
-import { atLeast, type Figure } from '../report.js';
+import { describeClients, fill, type GoLoad, type Rate } from '../go-load.js';
+import { atLeast } from '../report.js';
 import type { Bench } from '../runner.js';
 import { Server, type ServerKind } from '../servers.js';
 
-export const VALUE = Buffer.alloc(256, 'v');
 const KEYS = 10_000;
+const MAX_CONNECTIONS = 100;
 
-export function key(sequence: number): string {
-  return String(sequence % KEYS).padStart(8, '0');
+/** At most twice etcd's. */
+export const MEMORY_TARGET = atLeast(0.5);
+
+function scenario(
+  what: string,
+  workload: GoLoad['workload'],
+  clients: number,
+  targets: Pick<Rate, 'target' | 'cpuTarget'> = {},
+) {
+  const load = { workload, clients, connections: Math.min(clients, MAX_CONNECTIONS), keys: KEYS };
+  const figure: Rate = {
+    name: `${what}, ${describeClients(load)}`,
+    unit: '1/s',
+    better: 'higher',
+    isMain: true,
+    memoryTarget: MEMORY_TARGET,
+    ...targets,
+  };
+  return { load, figure };
 }
 
-/** A put of one of these keys. */
-export function putMessage(sequence: number): Uint8Array {
-  return put(key(sequence), VALUE);
-}
-
-interface Scenario {
-  readonly figure: Figure;
-  readonly path: string;
-  readonly clients: number;
-  readonly message: (sequence: number) => Uint8Array;
-  readonly responseBytes?: number;
-}
-
-function perSecond(name: string, ratio: number): Figure {
-  return { name, unit: '1/s', better: 'higher', target: atLeast(ratio), isMain: true };
-}
-
-const SCENARIOS: readonly Scenario[] = [
-  ...(
-    [
-      [1, 1.3],
-      [100, 1.5],
-      [1000, 1.6],
-    ] as const
-  ).map(([clients, ratio]) => ({
-    figure: perSecond(`puts, ${clients.toLocaleString('en')} client${clients === 1 ? '' : 's'}`, ratio),
-    path: PATHS.put,
-    clients,
-    message: putMessage,
-  })),
-  ...[false, true].map((serializable) => ({
-    figure: perSecond(`${serializable ? 'serializable' : 'linearizable'} ranges, 100 clients`, 2.5),
-    path: PATHS.range,
-    clients: 100,
-    message: (sequence: number) => range(key(sequence), serializable),
-    responseBytes: VALUE.length,
-  })),
-  {
-    figure: perSecond('txns, 100 clients', 1.8),
-    path: PATHS.txn,
-    clients: 100,
-    message: (sequence) => compareAndPut(key(sequence), VALUE),
-    responseBytes: VALUE.length,
-  },
+const SCENARIOS = [
+  scenario('puts', 'put', 1, { target: atLeast(1.3) }),
+  scenario('puts', 'put', 100, { target: atLeast(1.5), cpuTarget: atLeast(2) }),
+  scenario('puts', 'put', 1000, { target: atLeast(1.8) }),
+  scenario('linearizable ranges', 'range', 100),
+  scenario('serializable ranges', 'serializable-range', 100),
+  scenario('txns', 'txn', 100, { target: atLeast(1.7) }),
 ];
 
 /** Puts, ranges and transactions, for the same time on each server. */
 export async function kv(bench: Bench): Promise<void> {
-  const measurements = SCENARIOS.map((scenario) => ({
-    figure: scenario.figure,
-    run: async ({ endpoint }: Server, kind: ServerKind) => {
-      const client = await LoadClient.connect(endpoint, Math.ceil(scenario.clients / 10));
-      await bench.rate(scenario.figure, kind, { ...scenario, client });
-    },
+  const measurements = SCENARIOS.map(({ load, figure }) => ({
+    figure,
+    run: (server: Server, kind: ServerKind) => bench.goRate(figure, kind, { ...load, servers: [server] }),
   }));
   const start = async (kind: ServerKind): Promise<Server> => {
     const server = await Server.start(kind);
-    const client = await LoadClient.connect(server.endpoint, 10);
-    await client.loadAll(Array.from({ length: KEYS }, (_, index) => [key(index), VALUE] as const));
-    await bench.warmUp({ client, clients: 100, path: PATHS.put, message: putMessage });
+    await fill(server, KEYS);
+    await bench.warmUpWithPuts([server]);
     return server;
   };
   await bench.paired(bench.kinds, start, measurements);

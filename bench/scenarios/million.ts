@@ -1,23 +1,19 @@
 import * as rpc from '../../src/proto/generated/etcd_rpc.js';
 import { closedLoop } from '../closed-loop.js';
+import { fill, reportRate } from '../go-load.js';
 import { LoadClient } from '../grpc-load.js';
 import { countAll, PATHS, put } from '../messages.js';
-import { below, betterThanEtcd, type Figure, median } from '../report.js';
+import { atLeast, below, betterThanEtcd, type Figure, median } from '../report.js';
 import type { Bench } from '../runner.js';
 import { Server } from '../servers.js';
 import { sleep, withTimeout } from '../timeout.js';
 
 const VALUE = Buffer.alloc(256, 'm');
-const LOAD_TIMEOUT_MS = 300_000;
 const COUNT_TIMEOUT_MS = 60_000;
 const MiB = 2 ** 20;
 
 function key(sequence: number): string {
   return String(sequence).padStart(8, '0');
-}
-
-function* pairs(keys: number): Generator<readonly [string, Buffer]> {
-  for (let index = 0; index < keys; index++) yield [key(index), VALUE];
 }
 
 /**
@@ -40,7 +36,12 @@ export async function million(bench: Bench): Promise<void> {
     target: below(1000, 'ms'),
   });
   const figures: Figures = {
-    loading: { name: named('loaded, 100 a txn'), unit: '1/s', better: 'higher' },
+    loading: {
+      name: named('loaded, 100 a txn, on 4 connections'),
+      unit: '1/s',
+      better: 'higher',
+      target: atLeast(1.2),
+    },
     memoryAfterLoad: { ...memory('anonymous memory after the load'), isMain: true },
     memoryAfterStart: memory('anonymous memory after a start'),
     afterStop: { ...start('start after a clean stop'), isMain: true },
@@ -58,8 +59,9 @@ async function run(bench: Bench, kind: Server['kind'], keys: number, figures: Fi
   const { report } = bench;
   const server = await Server.start(kind);
   try {
-    const seconds = await load(server, keys);
-    report.add(figures.loading, kind, keys / seconds);
+    reportRate(report, figures.loading, kind, await fill(server, keys));
+    await expectKeys(server, keys);
+    if (!Object.values(figures).some((figure) => figure !== figures.loading && bench.wants(figure))) return;
     // Wait until flushes and garbage collection have finished, to measure only what the keys need.
     await sleep(bench.quick ? 500 : 5000);
     report.add(figures.memoryAfterLoad, kind, server.anonymousBytes() / MiB);
@@ -81,20 +83,6 @@ async function run(bench: Bench, kind: Server['kind'], keys: number, figures: Fi
     await expectKeys(server, keys);
   } finally {
     await server.remove();
-  }
-}
-
-/** Returns the duration in seconds. */
-async function load(server: Server, keys: number): Promise<number> {
-  const client = await LoadClient.connect(server.endpoint, 4);
-  try {
-    const began = performance.now();
-    await withTimeout(LOAD_TIMEOUT_MS, `${keys} keys`, client.loadAll(pairs(keys)));
-    const seconds = (performance.now() - began) / 1000;
-    await expectKeys(server, keys);
-    return seconds;
-  } finally {
-    client.close();
   }
 }
 

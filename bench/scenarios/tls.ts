@@ -1,12 +1,10 @@
 import { join } from 'node:path';
 import { addHosts } from '../../src/cli/confetctl/certificates/directory.js';
 import { makeDirectory, removeDirectory } from '../cleanup.js';
-import { LoadClient } from '../grpc-load.js';
-import { PATHS } from '../messages.js';
+import { describeClients } from '../go-load.js';
 import type { Figure } from '../report.js';
 import type { Bench } from '../runner.js';
 import { freePort, Server, type ServerKind } from '../servers.js';
-import { putMessage } from './kv.js';
 
 /** Puts with and without TLS to the same server: what TLS costs confetd and etcd. */
 export async function tls(bench: Bench): Promise<void> {
@@ -24,21 +22,12 @@ export async function tls(bench: Bench): Promise<void> {
   };
   const measurements = [1, 100].flatMap((clients) =>
     ['plain', 'TLS'].map((transport) => {
-      const name = `puts, ${clients} client${clients === 1 ? '' : 's'}, ${transport}`;
+      const load = { workload: 'put', clients, connections: clients } as const;
+      const name = `puts, ${describeClients(load)}, ${transport}`;
       const figure: Figure = { name, unit: '1/s', better: 'higher' };
       const run = async (server: Server, kind: ServerKind): Promise<void> => {
         const endpoint = transport === 'TLS' ? `https://127.0.0.1:${securePorts[kind]}` : server.endpoint;
-        const client = await LoadClient.connect(endpoint, Math.ceil(clients / 10));
-        const cpuMs = server.cpuMs();
-        const { calls } = await bench.rate(figure, kind, {
-          client,
-          clients,
-          path: PATHS.put,
-          message: putMessage,
-        });
-        // Unlike the rate, this hardly depends on what else the machine does.
-        const cpu = { name: `${name}: processor time`, unit: 'µs', better: 'lower' } as const;
-        bench.report.add(cpu, kind, ((server.cpuMs() - cpuMs) * 1000) / calls);
+        await bench.goRate(figure, kind, { ...load, servers: [server], endpoints: [endpoint] });
       };
       return { figure, run };
     }),

@@ -4,8 +4,8 @@ import { etcdWithV2 } from '../../test/support/peers.js';
 import { atLeast, type Figure } from '../report.js';
 import type { Bench } from '../runner.js';
 import { programVersion, Server } from '../servers.js';
-import { key, VALUE } from './kv.js';
 
+const VALUE = Buffer.alloc(256, 'v');
 const CLIENTS = 100;
 const KEYS = 1_000;
 const FORM = `value=${VALUE.toString()}`;
@@ -22,7 +22,7 @@ const REQUESTS = {
 } as const;
 
 function request(method: string, sequence: number, rest: readonly string[]): Buffer {
-  const path = `/v2/keys/bench/${key(sequence % KEYS)}`;
+  const path = `/v2/keys/bench/${String(sequence % KEYS).padStart(8, '0')}`;
   return Buffer.from([`${method} ${path} HTTP/1.1`, 'Host: bench', ...rest].join('\r\n'));
 }
 

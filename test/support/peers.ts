@@ -168,6 +168,11 @@ export function benchPeer(directory: string, program: string): string | undefine
   return findIn([join(peersDirectory(), directory)], program);
 }
 
+/** The path at which `npm run peers` builds the benchmark's load program. */
+export function loadProgram(): string {
+  return join(builtDirectory(), 'etcd-load');
+}
+
 /** Returns whether all the programs are installed, and reports each missing one as {@link peer} does. */
 export function peers(...names: readonly PeerName[]): boolean {
   return names.map((name) => peer(name)).every((path) => path !== undefined);

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Builds etcd, etcdctl and etcdutl of the version in go.mod, once, into a cache outside the checkout.
+# Builds etcd, etcdctl and etcdutl of the version in go.mod, once, into a cache outside the checkout, and the
+# benchmark's load program whenever its source has changed.
 # Needs Go 1.24 or later and a module proxy. Takes two CPU minutes.
 set -euo pipefail
 cd "$(dirname "$0")"
@@ -15,5 +16,11 @@ if [ ! -x "$directory/etcd" ]; then
   chmod 755 "$new"
   # A concurrent build may have finished first, with the same result.
   mv -T "$new" "$directory" 2>/dev/null || [ -x "$directory/etcd" ]
+fi
+checksum=$(cat load/*.go | sha256sum)
+if [ "$checksum" != "$(cat "$directory/etcd-load.sha256" 2>/dev/null)" ]; then
+  GOTOOLCHAIN=auto go build -trimpath -buildvcs=false -ldflags='-s -w' -o "$directory/etcd-load.$$" ./load
+  mv "$directory/etcd-load.$$" "$directory/etcd-load"
+  echo "$checksum" >"$directory/etcd-load.sha256"
 fi
 echo "etcd $version is in $directory"
