@@ -1,6 +1,7 @@
 import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
 import type { Thenable } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
+import { MESSAGE_PREFIX_BYTES, writeMessagePrefix } from '../../proto/index.js';
 import type { Caller } from '../../store/auth/index.js';
 import type { ApiLimits } from '../methods/limits.js';
 import type { ResponseHeaders } from '../methods/response-headers.js';
@@ -12,7 +13,7 @@ export interface StreamCall<Response> {
   /** Size of the responses that are queued because of flow control. */
   readonly unsentBytes: number;
   /**
-   * Whether too many responses are queued for this client, over all of its calls. If so, {@link StreamHandler.onReady}
+   * Whether too many responses are queued for this client, over its calls of this method. If so, {@link StreamHandler.onReady}
    * follows when that may have changed.
    */
   isBackpressured(): boolean;
@@ -50,10 +51,30 @@ export type OpenStream<Request, Response> = (call: StreamCall<Response>) => Stre
 /** A method with one request and one response. Throws or rejects with ConfetdErrors. */
 export type UnaryHandler<Request, Response> = (request: Request, caller: Caller) => Thenable<Response>;
 
+/** A response that is encoded already. Its parts aren't copied, so they must never be modified. */
+export class EncodedMessage {
+  /** The message with gRPC's prefix. */
+  readonly framed: readonly Buffer[];
+
+  constructor(parts: readonly Buffer[]) {
+    const prefix = Buffer.allocUnsafe(MESSAGE_PREFIX_BYTES);
+    writeMessagePrefix(
+      prefix,
+      parts.reduce((sum, { length }) => sum + length, 0),
+    );
+    this.framed = [prefix, ...parts];
+  }
+}
+
 /** An {@link OpenStream} for each streaming method of the definition, and a {@link UnaryHandler} for each other one. */
 export interface GrpcService {
   readonly definition: ServiceDefinition;
   readonly handlers: Readonly<Record<string, UnaryHandler<never, unknown> | OpenStream<never, never>>>;
+  /**
+   * For unary methods whose responses may be long: returns the response itself, or an {@link EncodedMessage}, or a promise
+   * of that. Only gRPC uses these.
+   */
+  readonly encoders?: Readonly<Record<string, (response: never) => unknown>>;
 }
 
 export type Definition = MethodDefinition<unknown, unknown>;

@@ -4,7 +4,13 @@ import type { Clock, Log, Timer } from '../../lib/io/index.js';
 import { framed, MessageReader, tooLarge } from '../../proto/index.js';
 import type { Http2Stream, StreamReceiver } from '../http2/stream.js';
 import type { MethodCounts } from '../metrics/grpc-calls.js';
-import type { Definition, OpenStream, StreamCall, StreamHandler } from './call.js';
+import {
+  type Definition,
+  EncodedMessage,
+  type OpenStream,
+  type StreamCall,
+  type StreamHandler,
+} from './call.js';
 import { GrpcCaller } from './caller.js';
 import { endWithError, endWithOk, sendHeaders } from './response.js';
 import { type GrpcStatus, Status, toGrpcStatus } from './status.js';
@@ -52,6 +58,7 @@ export class IncomingCall implements StreamReceiver, StreamCall<unknown> {
 
   constructor(stream: Http2Stream, method: ServedMethod, deps: CallDeps) {
     this.#stream = stream;
+    stream.kind = method.definition.path;
     this.#method = method;
     this.#deps = deps;
     this.#startMs = method.counts?.begin() ?? 0;
@@ -106,7 +113,10 @@ export class IncomingCall implements StreamReceiver, StreamCall<unknown> {
 
   send(response: unknown): void {
     if (this.#isEnded) return;
-    const message = framed(this.#method.definition.responseSerialize(response));
+    const message =
+      response instanceof EncodedMessage
+        ? response.framed
+        : framed(this.#method.definition.responseSerialize(response));
     sendHeaders(this.#stream);
     this.#stream.write(message);
   }

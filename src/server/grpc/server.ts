@@ -32,12 +32,12 @@ export function grpcServer(
   counts?: CallCounts,
 ): ServeStream {
   const methods = new Map<string, ServedMethod>();
-  for (const { definition: definitions, handlers } of services) {
+  for (const { definition: definitions, handlers, encoders } of services) {
     for (const [name, definition] of Object.entries<Definition>(definitions)) {
       const handler = handlers[name];
       const open = isStreaming(definition)
         ? (handler as OpenStream<unknown, unknown>)
-        : unary(handler as UnaryHandler<unknown, unknown>, deps.log);
+        : unary(withEncoder(handler as UnaryHandler<unknown, unknown>, encoders?.[name]), deps.log);
       methods.set(definition.path, { definition, open, counts: counts?.of(definition) });
     }
   }
@@ -59,6 +59,14 @@ export function grpcServer(
       endWithError(stream, toGrpcStatus(error, deps.log));
     }
   };
+}
+
+function withEncoder(
+  handler: UnaryHandler<unknown, unknown>,
+  encode: ((response: never) => unknown) | undefined,
+): UnaryHandler<unknown, unknown> {
+  if (encode === undefined) return handler;
+  return async (request, caller) => encode((await handler(request, caller)) as never);
 }
 
 /** Returns whether the request is a gRPC call, and rejects it otherwise. */

@@ -66,6 +66,11 @@ export class FrameWriter {
     this.#bytes.set(to - from === bytes.length ? bytes : bytes.subarray(from, to), at);
   }
 
+  /** Writes the header of a DATA frame, which a payload of this length must follow. */
+  dataHeader(stream: number, length: number): void {
+    this.#writeHeader(FRAME.data, 0, stream, length, 0);
+  }
+
   /** Writes a header block of any length. */
   headers(stream: number, block: Buffer, isEnd: boolean): void {
     const flags = isEnd ? FLAG.endStream : 0;
@@ -110,9 +115,9 @@ export class FrameWriter {
     this.#bytes.writeUInt32BE(value, at);
   }
 
-  /** Writes a frame's header; returns the offset of the payload. */
-  #writeHeader(type: number, flags: number, stream: number, length: number): number {
-    const at = this.#reserve(HEAD_BYTES + length);
+  /** Writes a frame's header and reserves space after it; returns the offset of that space. */
+  #writeHeader(type: number, flags: number, stream: number, length: number, reserved = length): number {
+    const at = this.#reserve(HEAD_BYTES + reserved);
     const bytes = this.#bytes;
     bytes[at] = length >>> 16;
     bytes[at + 1] = length >>> 8;

@@ -44,7 +44,7 @@ export const MAX_HEADER_BYTES = 64 * 1024;
 export const SOCKET_DATA_LIMIT_BYTES = 256 * 1024;
 /** Unsent bytes in the socket above which it is no longer read. */
 export const SOCKET_PAUSE_BYTES = 1024 * 1024;
-/** Unsent bytes of one connection's responses above which no more of its requests are served. */
+/** Unsent responses to one kind of request above which no more of that kind are served on the connection. */
 export const MAX_UNSENT_BYTES = 32 * 1024 * 1024;
 /**
  * Maximum number of remembered streams that the server ended before the client did: frames for these streams may still

@@ -1,39 +1,41 @@
 import type { Duplex } from 'node:stream';
-import { DEFAULT_WINDOW, FRAME, FrameWriter, MAX_FRAME_BYTES, MAX_WINDOW } from './frames.js';
+import { Backlog, type WaitingStream } from './backlog.js';
+import type { ByteQueue } from './byte-queue.js';
+import { DEFAULT_WINDOW, FrameWriter, MAX_FRAME_BYTES, MAX_WINDOW } from './frames.js';
 import { NO_TABLE } from './hpack/encoder.js';
 import type { FrameBudget, MemoryBudget } from './limits.js';
-import { MAX_UNSENT_BYTES, SOCKET_DATA_LIMIT_BYTES, SOCKET_PAUSE_BYTES } from './limits.js';
+import { SOCKET_DATA_LIMIT_BYTES, SOCKET_PAUSE_BYTES } from './limits.js';
+
+/** Data of this size is passed to the socket where it is. Less is cheaper to copy than to pass separately. */
+const ZERO_COPY_BYTES = 2 * 1024;
 
 /** A stream that is blocked by flow control or by backpressure. */
-export interface BlockedStream {
+export interface BlockedStream extends WaitingStream {
   /** Sends one frame, and calls {@link Output.enqueue} if another one could follow. */
   sendNext(): void;
-  /** Called when {@link Output.isBackpressured} may have become false. */
-  onBackpressureEased(): void;
 }
 
 /**
  * The sending side of a connection. All frames of one iteration of the event loop leave in one write. Data that exceeds
- * the client's window or the socket's buffer is queued, and the streams are then served round-robin.
+ * the client's window or the socket's buffer is queued, and the streams are then served round-robin, one frame at a
+ * time. So a short message waits for at most SOCKET_DATA_LIMIT_BYTES and one frame of each other stream.
  */
 export class Output {
   readonly #socket: Duplex;
   readonly #frameBudget: FrameBudget;
   readonly #scheduleFlush: () => void;
+  /** The next write: these buffers, followed by the content of `#frames`. */
+  #chunks: Buffer[] = [];
+  #chunkBytes = 0;
   readonly #frames = new FrameWriter();
   readonly #sendQueue = new Set<BlockedStream>();
   #window = DEFAULT_WINDOW;
   #hasSentHeaders = false;
-  /** Streams whose requests aren't served yet, because too many responses are queued. */
-  readonly #backpressured = new Set<BlockedStream>();
+  /** By kind of request. Empty on most connections, because their responses have never been queued. */
+  readonly #backlogs = new Map<string, Backlog>();
   readonly #memory: MemoryBudget;
   /** The memory of all streams: partial requests and queued responses. */
   #memoryBytes = 0;
-  /**
-   * Queued responses only. Partial requests must not cause backpressure, because a paused stream could never complete
-   * them.
-   */
-  unsentBytes = 0;
 
   /** `scheduleFlush` is called with the first frame after each flush; {@link flush} must follow. */
   constructor(socket: Duplex, budget: FrameBudget, memory: MemoryBudget, scheduleFlush: () => void) {
@@ -49,7 +51,7 @@ export class Output {
 
   /** The writer for frames that aren't subject to flow control. */
   get frames(): FrameWriter {
-    if (this.#frames.length === 0) this.#scheduleFlush();
+    if (this.#collectedBytes === 0) this.#scheduleFlush();
     return this.#frames;
   }
 
@@ -60,17 +62,29 @@ export class Output {
     this.#hasSentHeaders = true;
   }
 
-  /**
-   * Sends as much of `bytes[from, to)` as fits into one frame and the window. Returns the offset after the last byte
-   * sent.
-   */
-  data(stream: number, bytes: Buffer, from: number, to: number): number {
-    const end = Math.min(to, from + Math.min(this.#sendableBytes(), MAX_FRAME_BYTES));
-    if (end <= from) return from;
-    this.#window -= end - from;
+  /** Sends as much of the queue as fits into one frame and both windows. Returns the number of bytes. */
+  data(stream: number, queue: ByteQueue, streamWindow: number): number {
+    const length = Math.min(queue.length, streamWindow, this.#sendableBytes(), MAX_FRAME_BYTES);
+    if (length <= 0) return 0;
+    this.#window -= length;
     this.#frameBudget.refund();
-    this.frames.frame(FRAME.data, 0, stream, bytes, from, end);
-    return end;
+    this.frames.dataHeader(stream, length);
+    for (let missing = length; missing > 0; ) {
+      const bytes = queue.shift(missing);
+      missing -= bytes.length;
+      this.#append(bytes);
+    }
+    return length;
+  }
+
+  #append(bytes: Buffer): void {
+    if (bytes.length < ZERO_COPY_BYTES) {
+      this.#frames.raw(bytes);
+      return;
+    }
+    this.#chunkBytes += this.#frames.length + bytes.length;
+    if (this.#frames.length > 0) this.#chunks.push(this.#frames.take());
+    this.#chunks.push(bytes);
   }
 
   /** Queues a stream that has both data and a stream window for it. */
@@ -78,12 +92,21 @@ export class Output {
     this.#sendQueue.add(stream);
   }
 
-  remove(stream: BlockedStream): void {
-    // Both sets are almost always empty, and a lookup would make V8 assign a hash to the stream.
-    if (this.#sendQueue.size + this.#backpressured.size === 0) return;
+  remove(stream: BlockedStream, kind: string): void {
+    // A lookup would make V8 assign a hash to the stream.
+    if (this.#backlogs.size === 0) return;
     this.#sendQueue.delete(stream);
-    this.#backpressured.delete(stream);
-    if (this.#backpressured.size > 0) this.#scheduleFlush();
+    const backlog = this.#backlogs.get(kind);
+    if (backlog?.hasWaiting !== true) return;
+    backlog.remove(stream);
+    this.#scheduleFlush();
+  }
+
+  /** Counts queued responses to this kind of request; `bytes` is negative when they are sent or discarded. */
+  addUnsent(kind: string, bytes: number): void {
+    const backlog = this.#backlogs.get(kind) ?? new Backlog();
+    backlog.unsentBytes += bytes;
+    this.#backlogs.set(kind, backlog);
   }
 
   /**
@@ -94,10 +117,8 @@ export class Output {
     return this.#memory.charge(bytes, this.#memoryBytes);
   }
 
-  isBackpressured(stream: BlockedStream): boolean {
-    if (this.unsentBytes <= MAX_UNSENT_BYTES) return false;
-    this.#backpressured.add(stream);
-    return true;
+  isBackpressured(stream: BlockedStream, kind: string): boolean {
+    return this.#backlogs.get(kind)?.isFull(stream) === true;
   }
 
   /** Returns false if the window would become too large. */
@@ -110,15 +131,24 @@ export class Output {
   /** Writes the collected frames to the socket. */
   flush(): void {
     const socket = this.#socket;
-    for (const stream of this.#backpressured) {
-      if (this.unsentBytes > MAX_UNSENT_BYTES) break;
-      this.#backpressured.delete(stream);
-      stream.onBackpressureEased();
-    }
-    if (this.#frames.length === 0 || !socket.writable) return;
-    const hasDrained = socket.write(this.#frames.take());
+    for (const backlog of this.#backlogs.values()) backlog.resumeWaiting();
+    if (this.#collectedBytes === 0 || !socket.writable) return;
+    const hasDrained = this.#chunks.length === 0 ? socket.write(this.#frames.take()) : this.#writeChunks();
     if (socket.writableLength > SOCKET_PAUSE_BYTES) socket.pause();
     else if (hasDrained) this.sendQueued();
+  }
+
+  /** Passes several buffers to the socket for one system call. Returns what its `write` returns. */
+  #writeChunks(): boolean {
+    const chunks = this.#chunks;
+    if (this.#frames.length > 0) chunks.push(this.#frames.take());
+    this.#chunks = [];
+    this.#chunkBytes = 0;
+    let hasDrained = true;
+    this.#socket.cork();
+    for (const chunk of chunks) hasDrained = this.#socket.write(chunk);
+    this.#socket.uncork();
+    return hasDrained;
   }
 
   /** Sends queued data round-robin: a stream that has more to send is queued again at the end. */
@@ -130,8 +160,12 @@ export class Output {
     }
   }
 
+  get #collectedBytes(): number {
+    return this.#chunkBytes + this.#frames.length;
+  }
+
   #sendableBytes(): number {
-    const queued = this.#socket.writableLength + this.#frames.length;
+    const queued = this.#socket.writableLength + this.#collectedBytes;
     return queued < SOCKET_DATA_LIMIT_BYTES ? this.#window : 0;
   }
 }

@@ -1,5 +1,6 @@
 import type { Duplex } from 'node:stream';
 import type { RequestBudget } from '../listener/request-budget.js';
+import { ByteQueue } from './byte-queue.js';
 import { CODE } from './errors.js';
 import { MAX_WINDOW } from './frames.js';
 import type { BlockedStream, Output } from './output.js';
@@ -40,6 +41,11 @@ export interface StreamOwner {
 export class Http2Stream implements BlockedStream {
   readonly id: number;
   readonly headers: RequestHeaders;
+  /**
+   * The kind of request, for {@link isBackpressured}. May be set before anything is written, to one of a fixed number of
+   * names.
+   */
+  kind = '';
   isRequestComplete = false;
   headersSent = false;
   /** Data that is queued because of flow control. */
@@ -53,9 +59,7 @@ export class Http2Stream implements BlockedStream {
   #receivedBytes = 0;
   #isPaused = false;
   #sendWindow: number;
-  readonly #queue: Buffer[] = [];
-  /** Offset in the first buffer of the queue. */
-  #offset = 0;
+  readonly #queue = new ByteQueue();
   /** The part of the request that the receiver still has in memory. */
   #retainedBytes = 0;
   /** All memory that is charged to this stream: headers, retained request data and queued responses. */
@@ -87,14 +91,16 @@ export class Http2Stream implements BlockedStream {
     if (isEnd) this.#end();
   }
 
-  write(bytes: Buffer): void {
+  /** Sends or queues the data. It isn't copied, so it must never be modified afterwards. */
+  write(data: Buffer | readonly Buffer[]): void {
     if (this.isClosed) return;
-    const from = this.#queue.length === 0 ? this.#send(bytes) : 0;
-    if (from === bytes.length) return;
-    if (this.#queue.length === 0) this.#offset = from;
-    this.#queue.push(bytes);
-    this.#addUnsent(bytes.length - from);
-    if (!this.isClosed && this.#sendWindow > 0) this.#owner.output.enqueue(this);
+    if (Buffer.isBuffer(data)) this.#queue.push(data);
+    else for (const bytes of data) this.#queue.push(bytes);
+    // If earlier data is queued, this stream has to wait like the others.
+    let canSend = this.unsentBytes === 0;
+    while (canSend && this.#queue.length > 0) canSend = this.#sendFrame();
+    this.#updateUnsent();
+    if (this.#queue.length > 0 && this.#sendWindow > 0) this.#owner.output.enqueue(this);
   }
 
   /** Ends the response once everything is sent. */
@@ -121,11 +127,11 @@ export class Http2Stream implements BlockedStream {
   }
 
   /**
-   * Whether so many responses are queued for this client that no further request should be served. If so,
+   * Whether so many responses of this {@link kind} are queued for this client that no more should be created. If so,
    * {@link StreamReceiver.onReady} is called when that may have changed.
    */
   isBackpressured(): boolean {
-    return this.#owner.output.isBackpressured(this);
+    return this.#owner.output.isBackpressured(this, this.kind);
   }
 
   /** Records how much of the request the receiver has in memory, because it is incomplete or paused. */
@@ -166,15 +172,8 @@ export class Http2Stream implements BlockedStream {
   }
 
   sendNext(): void {
-    const [bytes] = this.#queue;
-    if (bytes === undefined) return;
-    const from = this.#offset;
-    this.#offset = this.#sendFrame(bytes, from);
-    this.#addUnsent(from - this.#offset);
-    if (this.#offset === bytes.length) {
-      this.#queue.shift();
-      this.#offset = 0;
-    }
+    this.#sendFrame();
+    this.#updateUnsent();
     if (this.#queue.length > 0) {
       if (this.#sendWindow > 0) this.#owner.output.enqueue(this);
     } else if (this.#trailers !== undefined) {
@@ -235,26 +234,20 @@ export class Http2Stream implements BlockedStream {
     this.#owner.output.frames.windowUpdate(this.id, bytes);
   }
 
-  /** Sends as much as the windows allow, and returns the number of bytes. */
-  #send(bytes: Buffer): number {
-    for (let at = 0; ; ) {
-      const end = this.#sendFrame(bytes, at);
-      if (end === at) return at;
-      at = end;
-    }
+  /** Returns false if the windows or the socket have no room. */
+  #sendFrame(): boolean {
+    const bytes = this.#owner.output.data(this.id, this.#queue, this.#sendWindow);
+    this.#sendWindow -= bytes;
+    return bytes > 0;
   }
 
-  #sendFrame(bytes: Buffer, from: number): number {
-    const to = Math.min(bytes.length, from + this.#sendWindow);
-    const end = this.#owner.output.data(this.id, bytes, from, to);
-    this.#sendWindow -= end - from;
-    return end;
-  }
-
-  #addUnsent(bytes: number): void {
-    this.unsentBytes += bytes;
-    this.#owner.output.unsentBytes += bytes;
-    this.trackMemory(bytes);
+  /** Must be called after the queue has changed. */
+  #updateUnsent(): void {
+    const delta = this.#queue.length - this.unsentBytes;
+    if (delta === 0) return;
+    this.unsentBytes += delta;
+    this.#owner.output.addUnsent(this.kind, delta);
+    this.trackMemory(delta);
   }
 
   #finish(trailers: Buffer): void {
@@ -270,12 +263,11 @@ export class Http2Stream implements BlockedStream {
 
   #close(isEarly: boolean): void {
     this.setRetainedBytes(0);
+    this.#queue.clear();
+    this.#updateUnsent();
     this.trackMemory(-this.#memoryBytes);
-    this.#owner.output.unsentBytes -= this.unsentBytes;
-    this.unsentBytes = 0;
     this.isClosed = true;
-    this.#owner.output.remove(this);
-    this.#queue.length = 0;
+    this.#owner.output.remove(this, this.kind);
     this.#owner.onStreamClosed(this, isEarly);
   }
 }

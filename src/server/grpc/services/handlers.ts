@@ -6,6 +6,7 @@ import {
   KVService,
   LeaseService,
   MaintenanceService,
+  type RangeResponse,
 } from '../../../proto/generated/etcd_rpc.js';
 import { HealthService } from '../../../proto/generated/grpc_health.js';
 import { HistoryService } from '../../../proto/generated/history.js';
@@ -14,6 +15,7 @@ import type { MethodTable } from '../../methods/table.js';
 import type { GrpcService, StreamContext } from '../call.js';
 import { serverStream } from '../server-stream.js';
 import { keepAliveHandler } from './lease-keep-alive.js';
+import { encodeLongRange } from './range-encoding.js';
 import { WATCH_DEFINITION, type WatchOptions, watchHandler } from './watch/stream.js';
 
 /**
@@ -37,6 +39,7 @@ export function grpcServices(
     KV: {
       definition: KVService,
       handlers: { ...KV, rangeStream: serverStream(KV.rangeStream, context) },
+      encoders: { range: (response: RangeResponse) => encodeLongRange(response, context.clock) },
     },
     Health: {
       definition: HealthService,

@@ -1,0 +1,67 @@
+import { runInSlices, type Sliced } from '../../../lib/index.js';
+import type { Clock } from '../../../lib/io/index.js';
+import { KeyValue } from '../../../proto/generated/etcd_kv.js';
+import { RangeResponse } from '../../../proto/generated/etcd_rpc.js';
+import { BinaryWriter, EMPTY, WireType } from '../../../proto/index.js';
+import { EncodedMessage } from '../call.js';
+
+/** The field numbers of RangeResponse.kvs and KeyValue.value. */
+const KVS_FIELD = 2;
+const VALUE_FIELD = 5;
+
+/** A value of this size is sent from the buffer in which the store has returned it. */
+const LARGE_VALUE_BYTES = 4 * 1024;
+/** Pairs that are encoded in one iteration of the event loop. */
+const SLICE_PAIRS = 1_000;
+
+/**
+ * Prepares the response to a range for gRPC. The generated encoder would copy a long response several times, and block
+ * the event loop meanwhile. A short one is returned as it is.
+ */
+export function encodeLongRange(
+  response: RangeResponse,
+  clock: Pick<Clock, 'yield'>,
+): RangeResponse | EncodedMessage | Promise<EncodedMessage> {
+  const { kvs } = response;
+  if (kvs.length <= SLICE_PAIRS && !kvs.some(hasLargeValue)) return response;
+  return runInSlices(encodeInParts(response), () => clock.yield());
+}
+
+function hasLargeValue({ value }: KeyValue): boolean {
+  return value.length >= LARGE_VALUE_BYTES;
+}
+
+/** Relies on two rules of protobuf: fields may have any order, and the elements of a list are fields of their own. */
+function* encodeInParts(response: RangeResponse): Sliced<EncodedMessage> {
+  const parts: Buffer[] = [];
+  let writer = RangeResponse.encode({ ...response, kvs: [] });
+  let pairs = 0;
+  for (const kv of response.kvs) {
+    if (hasLargeValue(kv)) {
+      parts.push(writer.finish(), ...encodeLargePair(kv));
+      writer = new BinaryWriter();
+    } else {
+      KeyValue.encode(kv, writer.tag(KVS_FIELD, WireType.LengthDelimited).fork()).join();
+    }
+    if (++pairs % SLICE_PAIRS === 0) {
+      parts.push(writer.finish());
+      yield;
+      writer = new BinaryWriter();
+    }
+  }
+  parts.push(writer.finish());
+  return new EncodedMessage(parts);
+}
+
+/** Encodes an element of `kvs`, with the value as its last field and in a part of its own. */
+function encodeLargePair(kv: KeyValue): Buffer[] {
+  const fields = KeyValue.encode({ ...kv, value: EMPTY })
+    .tag(VALUE_FIELD, WireType.LengthDelimited)
+    .uint32(kv.value.length)
+    .finish();
+  const head = new BinaryWriter()
+    .tag(KVS_FIELD, WireType.LengthDelimited)
+    .uint32(fields.length + kv.value.length)
+    .finish();
+  return [head, fields, kv.value];
+}
