@@ -6,7 +6,7 @@ import { LmdbBackend } from '../../store/mvcc/index.js';
 export function lmdbStateDeps(disk: Disk, quotaBytes: number): Omit<StateDirectoryDeps, 'log'> {
   return {
     disk,
-    openBackend: (directory) => LmdbBackend.open({ directory, quotaBytes, disk }),
+    openBackend: (directory, onDamage) => LmdbBackend.open({ directory, quotaBytes, disk, onDamage }),
     importBackend: (directory, chunks) => LmdbBackend.import(chunks, { directory, quotaBytes, disk }),
     removeBackend: (directory) => LmdbBackend.remove(directory, disk),
   };

@@ -38,8 +38,10 @@ export async function openStorage(options: MemberOptions, deps: StartMemberDeps)
     ...(deps.walSynced === undefined ? {} : { onSync: deps.walSynced }),
     onDiskFull: (full, walDirectory) => diskMonitor.onWalFull(full, walDirectory),
   };
+  const halt = new Halt();
   const directory = await openDataDirectory(options, {
     ...deps,
+    openBackend: (path) => deps.openBackend(path, (error) => halt.trigger(error)),
     walOptions,
     bootstrap: (directoryId) => bootstrap(options, deps, directoryId),
   });
@@ -50,7 +52,6 @@ export async function openStorage(options: MemberOptions, deps: StartMemberDeps)
       'cut a torn record off the end of the WAL: it was never acknowledged',
     );
   }
-  const halt = new Halt();
   const store = Store.open({
     backend: opened.backend,
     clock,

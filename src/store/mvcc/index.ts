@@ -14,6 +14,7 @@ export {
   type Backend,
   type BackendCopy,
   BackendFullError,
+  DamagedStateError,
   type Row,
   type TableName,
   type Write,

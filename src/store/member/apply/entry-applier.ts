@@ -10,7 +10,14 @@ import { ConfChange, ConfState, type Entry, EntryType } from '../../../proto/gen
 import type { AuthState } from '../../auth/index.js';
 import { listMembers } from '../../cluster/index.js';
 import type { Lessor } from '../../lease/index.js';
-import { CONF_STATE_ROW, isV2TtlLease, type Origin, type Store, type WriteTxn } from '../../mvcc/index.js';
+import {
+  CONF_STATE_ROW,
+  DamagedStateError,
+  isV2TtlLease,
+  type Origin,
+  type Store,
+  type WriteTxn,
+} from '../../mvcc/index.js';
 import type { RawNode } from '../../raft/index.js';
 import { requestedAction, type V2Stats } from '../../v2/index.js';
 import { decodeRequest, type RequestKind } from '../log/entry-codec.js';
@@ -35,9 +42,12 @@ export interface ApplyResult {
 
 const NO_REQUEST: ApplyResult = { id: undefined };
 
-/** Rethrows anything but a ConfetdError: that is a bug, here or in the log, and the entry must not count as applied. */
+/**
+ * Rethrows what the other members wouldn't answer too, because the entry must then not count as applied: damage to this
+ * member's state, and anything but a ConfetdError, which is a bug here or in the log.
+ */
 function asRequestError(error: unknown): ConfetdError {
-  if (!(error instanceof ConfetdError)) throw error;
+  if (!(error instanceof ConfetdError) || error instanceof DamagedStateError) throw error;
   return error;
 }
 

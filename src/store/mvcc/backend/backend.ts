@@ -85,6 +85,13 @@ export class BackendFullError extends Error {
   override readonly name = 'BackendFullError';
 }
 
+/** The storage has returned something other than what was written. The member must halt. */
+export class DamagedStateError extends ConfetdError {
+  constructor(message: string, cause?: unknown) {
+    super('data_dir', message, { cause });
+  }
+}
+
 /** The error for using a state that a snapshot has replaced, or whose member is stopping. */
 export function stateClosedError(): ConfetdError {
   return new ConfetdError('unavailable', 'the state was closed or replaced; retry');
@@ -93,6 +100,7 @@ export function stateClosedError(): ConfetdError {
 /**
  * Ordered tables of bytes that change in atomic, durable batches. Reads are synchronous, see at least the newest
  * resolved batch, and hold no resources after they return. After {@link close} they throw {@link stateClosedError}.
+ * Instead of returning damaged data they throw {@link DamagedStateError}, and from then on writes and copies do too.
  */
 export interface Backend {
   /** Keys and bounds of reads may have any length. */

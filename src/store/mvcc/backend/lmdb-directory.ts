@@ -1,5 +1,5 @@
 import type { Disk } from '../../../lib/io/index.js';
-import { damagedDatabaseError } from './lmdb-errors.js';
+import { truncatedDatabaseError } from './lmdb-errors.js';
 import { META_BYTES, minFileLength } from './lmdb-file.js';
 
 /**
@@ -42,7 +42,7 @@ export async function checkFileLength(disk: Disk, directory: string, name: strin
     // After a power loss the newer state may be incomplete; LMDB then uses the older one.
     const needed = Math.min(first?.fileBytes ?? 0, second?.fileBytes ?? 0);
     if (needed === 0 || size < needed) {
-      throw damagedDatabaseError(
+      throw truncatedDatabaseError(
         directory,
         `${name} has ${size} bytes but should have ${needed === 0 ? 'more' : `at least ${needed}`}`,
       );

@@ -1,4 +1,5 @@
 import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
+import { DamagedStateError } from './backend.js';
 
 const EIO = 5;
 const ENOSPC = 28;
@@ -48,11 +49,16 @@ export function openError(directory: string, error: unknown): ConfetdError {
   );
 }
 
+export function damagedDatabaseError(directory: string, reason: string, cause?: unknown): DamagedStateError {
+  return new DamagedStateError(
+    `the database in ${directory} is damaged (${reason}). Check the disk. If other members are running, replace this one: \`confetctl member remove\` and \`confetctl member add\` at another member, then start here with an empty --data-dir and --initial-cluster-state existing. Otherwise restore a backup with \`confetctl snapshot restore\``,
+    cause,
+  );
+}
+
 /** The usual cause is a directory that was copied while its daemon was writing. */
-export function damagedDatabaseError(directory: string, reason: string, cause?: unknown): ConfetdError {
-  return new ConfetdError(
-    'data_dir',
+export function truncatedDatabaseError(directory: string, reason: string): DamagedStateError {
+  return new DamagedStateError(
     `the database in ${directory} is damaged (${reason}): it was probably copied while confetd was running. To back up a running member, use \`confetctl snapshot save\`, or copy its data directory while it is stopped. If other members are running, remove this one from the cluster and add it again with an empty directory`,
-    { cause },
   );
 }

@@ -41,7 +41,10 @@ export const UNDECLARED_OPTIONS = {
   maxFreeSpaceToRetain: 0,
 } as const;
 
-/** A table whose keys are byte strings, and whose values are copied out of lmdb's memory. */
+/**
+ * A table whose keys are byte strings. A value that it returns is lmdb's own buffer: it is valid until the next read, and
+ * longer than the length that it reports.
+ */
 export type Table = Database<Buffer, ByteString> & typeof CODEC_HOOKS;
 
 /**
@@ -55,7 +58,7 @@ const CODEC_HOOKS = {
     return writeByteString(target, start, key);
   },
   readKey: (bytes: Buffer, start: number, end: number): ByteString => bytes.toString('latin1', start, end),
-  decoder: { decode: copyValue },
+  decoder: { decode: (shared: Uint8Array) => shared },
   decoderCopies: true,
 };
 
@@ -68,18 +71,38 @@ export function openTable(root: RootDatabase<Buffer, Buffer>, name: string): Tab
   return Object.assign(table, CODEC_HOOKS);
 }
 
-/** Returns a copy of a row's value; undefined if there is no such row. */
-export function getValue(table: Table, key: ByteString): Buffer | undefined {
-  // Copying into Node's pool costs less than half as much as the separate buffer that `getBinary` allocates.
-  const shared = table.getBinaryFast(key);
-  return shared && copyValue(shared, shared.length);
-}
-
-/** `shared` is lmdb's own buffer: it is valid until the next read, and longer than the length that it reports. */
-function copyValue(shared: Uint8Array, length: number): Buffer {
+/**
+ * Copies the first bytes of a value that a {@link Table} has returned. Copying into Node's pool costs less than half as
+ * much as the separate buffer that `getBinary` allocates.
+ */
+export function copyValue(shared: Uint8Array, length: number): Buffer {
   const copy = Buffer.allocUnsafe(length);
   copy.set(new Uint8Array(shared.buffer, shared.byteOffset, length));
   return copy;
+}
+
+const SLAB_BYTES = 64 * 1024;
+
+/** If a buffer has `start` and `end`, lmdb's `put` writes only that part. It reads both before it returns. */
+type Slab = Buffer & { start: number; end: number };
+
+/** Memory for the values of writes, without an allocation for each. lmdb keeps a slab until its values are written. */
+export class ValueSlabs {
+  #slab = createSlab(0);
+
+  /** Reserves the bytes from the result's `start` on. They must be filled and passed to `put` before the next call. */
+  reserve(bytes: number): Slab {
+    let slab = this.#slab;
+    if (bytes > SLAB_BYTES / 4) slab = createSlab(bytes);
+    else if (slab.end + bytes > slab.length) slab = this.#slab = createSlab(SLAB_BYTES);
+    slab.start = slab.end;
+    slab.end += bytes;
+    return slab;
+  }
+}
+
+function createSlab(bytes: number): Slab {
+  return Object.assign(Buffer.allocUnsafeSlow(bytes), { start: 0, end: 0 });
 }
 
 /** The fields of `getStats()` that confetd reads; lmdb declares none. */

@@ -7,6 +7,7 @@ import {
   type Backend,
   type BackendCopy,
   BackendFullError,
+  type DamagedStateError,
   HISTORY_TABLES,
   type Row,
   type RowRange,
@@ -17,7 +18,7 @@ import {
   type Write,
 } from './backend.js';
 import { allocateLockFile, checkFileLength, removeDatabase } from './lmdb-directory.js';
-import { diskFullMessage, isDiskFullError, openError } from './lmdb-errors.js';
+import { damagedDatabaseError, diskFullMessage, isDiskFullError, openError } from './lmdb-errors.js';
 import { CopyValidator } from './lmdb-file.js';
 import {
   closeAfterFailedWrite,
@@ -28,9 +29,11 @@ import {
   type Table,
   UNDECLARED_OPTIONS,
   unwrapCommitError,
+  ValueSlabs,
   WriterGate,
 } from './lmdb-internals.js';
-import { readRow, readRows } from './lmdb-rows.js';
+import { TableReader } from './lmdb-rows.js';
+import { CHECKSUM_BYTES, writeStoredValue } from './row-codec.js';
 
 const GIBIBYTE = 2 ** 30;
 const DATA_FILE = 'data.mdb';
@@ -55,6 +58,8 @@ export interface LmdbOptions {
   readonly quotaBytes: number;
   /** The disk on which copies are read and removed. */
   readonly disk: Disk;
+  /** Called once, when the open database turns out to be damaged. */
+  readonly onDamage?: ((error: DamagedStateError) => void) | undefined;
 }
 
 /** The backend on LMDB. Its options were chosen by simulating power losses: see docs/decisions/0002. */
@@ -63,9 +68,12 @@ export class LmdbBackend implements Backend {
   readonly #tables: Readonly<Record<TableName, Table>>;
   /** The same tables, for writes. */
   readonly #writers: Readonly<Record<TableName, Table>>;
+  readonly #readers: Readonly<Record<TableName, TableReader>>;
+  readonly #slabs = new ValueSlabs();
   readonly #queueMemory = new QueueMemory();
   readonly #options: LmdbOptions;
   readonly #gate: WriterGate;
+  #damage: DamagedStateError | undefined;
   #copies = 0;
   /** Settles when no copy is in progress. */
   #backups: Promise<unknown> = Promise.resolve();
@@ -77,14 +85,9 @@ export class LmdbBackend implements Backend {
     this.#root = root;
     this.#options = options;
     this.#gate = new WriterGate(root);
-    const tables = Object.fromEntries(TABLES.map((name) => [name, openTable(root, name)])) as Record<
-      TableName,
-      Table
-    >;
-    this.#tables = tables;
-    this.#writers = Object.fromEntries(
-      TABLES.map((name) => [name, this.#queueMemory.writer(tables[name])]),
-    ) as Record<TableName, Table>;
+    this.#tables = perTable((name) => openTable(root, name));
+    this.#writers = perTable((name) => this.#queueMemory.writer(this.#tables[name]));
+    this.#readers = perTable((name) => new TableReader(name, this.#tables[name]));
   }
 
   /** @throws `data_dir` if LMDB can't open or create the database, and `config` for an untested version of lmdb. */
@@ -105,16 +108,38 @@ export class LmdbBackend implements Backend {
 
   get(table: TableName, key: ByteString): Buffer | undefined {
     this.#assertOpen();
-    return readRow(this.#tables[table], key);
+    try {
+      return this.#readers[table].get(key);
+    } catch (error) {
+      throw this.#reportDamage(error);
+    }
   }
 
   range(table: TableName, range: RowRange): Row[] {
     this.#assertOpen();
-    return readRows(this.#tables[table], range);
+    try {
+      return this.#readers[table].range(range);
+    } catch (error) {
+      throw this.#reportDamage(error);
+    }
+  }
+
+  /** LMDB reads from mapped memory, so whatever makes a read fail is in the file. */
+  #reportDamage(cause: unknown): DamagedStateError {
+    if (this.#damage === undefined) {
+      this.#damage = damagedDatabaseError(this.#options.directory, messageOf(cause), cause);
+      this.#options.onDamage?.(this.#damage);
+    }
+    return this.#damage;
+  }
+
+  #assertIntact(): void {
+    if (this.#damage !== undefined) throw this.#damage;
   }
 
   async write(writes: Iterable<Write>): Promise<void> {
     const { directory } = this.#options;
+    this.#assertIntact();
     const { bavail, bsize } = await statfs(directory);
     if (bavail * bsize < MIN_FREE_BYTES) throw new BackendFullError(`No space left on device: ${directory}`);
     const source = writes[Symbol.iterator]();
@@ -153,13 +178,20 @@ export class LmdbBackend implements Backend {
     return this.#root.batch(() => {
       for (const { table, key, value } of writes) {
         const writer = this.#writers[table];
-        const written = value === undefined ? writer.remove(key) : writer.put(key, value);
+        const written =
+          value === undefined ? writer.remove(key) : writer.put(key, this.#encode(table, key, value));
         // On a full disk each of these promises rejects. The batch reports the error once; without a handler the other
         // rejections would crash the process.
         if (written !== last) written.catch(() => {});
         last = written;
       }
     });
+  }
+
+  #encode(table: TableName, key: ByteString, value: Buffer): Buffer {
+    const slab = this.#slabs.reserve(value.length + CHECKSUM_BYTES);
+    writeStoredValue(slab, slab.start, this.#readers[table].checksumOf(key), value);
+    return slab;
   }
 
   /**
@@ -216,6 +248,7 @@ export class LmdbBackend implements Backend {
   async copy(): Promise<BackendCopy> {
     const { disk, directory } = this.#options;
     this.#assertOpen();
+    this.#assertIntact();
     const target = `${directory}.copy-${++this.#copies}`;
     await LmdbBackend.remove(target, disk);
     try {
@@ -322,6 +355,10 @@ function openOptions(options: LmdbOptions): RootDatabaseOptionsWithPath {
     // caller can handle, and its rejection on a full disk would crash the process.
     eventTurnBatching: false,
   };
+}
+
+function perTable<T>(create: (name: TableName) => T): Record<TableName, T> {
+  return Object.fromEntries(TABLES.map((name) => [name, create(name)])) as Record<TableName, T>;
 }
 
 function countPages(table: Pick<Database, 'getStats'>): number {

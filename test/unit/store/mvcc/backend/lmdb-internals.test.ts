@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import {
   closeAfterFailedWrite,
-  getValue,
+  copyValue,
   loadLmdb,
   openTable,
   QueueMemory,
@@ -10,6 +10,7 @@ import {
   type Table,
   UNDECLARED_OPTIONS,
   unwrapCommitError,
+  ValueSlabs,
   WriterGate,
 } from '../../../../../src/store/mvcc/backend/lmdb-internals.js';
 
@@ -83,16 +84,35 @@ test('writeKey and readKey: keys are byte strings, in byte order', async () => {
   await root.close();
 });
 
-test('decoder: values have their exact length, and later reads do not overwrite them', async () => {
+test('decoder: values have their exact length, and later reads do not overwrite their copies', async () => {
   const { root, table } = await open();
   const rows = [5, 0, 300, 100_000, 1].map((bytes, at) => ({
     key: `k${at}`,
     value: Buffer.alloc(bytes, at + 1),
   }));
   await Promise.all(rows.map(({ key, value }) => table.put(key, value)));
-  const values = rows.map(({ key }) => getValue(table, key));
-  expect([...table.getRange({ start: 'k' })]).toEqual(rows);
+  const copy = (shared: Buffer | undefined) => shared && copyValue(shared, shared.length);
+  const ranged = Array.from(table.getRange({ start: 'k' }), ({ key, value }) => ({
+    key,
+    value: copy(value),
+  }));
+  const values = rows.map(({ key }) => copy(table.getBinaryFast(key)));
+  expect(ranged).toEqual(rows);
   expect(values).toEqual(rows.map(({ value }) => value));
+  await root.close();
+});
+
+test('start and end: only the reserved part of a slab is written', async () => {
+  const { root, table } = await open();
+  const slabs = new ValueSlabs();
+  const values = [5, 100_000, 9, ...Array(10).fill(15_000)].map((bytes, at) => Buffer.alloc(bytes, at));
+  const written = values.map((value, at) => {
+    const slab = slabs.reserve(value.length);
+    slab.set(value, slab.start);
+    return table.put(`k${at}`, slab);
+  });
+  await Promise.all(written);
+  expect(values.every((value, at) => table.getBinary(`k${at}`)?.equals(value))).toBe(true);
   await root.close();
 });
 
