@@ -18,8 +18,7 @@ export interface StoredEvent {
   kind: StoredEvent_Kind;
   /** Empty if the revision changed no key: only API v2 sees it. */
   key: Buffer;
-  /** Revision of the version this one replaced; 0: there was none. */
-  previous: number;
+  previous: StoredEvent_Previous;
   /** On the first event of a revision that was made through API v2. */
   v2:
     | V2Record
@@ -37,6 +36,16 @@ export enum StoredEvent_Kind {
   DELETE = 1,
   /** EXPIRE - A DELETE because the key's lease expired or was revoked. */
   EXPIRE = 2,
+}
+
+/** Which rows the change has added to the history. */
+export enum StoredEvent_Previous {
+  /** NONE - The key didn't exist. */
+  NONE = 0,
+  /** VERSION - The previous version, in table `past`. */
+  VERSION = 1,
+  /** VERSION_AND_RUN - The previous version, and the run that it ends, in table `runs`. */
+  VERSION_AND_RUN = 2,
 }
 
 /** The author of a revision, and the member that proposed it. */
@@ -104,7 +113,7 @@ export const StoredEvent: MessageFns<StoredEvent> = {
       writer.uint32(18).bytes(message.key);
     }
     if (message.previous !== 0) {
-      writer.uint32(24).uint64(message.previous);
+      writer.uint32(24).int32(message.previous);
     }
     if (message.v2 !== undefined) {
       V2Record.encode(message.v2, writer.uint32(34).fork()).join();
@@ -146,7 +155,7 @@ export const StoredEvent: MessageFns<StoredEvent> = {
           case 3: {
             if (tag !== 24) throw wrongWireType(tag);
 
-            message.previous = reader.uint64Number();
+            message.previous = reader.int32() as any;
             continue;
           }
           case 4: {

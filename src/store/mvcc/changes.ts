@@ -1,22 +1,14 @@
 import type { ByteString, SliceBudget, Sliced } from '../../lib/index.js';
+import { StoredEvent_Previous } from '../../proto/generated/store.js';
 import { readOrigin } from './authors.js';
 import { decodeEvent } from './events.js';
-import {
-  type Bounds,
-  eventKey,
-  eventSubRevision,
-  latestBounds,
-  pastBounds,
-  pastKey,
-  revisionOfEvent,
-} from './keys.js';
-import { recordAt } from './read/single-key.js';
-import { decodeRecord, modRevisionOf, supersededAt } from './record.js';
+import { type Bounds, eventKey, eventSubRevision, latestBounds, revisionOfEvent, runBounds } from './keys.js';
+import { decodeRecord } from './record.js';
 import type { TableAccess } from './table-access.js';
 import type { KeyRange, Origin } from './types.js';
+import { type Run, recordAt, recordEndedAt, versionsBefore } from './versions.js';
 
-/** Rows per read from a table. Versions may be large; events aren't. */
-const VERSION_ROWS = 8;
+/** Events per read from their table. */
 const EVENT_ROWS = 100;
 /**
  * Limits of one page: changes, bytes of values, and skipped events of other keys. A full page ends only when another
@@ -110,9 +102,9 @@ export function* readChanges(
 /** Whether a range has a key now, or had one that compaction hasn't deleted yet. Reads two rows at most. */
 export function hasVersions(rows: ChangesSource['rows'], { key, end }: KeyRange): boolean {
   const latest = latestBounds(key, end === '' ? `${key}\0` : end);
-  const has = (table: 'latest' | 'past', bounds: Bounds): boolean =>
+  const has = (table: 'latest' | 'runs', bounds: Bounds): boolean =>
     rows.chunk(table, { ...bounds, limit: 1, keysOnly: true }).resumeAfter !== undefined;
-  return has('latest', latest) || has('past', pastBounds(latest));
+  return has('latest', latest) || has('runs', runBounds(latest));
 }
 
 /** A single key is found through its versions, so the cost doesn't depend on how often other keys changed. */
@@ -123,9 +115,13 @@ function* scanKey(store: ChangesSource, { key, before }: ChangesQuery): Generato
     position: { revision, sub: 0 },
     change: { key, revision, value, previous },
   });
-  for (const record of readVersions(store, key, before.revision)) {
+  for (const { record, end: endRevision } of versionsBefore(
+    store.rows,
+    key,
+    before.revision,
+    store.compacted,
+  )) {
     const { value, modRevision } = decodeRecord(key, record);
-    const endRevision = supersededAt(record);
     if (put !== undefined)
       yield step(put.revision, put.value, put.revision === endRevision ? value : undefined);
     if (endRevision !== 0 && endRevision < before.revision && endRevision !== put?.revision) {
@@ -137,36 +133,11 @@ function* scanKey(store: ChangesSource, { key, before }: ChangesQuery): Generato
   if (put !== undefined) yield step(put.revision, put.value);
 }
 
-/** The versions of a key that were created before a revision and can still be read, the newest first. */
-function* readVersions(
-  { rows, compacted }: ChangesSource,
-  key: ByteString,
-  before: number,
-): Generator<Buffer, void, void> {
-  const latest = rows.get('latest', key);
-  let end = before;
-  if (latest !== undefined && modRevisionOf(latest) < before) {
-    // The version may move to the other table while this is being read.
-    end = modRevisionOf(latest);
-    yield latest;
-  }
-  for (;;) {
-    const range = { start: pastKey(key, 0), end: pastKey(key, end), limit: VERSION_ROWS, reverse: true };
-    const { rows: versions } = rows.chunk('past', range);
-    for (const { value: record } of versions) {
-      if (supersededAt(record) <= compacted) return;
-      end = modRevisionOf(record);
-      yield record;
-    }
-    // If fewer are left, the others were compacted.
-    if (versions.length < VERSION_ROWS) return;
-  }
-}
-
 /** Changes in a range of keys are found among all events, which are sorted by revision. */
 function* scanRange({ rows, compacted }: ChangesSource, query: ChangesQuery): Generator<Step, void, void> {
   const { start, end } = latestBounds(query.key, query.end);
   const from = eventKey(compacted + 1, 0);
+  const runs = new Map<ByteString, Run>();
   for (let to = eventKey(query.before.revision, query.before.sub); from < to; ) {
     const events = rows.range('events', { start: from, end: to, limit: EVENT_ROWS, reverse: true });
     for (const { key: rowKey, value: row } of events) {
@@ -177,8 +148,12 @@ function* scanRange({ rows, compacted }: ChangesSource, query: ChangesQuery): Ge
       const isSelected = key !== '' && key >= start && (end === undefined || key < end);
       if (!isSelected) yield { position };
       else {
-        const value = type === 'put' ? valueAt(rows, key, revision) : undefined;
-        yield { position, change: { key, revision, value, previous: valueAt(rows, key, previous) } };
+        const created = type === 'put' ? recordAt(rows, key, revision, runs) : undefined;
+        const ended = previous === StoredEvent_Previous.NONE ? undefined : recordEndedAt(rows, key, revision);
+        yield {
+          position,
+          change: { key, revision, value: recordValue(key, created), previous: recordValue(key, ended) },
+        };
       }
       to = rowKey;
     }
@@ -186,10 +161,8 @@ function* scanRange({ rows, compacted }: ChangesSource, query: ChangesQuery): Ge
   }
 }
 
-/** The value that a key got at a revision; undefined for revision 0. */
-function valueAt(rows: ChangesSource['rows'], key: ByteString, revision: number): Buffer | undefined {
-  const record = revision === 0 ? undefined : recordAt(rows, key, revision);
-  return record === undefined ? undefined : decodeRecord(key, record).value;
+function recordValue(key: ByteString, record: Buffer | undefined): Buffer | undefined {
+  return record && decodeRecord(key, record).value;
 }
 
 /** The cause and origin of a change, which the first event of its revision records. */

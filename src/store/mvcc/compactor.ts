@@ -1,7 +1,8 @@
 import { type Clock, sleep } from '../../lib/io/index.js';
 import { decodeEvent } from './events.js';
-import { eventKey, pastKey, revisionOfEvent } from './keys.js';
+import { eventKey, revisionOfEvent } from './keys.js';
 import type { Tables } from './tables.js';
+import { removeHistory } from './versions.js';
 
 /** Duration of one step on the main thread, and the number of rows between two checks of the clock. */
 const STEP_MS = 1;
@@ -22,7 +23,7 @@ export interface CompactorDeps {
 
 /**
  * Deletes versions that compaction has made unreadable. It finds them through the events: each event up to the
- * compacted revision names the version that it replaced, which is no longer visible. So the work depends on the number
+ * compacted revision says whether it ended a version, which is no longer visible. So the work depends on the number
  * of changes since the last compaction, not on the size of the store, and after a restart it continues at the first
  * remaining event. The events of the compacted revision itself are kept, because a watch may start there.
  */
@@ -95,8 +96,9 @@ export class Compactor {
       const rows = tables.range('events', { start: this.#from, end, limit: CHUNK_ROWS });
       for (const { key, value } of rows) {
         const { key: changed, previous } = decodeEvent(value);
-        if (previous !== 0) tables.remove('past', pastKey(changed, previous));
-        if (revisionOfEvent(key) < this.#target) tables.remove('events', key);
+        const revision = revisionOfEvent(key);
+        removeHistory(tables, changed, revision, previous);
+        if (revision < this.#target) tables.remove('events', key);
         this.#from = `${key}\0`;
       }
       if (rows.length < CHUNK_ROWS) return true;

@@ -1,5 +1,10 @@
 import { type ByteString, toByteString, toBytes, writeByteString } from '../../lib/index.js';
-import { StoredEvent, StoredEvent_Kind, type V2Record } from '../../proto/generated/store.js';
+import {
+  StoredEvent,
+  StoredEvent_Kind,
+  StoredEvent_Previous,
+  type V2Record,
+} from '../../proto/generated/store.js';
 import { varintBytes, writeVarint } from '../../proto/index.js';
 import { EMPTY_VALUE } from './record.js';
 import type { KeyValue, Origin, StoreEvent } from './types.js';
@@ -8,8 +13,8 @@ import type { KeyValue, Origin, StoreEvent } from './types.js';
 export interface EventRecord {
   readonly type: StoreEvent['type'];
   readonly key: ByteString;
-  /** Mod revision of the version that was replaced or deleted; 0 if there was none. */
-  readonly previous: number;
+  /** The rows that the change has added to the key's history. */
+  readonly previous: StoredEvent_Previous;
   /** The key was deleted because its lease expired or was revoked. */
   readonly expired: boolean;
 }
@@ -39,7 +44,7 @@ function storedKind({ type, expired }: EventRecord): StoredEvent_Kind {
 function encodePlainEvent(event: EventRecord, { timeMs, author }: Stamp): Buffer {
   const { type, key, previous } = event;
   const keyBytes = key.length === 0 ? 0 : 1 + varintBytes(key.length) + key.length;
-  const previousBytes = previous === 0 ? 0 : 1 + varintBytes(previous);
+  const previousBytes = previous === StoredEvent_Previous.NONE ? 0 : 2;
   const timeBytes = timeMs === 0 ? 0 : 1 + varintBytes(timeMs);
   const authorBytes = author === 0 ? 0 : 1 + varintBytes(author);
   const row = Buffer.allocUnsafe(
@@ -57,7 +62,7 @@ function encodePlainEvent(event: EventRecord, { timeMs, author }: Stamp): Buffer
   }
   if (previousBytes > 0) {
     row[at++] = 0x18;
-    at = writeVarint(row, at, previous);
+    row[at++] = previous;
   }
   if (timeBytes > 0) {
     row[at++] = 0x28;
@@ -100,6 +105,8 @@ export class LiveEvent implements StoreEvent {
   origin: Origin | undefined = undefined;
   /** The key was changed again in the same revision, so this event is skipped. */
   replaced = false;
+  /** The rows that the revision has added to the key's history. */
+  stored = StoredEvent_Previous.NONE;
   readonly #previous: KeyValue | undefined;
 
   constructor(type: StoreEvent['type'], kv: KeyValue, previous: KeyValue | undefined, expired = false) {
@@ -123,6 +130,6 @@ export class LiveEvent implements StoreEvent {
 
   get record(): EventRecord {
     const { type, kv, expired } = this;
-    return { type, key: kv.key, previous: this.#previous?.modRevision ?? 0, expired };
+    return { type, key: kv.key, previous: this.stored, expired };
   }
 }

@@ -1,8 +1,10 @@
-import { crc32c } from '../../lib/index.js';
+import { type ByteString, crc32c, writeByteString } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
-import { MAX_ENCODED_KEY_BYTES } from './keys.js';
-import type { Version, VersionScan } from './read/version-scan.js';
-import { copyHeader, HEADER_BYTES, modRevisionOf, supersededAt, VALUE_OFFSET } from './record.js';
+import type { Row } from './backend/backend.js';
+import { pastKey } from './keys.js';
+import { RevisionScan, type ScannedRows } from './read/revision-scan.js';
+import { valueEndOf } from './record.js';
+import type { TableAccess } from './table-access.js';
 
 /** A hash takes about a second for a million keys, so it alternates between working and pausing for this long. */
 export const HASH_STEP_MS = 1;
@@ -10,6 +12,8 @@ export const HASH_STEP_MS = 1;
 const MAX_CHUNK_ROWS = 100;
 const INITIAL_CHUNK_ROWS = 8;
 const CHUNK_BYTES = 128 * 1024;
+/** Enough for the length of any row's key, and the key. */
+const KEY_BUFFER_BYTES = 2_048;
 
 /** The hash that members compare: with equal revisions and compacted revisions, the hashes must be equal. */
 export interface StoreHash {
@@ -18,57 +22,64 @@ export interface StoreHash {
   readonly compactedRevision: number;
 }
 
-/** Hashed for each version: the key's length, the key, the record's header, the value's length and the value. */
-const LENGTH_BYTES = 4;
-const HEAD_BYTES = 2 * LENGTH_BYTES + MAX_ENCODED_KEY_BYTES + HEADER_BYTES;
-
 /**
- * CRC32C of "key" and of every version readable between two revisions, both inclusive, in the order of (key, revision).
- * It doesn't depend on the progress of background deletion or on later writes, which both differ between members.
+ * CRC32C of every version that is readable between two revisions, both inclusive: first the keys as they were at the
+ * later one, then the versions that ended in between. It doesn't depend on the progress of background deletion, on
+ * later writes or on where runs end, which may all differ between members.
  */
 export class VersionHash {
-  readonly #compacted: number;
-  readonly #revision: number;
-  readonly #head = Buffer.alloc(HEAD_BYTES);
+  readonly #tables: TableAccess;
+  readonly #keys: RevisionScan;
+  /** The rows of `past` that remain. `start` is undefined after the last one. */
+  readonly #past: { start: ByteString | undefined; readonly end: ByteString };
+  readonly #keyBuffer = Buffer.alloc(KEY_BUFFER_BYTES);
   #hash = crc32c(0, Buffer.from('key'));
   #chunkRows = INITIAL_CHUNK_ROWS;
 
-  constructor(compacted: number, revision: number) {
-    this.#compacted = compacted;
-    this.#revision = revision;
+  constructor(tables: TableAccess, compacted: number, revision: number) {
+    this.#tables = tables;
+    this.#keys = new RevisionScan(tables, { start: '', end: undefined }, revision);
+    this.#past = { start: pastKey(compacted + 1, ''), end: pastKey(revision + 1, '') };
+  }
+
+  get done(): boolean {
+    return this.#past.start === undefined;
   }
 
   get value(): number {
     return this.#hash;
   }
 
-  /** Adds the next versions of a scan, for {@link HASH_STEP_MS}. */
-  step(scan: VersionScan, clock: Clock): void {
+  /** Adds versions for {@link HASH_STEP_MS}. */
+  step(clock: Clock): void {
     const deadlineMs = clock.monotonicMs() + HASH_STEP_MS;
-    do {
-      let bytes = 1;
-      const versions = scan.slice(this.#chunkRows);
-      for (const version of versions) {
-        this.add(version);
-        bytes += version.record.length;
-      }
-      if (versions.length > 0)
-        this.#chunkRows = Math.min(
-          Math.max(Math.floor((CHUNK_BYTES * versions.length) / bytes), 1),
-          MAX_CHUNK_ROWS,
-        );
-    } while (!scan.done && clock.monotonicMs() < deadlineMs);
+    while (this.#past.start !== undefined) {
+      const { visible, skipped } = this.#keys.done
+        ? this.#readPast(this.#past.start)
+        : this.#keys.slice(this.#chunkRows);
+      for (const row of visible) this.#add(row);
+      this.#adaptChunkSize([...visible, ...skipped]);
+      if (clock.monotonicMs() >= deadlineMs) return;
+    }
   }
 
-  add({ key, record }: Version): void {
-    const endRevision = supersededAt(record);
-    if (modRevisionOf(record) > this.#revision || (endRevision !== 0 && endRevision <= this.#compacted))
-      return;
-    const head = this.#head;
-    let at = head.writeUInt32BE(key.length, 0);
-    at += head.write(key, at, 'latin1');
-    at = copyHeader(head, at, record, endRevision > this.#revision ? 0 : endRevision);
-    at = head.writeUInt32BE(record.length - VALUE_OFFSET, at);
-    this.#hash = crc32c(crc32c(this.#hash, head, 0, at), record, VALUE_OFFSET);
+  #readPast(start: ByteString): ScannedRows {
+    const range = { start, end: this.#past.end, limit: this.#chunkRows };
+    const { rows, resumeAfter } = this.#tables.chunk('past', range);
+    this.#past.start = resumeAfter === undefined ? undefined : `${resumeAfter}\0`;
+    return { visible: rows, skipped: [] };
+  }
+
+  /** Adds the length of the row's key, the key, and the record up to the end of its value. */
+  #add({ key, value }: Row): void {
+    const buffer = this.#keyBuffer;
+    const end = writeByteString(buffer, buffer.writeUInt32BE(key.length), key);
+    this.#hash = crc32c(crc32c(this.#hash, buffer, 0, end), value, 0, valueEndOf(value));
+  }
+
+  #adaptChunkSize(rows: readonly Row[]): void {
+    if (rows.length === 0) return;
+    const bytes = rows.reduce((sum, { value }) => sum + value.length, 0);
+    this.#chunkRows = Math.min(Math.max(Math.floor((CHUNK_BYTES * rows.length) / bytes), 1), MAX_CHUNK_ROWS);
   }
 }

@@ -7,7 +7,7 @@
  * event loop, and no reader sees part of an entry. A watcher receives whole revisions, in order, each exactly once.
  *
  * Start with `store.ts` and `write-txn.ts`. `backend/backend.ts` lists the tables, `tables.ts` is the memtable above
- * them, and `watch/watch-hub.ts` delivers events.
+ * them, `versions.ts` says where a key's history is, and `watch/watch-hub.ts` delivers events.
  */
 
 export {
@@ -22,7 +22,7 @@ export {
 export { LmdbBackend } from './backend/lmdb.js';
 export { removeDatabase } from './backend/lmdb-directory.js';
 export { type Change, hasVersions, readChanges } from './changes.js';
-export { decodeEvent, encodeEvent } from './events.js';
+export { decodeEvent, type EventRecord, encodeEvent } from './events.js';
 export {
   checkKey,
   eventKey,
@@ -40,14 +40,10 @@ export {
 export { CONF_STATE_ROW, encodeCompacted, readApplied, readCompacted } from './meta.js';
 export { rangeQuery } from './read/range-scan.js';
 export type { ReadView } from './read/read-view.js';
-export { recordAt } from './read/single-key.js';
 export {
   decodeRecord,
-  encodeRecord,
   leaseOf,
   modRevisionOf,
-  supersededAt,
-  toSupersededRecord,
 } from './record.js';
 export { Store } from './store.js';
 export { type RowAccess, type RowReads, scanChunks, tableRows } from './table-access.js';
@@ -67,4 +63,5 @@ export type {
   WatchSink,
   WatchSpec,
 } from './types.js';
+export { deleteVersion, putVersion, recordAt } from './versions.js';
 export { type AuxiliaryTable, LEASE_KEY_ROW, WriteTxn } from './write-txn.js';

@@ -67,17 +67,32 @@ function uint32At(bytes: ByteString, at: number): number {
   );
 }
 
-/**
- * Key of table `past`: the key with each 00 byte written as 00 FF, then 00 00, then the revision. This sorts by (key,
- * revision) whatever bytes the keys contain.
- */
-export function pastKey(key: ByteString, revision: number): ByteString {
-  return escapeKey(key) + TERMINATOR + revisionBytes(revision);
+/** Key of table `past`: the revision that replaced or deleted a version, then the version's key. */
+export function pastKey(revision: number, key: ByteString): ByteString {
+  return revisionBytes(revision) + key;
 }
 
 /** The key inside a {@link pastKey}. */
 export function keyOfPast(composite: ByteString): ByteString {
+  return composite.slice(REVISION_BYTES);
+}
+
+/**
+ * Key of table `runs`: the key with each 00 byte written as 00 FF, then 00 00, then the revision at which the run ends.
+ * This sorts by (key, revision) whatever bytes the keys contain.
+ */
+export function runKey(key: ByteString, end: number): ByteString {
+  return escapeKey(key) + TERMINATOR + revisionBytes(end);
+}
+
+/** The key inside a {@link runKey}. */
+export function keyOfRun(composite: ByteString): ByteString {
   return unescapeKey(composite.slice(0, composite.length - REVISION_BYTES - TERMINATOR.length));
+}
+
+/** The revision inside a {@link runKey}. */
+export function endOfRun(composite: ByteString): number {
+  return revisionAt(composite, composite.length - REVISION_BYTES);
 }
 
 /** Key of table `events`: the revision, then the position within it. */
@@ -131,8 +146,8 @@ export function latestBounds(key: ByteString, end: ByteString): Bounds {
   return { start: key, end: end === ZERO ? undefined : end };
 }
 
-/** The rows of `past` whose keys are within these bounds of `latest`. */
-export function pastBounds({ start, end }: Bounds): Bounds {
-  // An escaped key sorts before all of its versions, and after every version of smaller keys.
+/** The rows of `runs` whose keys are within these bounds of `latest`. */
+export function runBounds({ start, end }: Bounds): Bounds {
+  // An escaped key sorts before all of its runs, and after every run of smaller keys.
   return { start: escapeKey(start), end: end === undefined ? undefined : escapeKey(end) };
 }

@@ -2,7 +2,7 @@ import { ConfetdError } from '../../lib/index.js';
 import type { Backend } from './backend/backend.js';
 
 /** Increased when older versions can no longer read the tables. */
-const FORMAT = 1;
+const FORMAT = 2;
 
 /** Row of table `meta`: raft's configuration as of the applied entry. */
 export const CONF_STATE_ROW = 'confState';

@@ -1,67 +1,56 @@
-import { assert, type ByteString } from '../../lib/index.js';
+import type { ByteString } from '../../lib/index.js';
 import type { KeyValue } from './types.js';
 
 /*
  * One version of a key, in tables `latest` and `past`. Big-endian:
- *   0  layout, 1
- *   1  create revision, 6 bytes
- *   7  mod revision, 6 bytes
- *  13  version, 6 bytes
- *  19  end revision: the revision that replaced or deleted it, 6 bytes; 0 in `latest`
- *  25  lease, 8 bytes
- *  33  value
+ *   0  create revision, 6 bytes
+ *   6  mod revision, 6 bytes
+ *  12  version, 6 bytes
+ *  18  lease, 8 bytes
+ *  26  length of the value, 4 bytes
+ *  30  value
+ * In `latest`, the mod revisions of the key's preceding versions follow, 6 bytes each: see versions.ts.
  */
-const LAYOUT = 1;
-const CREATE_REVISION = 1;
-const MOD_REVISION = 7;
-const VERSION = 13;
-const END_REVISION = 19;
-const LEASE = 25;
-export const HEADER_BYTES = 33;
+const CREATE_REVISION = 0;
+const MOD_REVISION = 6;
+const VERSION = 12;
+const LEASE = 18;
+const VALUE_LENGTH = 26;
 /** Offset of the value in a record. */
-export const VALUE_OFFSET = HEADER_BYTES;
+export const VALUE_OFFSET = 30;
+/** Bytes of a revision or a version number. */
+export const NUMBER_BYTES = 6;
 
 export const EMPTY_VALUE = Buffer.alloc(0);
 
-export function encodeRecord(kv: KeyValue): Buffer {
-  const record = Buffer.allocUnsafe(HEADER_BYTES + kv.value.length);
-  record[0] = LAYOUT;
-  record.writeUIntBE(kv.createRevision, CREATE_REVISION, 6);
-  record.writeUIntBE(kv.modRevision, MOD_REVISION, 6);
-  record.writeUIntBE(kv.version, VERSION, 6);
-  // `fill` and `copy` call Node's native code, which takes longer than the rest of this function.
-  for (let at = END_REVISION; at < HEADER_BYTES; at++) record[at] = 0;
+/** The record has `extraBytes` after the value, which the caller must fill. */
+export function encodeRecord(kv: KeyValue, extraBytes = 0): Buffer {
+  const record = Buffer.allocUnsafe(VALUE_OFFSET + kv.value.length + extraBytes);
+  record.writeUIntBE(kv.createRevision, CREATE_REVISION, NUMBER_BYTES);
+  record.writeUIntBE(kv.modRevision, MOD_REVISION, NUMBER_BYTES);
+  record.writeUIntBE(kv.version, VERSION, NUMBER_BYTES);
   if (kv.lease !== 0n) record.writeBigInt64BE(kv.lease, LEASE);
-  record.set(kv.value, HEADER_BYTES);
+  // `fill` calls Node's native code, which takes longer than the rest of this function.
+  else for (let at = LEASE; at < VALUE_LENGTH; at++) record[at] = 0;
+  record.writeUInt32BE(kv.value.length, VALUE_LENGTH);
+  record.set(kv.value, VALUE_OFFSET);
   return record;
 }
 
-/** Writes a record's header with another end revision at offset `at`; returns the offset after it. */
-export function copyHeader(target: Buffer, at: number, record: Buffer, endRevision: number): number {
-  target.set(record.subarray(0, HEADER_BYTES), at);
-  target.writeUIntBE(endRevision, at + END_REVISION, 6);
-  return at + HEADER_BYTES;
-}
-
-/** The record as stored in `past`: visible to reads from its mod revision up to, but not including, `endRevision`. */
-export function toSupersededRecord(record: Buffer, endRevision: number): Buffer {
-  // Half the cost of Buffer.from.
-  const ended = Buffer.allocUnsafe(record.length);
-  ended.set(record);
-  ended.writeUIntBE(endRevision, END_REVISION, 6);
-  return ended;
-}
-
 export function decodeRecord(key: ByteString, record: Buffer, withValue = true): KeyValue {
-  assert(record[0] === LAYOUT && record.length >= HEADER_BYTES, 'a stored version has an unknown layout');
   return {
     key,
-    value: withValue ? record.subarray(HEADER_BYTES) : EMPTY_VALUE,
-    createRevision: record.readUIntBE(CREATE_REVISION, 6),
-    modRevision: record.readUIntBE(MOD_REVISION, 6),
-    version: record.readUIntBE(VERSION, 6),
+    value: withValue ? record.subarray(VALUE_OFFSET, valueEndOf(record)) : EMPTY_VALUE,
+    createRevision: createRevisionOf(record),
+    modRevision: modRevisionOf(record),
+    version: record.readUIntBE(VERSION, NUMBER_BYTES),
     lease: leaseOf(record),
   };
+}
+
+/** Offset of the first byte after the value. */
+export function valueEndOf(record: Buffer): number {
+  return VALUE_OFFSET + record.readUInt32BE(VALUE_LENGTH);
 }
 
 export function leaseOf(record: Buffer): bigint {
@@ -71,21 +60,9 @@ export function leaseOf(record: Buffer): bigint {
 }
 
 export function modRevisionOf(record: Buffer): number {
-  return record.readUIntBE(MOD_REVISION, 6);
+  return record.readUIntBE(MOD_REVISION, NUMBER_BYTES);
 }
 
 export function createRevisionOf(record: Buffer): number {
-  return record.readUIntBE(CREATE_REVISION, 6);
-}
-
-/** The revision that ended this version; 0 if it is the latest. */
-export function supersededAt(record: Buffer): number {
-  return record.readUIntBE(END_REVISION, 6);
-}
-
-/** Whether a read at `revision` sees this version. At most one version of a key is visible at a revision. */
-export function visibleAt(record: Buffer, revision: number): boolean {
-  if (modRevisionOf(record) > revision) return false;
-  const endRevision = supersededAt(record);
-  return endRevision === 0 || endRevision > revision;
+  return record.readUIntBE(CREATE_REVISION, NUMBER_BYTES);
 }

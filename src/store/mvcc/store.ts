@@ -19,7 +19,6 @@ import { LongReads } from './read/long-reads.js';
 import { RangeScan, SLICE_ROWS, singleKeyResult } from './read/range-scan.js';
 import { type ReadView, RevisionView } from './read/read-view.js';
 import { keyValueAt } from './read/single-key.js';
-import { VersionScan } from './read/version-scan.js';
 import { type RowReads, scanChunks, tableRows } from './table-access.js';
 import { Tables } from './tables.js';
 import { TxnBuffer } from './txn-buffer.js';
@@ -266,13 +265,12 @@ export class Store implements TxnStore {
     this.checkRevision(revision);
     const at = revision > 0 ? revision : this.#revision;
     const compacted = this.#compacted;
-    const hash = new VersionHash(compacted, at);
-    const scan = new VersionScan(this.#tables, { start: '', end: undefined });
+    const hash = new VersionHash(this.#tables, compacted, at);
     await this.#reads.run(compacted, () => sleep(this.#clock, HASH_STEP_MS), {
-      done: () => scan.done,
+      done: () => hash.done,
       slice: () => {
         this.checkRevision(at);
-        hash.step(scan, this.#clock);
+        hash.step(this.#clock);
       },
     });
     return { hash: hash.value, revision: at, compactedRevision: compacted };

@@ -1,23 +1,16 @@
 import { assert, type ByteString, type SliceBudget, type Sliced } from '../../lib/index.js';
-import type { V2Record } from '../../proto/generated/store.js';
+import type { StoredEvent_Previous, V2Record } from '../../proto/generated/store.js';
 import type { Authors } from './authors.js';
 import type { TableName } from './backend/backend.js';
 import { deletedKeyValue, encodeEvent, LiveEvent, NO_STAMP, type Stamp } from './events.js';
-import {
-  checkKey,
-  eventKey,
-  keyOfLeaseKey,
-  latestBounds,
-  leaseBounds,
-  leaseKeyKey,
-  pastKey,
-} from './keys.js';
+import { checkKey, eventKey, keyOfLeaseKey, latestBounds, leaseBounds, leaseKeyKey } from './keys.js';
 import { RangeScan, scanInSlices, singleKeyResult } from './read/range-scan.js';
 import { keyValueAt } from './read/single-key.js';
-import { decodeRecord, encodeRecord, toSupersededRecord } from './record.js';
+import { decodeRecord } from './record.js';
 import { type RowAccess, scanChunks, type TableAccess, tableRows } from './table-access.js';
 import type { TxnBuffer } from './txn-buffer.js';
 import type { KeyValue, Origin, RangeQuery, RangeResult } from './types.js';
+import { deleteVersion, putVersion } from './versions.js';
 
 /** Rows read at once while deleting keys; fewer if they are large. */
 const CHUNK_ROWS = 250;
@@ -25,7 +18,7 @@ const INITIAL_CHUNK_ROWS = 32;
 const CHUNK_BYTES = 256 * 1024;
 
 /** Tables that the MVCC store maintains itself. */
-type StoreTable = 'latest' | 'past' | 'events' | 'authors' | 'leaseKeys';
+type StoreTable = 'latest' | 'past' | 'runs' | 'events' | 'authors' | 'leaseKeys';
 /** The tables without history, which other modules read and write: leases, members, alarms, users and so on. */
 export type AuxiliaryTable = Exclude<TableName, StoreTable>;
 
@@ -142,24 +135,25 @@ export class WriteTxn {
     return yield* scanInSlices(new RangeScan(this.#rows, query, at, this.revision), this.budget, this);
   }
 
-  /** Stores a pair and returns the previous one. The caller must check that the lease exists. */
+  /**
+   * Stores a pair and returns the previous one. The caller must check that the lease exists, and must not modify
+   * `value` afterwards: the event refers to it.
+   */
   put(key: ByteString, value: Buffer, lease: bigint): KeyValue | undefined {
     checkKey(key);
-    const rows = this.#rows;
     const record = this.#latest(key);
     const previous = record === undefined ? undefined : decodeRecord(key, record);
-    const next = encodeRecord({
+    const kv: KeyValue = {
       key,
       value,
       createRevision: previous?.createRevision ?? this.#newRevision,
       modRevision: this.#newRevision,
       version: (previous?.version ?? 0) + 1,
       lease,
-    });
-    if (record !== undefined && previous !== undefined) this.#moveToPast(previous, record);
-    rows.put('latest', key, next);
+    };
+    const stored = putVersion(this.#rows, kv, record);
     this.#moveLease(key, previous?.lease ?? 0n, lease);
-    this.#addEvent(new LiveEvent('put', decodeRecord(key, next), previous));
+    this.#addEvent(new LiveEvent('put', kv, previous), stored);
     return previous;
   }
 
@@ -294,21 +288,13 @@ export class WriteTxn {
 
   #delete(key: ByteString, record: Buffer, expired: boolean): KeyValue {
     const previous = decodeRecord(key, record);
-    this.#moveToPast(previous, record);
-    this.#rows.remove('latest', key);
+    const stored = deleteVersion(this.#rows, key, this.#newRevision, record);
     this.#moveLease(key, previous.lease, 0n);
-    this.#addEvent(new LiveEvent('delete', deletedKeyValue(key, this.#newRevision), previous, expired));
-    return previous;
-  }
-
-  /** Keeps a replaced version for reads at older revisions. A version created in this same revision isn't needed. */
-  #moveToPast(version: KeyValue, record: Buffer): void {
-    if (version.modRevision === this.#newRevision) return;
-    this.#rows.put(
-      'past',
-      pastKey(version.key, version.modRevision),
-      toSupersededRecord(record, this.#newRevision),
+    this.#addEvent(
+      new LiveEvent('delete', deletedKeyValue(key, this.#newRevision), previous, expired),
+      stored,
     );
+    return previous;
   }
 
   #moveLease(key: ByteString, from: bigint, to: bigint): void {
@@ -318,7 +304,8 @@ export class WriteTxn {
     if (to !== 0n) rows.put('leaseKeys', leaseKeyKey(to, key), LEASE_KEY_ROW);
   }
 
-  #addEvent(event: LiveEvent): void {
+  #addEvent(event: LiveEvent, stored: StoredEvent_Previous): void {
+    event.stored = stored;
     this.#wrote = true;
     this.#lastRead = undefined;
     const { key } = event.kv;
@@ -340,7 +327,9 @@ export class WriteTxn {
     // The second change of this key in this revision: the previous version is the one from before the revision.
     before.replaced = true;
     this.#anyReplaced = true;
-    this.#events.push(new LiveEvent(event.type, event.kv, before.previous(), event.expired));
+    const merged = new LiveEvent(event.type, event.kv, before.previous(), event.expired);
+    merged.stored = Math.max(before.stored, stored);
+    this.#events.push(merged);
   }
 
   /** Returns −1 if the key isn't in the initial ascending run. */

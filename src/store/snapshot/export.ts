@@ -11,13 +11,13 @@ import {
   eventSubRevision,
   keyOfPast,
   modRevisionOf,
+  pastKey,
   type Row,
   readApplied,
   readCompacted,
   recordAt,
   revisionBytes,
   revisionOfEvent,
-  supersededAt,
   type TableName,
 } from '../mvcc/index.js';
 import { BoltWriter } from './bbolt/writer.js';
@@ -120,16 +120,14 @@ async function writeRetainedVersions(
   const { state, openScratch } = options;
   const sort = new RevisionSort(openScratch);
   const add = (key: ByteString, record: Buffer): Promise<void> | undefined => {
-    const until = supersededAt(record);
     const revision = modRevisionOf(record);
-    const isRetained = revision < compacted && (until === 0 || until > compacted);
-    return isRetained ? sort.add({ revision, key }) : undefined;
+    return revision < compacted ? sort.add({ revision, key }) : undefined;
   };
   try {
     for await (const rows of scanTable(options, 'latest')) {
       for (const { key, value } of rows) await add(key, value);
     }
-    for await (const rows of scanTable(options, 'past')) {
+    for await (const rows of scanTable(options, 'past', pastKey(compacted + 1, ''))) {
       for (const { key, value } of rows) await add(keyOfPast(key), value);
     }
     let last: KeyAtRevision | undefined;

@@ -1,21 +1,27 @@
-import { byteStringToUtf8, ConfetdError, type LastEntry, messageOf, toByteString } from '../../lib/index.js';
-import { KeyValue } from '../../proto/generated/etcd_kv.js';
-import { StoredLease } from '../../proto/generated/store.js';
 import {
+  type ByteString,
+  byteStringToUtf8,
+  ConfetdError,
+  type LastEntry,
+  messageOf,
+  toByteString,
+} from '../../lib/index.js';
+import { KeyValue } from '../../proto/generated/etcd_kv.js';
+import { StoredEvent_Previous, StoredLease } from '../../proto/generated/store.js';
+import {
+  deleteVersion,
+  type EventRecord,
   encodeEvent,
-  encodeRecord,
   eventKey,
   keyFits,
   LEASE_KEY_ROW,
   leaseKeyKey,
   leaseOf,
   MAX_ENCODED_KEY_BYTES,
-  modRevisionOf,
-  pastKey,
+  putVersion,
   revisionAt,
   type TableName,
   type Tables,
-  toSupersededRecord,
 } from '../mvcc/index.js';
 import type { BoltReader, Pair } from './bbolt/reader.js';
 import {
@@ -66,6 +72,7 @@ export async function importState(
     importRows(bucket, ({ key, value }) => tables.put(table, toByteString(key), Buffer.from(value)));
 
   let revision = Math.max(compacted, 1);
+  const changes = new ChangeImporter(tables, compacted);
   await importRows('key', ({ key, value }) => {
     const change = readRevision(key);
     if (change === undefined)
@@ -74,7 +81,7 @@ export async function importState(
     const kv = decodeKeyValue(value);
     // `etcdutl snapshot restore --bump-revision` writes a change without a key, and so do we for a revision that
     // changed only directories.
-    if (kv.key.length > 0) importChange(tables, compacted, change, kv);
+    if (kv.key.length > 0) changes.add(change, kv);
   });
   await importRows('lease', ({ key, value }) => {
     // leasepb.Lease has the same field numbers as StoredLease, plus the remaining TTL, which is dropped: the full TTL
@@ -108,33 +115,62 @@ function importOrigin(tables: Tables, { key, value }: Pair): void {
   if (event !== undefined) tables.put('events', firstEventKey, Buffer.concat([event, value]));
 }
 
-function importChange(tables: Tables, compacted: number, change: EtcdRevision, kv: KeyValue): void {
-  const { revision, sub, isDelete } = change;
-  const key = toByteString(kv.key);
-  if (!keyFits(key)) {
-    throw new ConfetdError(
-      'invalid_argument',
-      `the key ${JSON.stringify(`${byteStringToUtf8(key.slice(0, 60))}…`)} is too long: its bytes, zero bytes counted twice, may be at most ${MAX_ENCODED_KEY_BYTES}; delete it in etcd and save another snapshot`,
-    );
+/** Applies the changes of etcd's bucket `key`, which are sorted by revision. */
+class ChangeImporter {
+  readonly #tables: Tables;
+  readonly #compacted: number;
+  #revision = 0;
+  /** The puts of `#revision` by key. */
+  readonly #puts = new Map<ByteString, Pick<EventRecord, 'previous'> & { readonly row: ByteString }>();
+
+  constructor(tables: Tables, compacted: number) {
+    this.#tables = tables;
+    this.#compacted = compacted;
   }
-  const before = tables.get('latest', key);
-  const previous = before === undefined ? 0 : modRevisionOf(before);
-  const leaseBefore = before === undefined ? 0n : leaseOf(before);
-  const lease = isDelete ? 0n : kv.lease;
-  if (before !== undefined && revision > compacted) {
-    tables.put('past', pastKey(key, previous), toSupersededRecord(before, revision));
+
+  add(change: EtcdRevision, kv: KeyValue): void {
+    const tables = this.#tables;
+    const { revision, isDelete } = change;
+    const key = checkedKey(kv.key);
+    const before = tables.get('latest', key);
+    // A version that has ended by the compacted revision isn't kept.
+    const kept = revision > this.#compacted ? before : undefined;
+    let previous = StoredEvent_Previous.NONE;
+    if (!isDelete) previous = putVersion(tables, { ...kv, key, modRevision: revision }, kept);
+    else if (kept !== undefined) previous = deleteVersion(tables, key, revision, kept);
+    else tables.remove('latest', key);
+
+    const leaseBefore = before === undefined ? 0n : leaseOf(before);
+    const lease = isDelete ? 0n : kv.lease;
+    if (leaseBefore !== lease) {
+      if (leaseBefore !== 0n) tables.remove('leaseKeys', leaseKeyKey(leaseBefore, key));
+      if (lease !== 0n) tables.put('leaseKeys', leaseKeyKey(lease, key), LEASE_KEY_ROW);
+    }
+    // A watch may start at the compacted revision itself.
+    if (revision >= this.#compacted) this.#addEvent(change, key, previous);
   }
-  if (isDelete) tables.remove('latest', key);
-  else tables.put('latest', key, encodeRecord({ ...kv, key, modRevision: revision }));
-  if (leaseBefore !== lease) {
-    if (leaseBefore !== 0n) tables.remove('leaseKeys', leaseKeyKey(leaseBefore, key));
-    if (lease !== 0n) tables.put('leaseKeys', leaseKeyKey(lease, key), LEASE_KEY_ROW);
+
+  /** A version that its own revision ends isn't stored, so the later event takes the place of its put. */
+  #addEvent({ revision, sub, isDelete }: EtcdRevision, key: ByteString, stored: StoredEvent_Previous): void {
+    if (revision !== this.#revision) this.#puts.clear();
+    this.#revision = revision;
+    const earlier = this.#puts.get(key);
+    const row = earlier?.row ?? eventKey(revision, sub);
+    const previous = Math.max(earlier?.previous ?? stored, stored);
+    if (isDelete) this.#puts.delete(key);
+    else this.#puts.set(key, { row, previous });
+    const type = isDelete ? 'delete' : 'put';
+    this.#tables.put('events', row, encodeEvent({ type, key, previous, expired: false }));
   }
-  // A watch may start at the compacted revision itself.
-  if (revision >= compacted) {
-    const event = encodeEvent({ type: isDelete ? 'delete' : 'put', key, previous, expired: false });
-    tables.put('events', eventKey(revision, sub), event);
-  }
+}
+
+function checkedKey(bytes: Buffer): ByteString {
+  const key = toByteString(bytes);
+  if (keyFits(key)) return key;
+  throw new ConfetdError(
+    'invalid_argument',
+    `the key ${JSON.stringify(`${byteStringToUtf8(key.slice(0, 60))}…`)} is too long: its bytes, zero bytes counted twice, may be at most ${MAX_ENCODED_KEY_BYTES}; delete it in etcd and save another snapshot`,
+  );
 }
 
 function decodeKeyValue(value: Buffer): KeyValue {

@@ -6,6 +6,7 @@ import { formatId } from '../../cluster/index.js';
 import { type Backend, readApplied, type Write } from '../../mvcc/index.js';
 import type { Peer } from '../../transport/index.js';
 import { Wal, type WalContents, type WalOptions } from '../../wal/index.js';
+import { checkFormat, writeFormat } from './format.js';
 import { type DirectoryIdentity, identityRow, readIdentity } from './identity.js';
 import { LocalState } from './local-state.js';
 import { StateDirectory, type StateDirectoryDeps } from './state-directory.js';
@@ -60,6 +61,7 @@ export async function openDataDirectory(
 ): Promise<DataDirectory> {
   const { directory } = options;
   const { disk } = deps;
+  await checkFormat(disk, `${directory}/member/snap`);
   await prepareDirectory(disk, directory);
   // An interrupted first start may have left this behind. Nothing in it was ever acknowledged.
   await disk.remove(stagingDirectory(directory));
@@ -192,6 +194,7 @@ export async function createMember(directory: string, member: NewMember, deps: N
   } finally {
     await backend.close();
   }
+  await writeFormat(disk, `${staging}/snap`);
   await disk.syncDirectory(`${staging}/snap`);
   await disk.syncDirectory(staging);
   await disk.rename(staging, `${directory}/member`);

@@ -2,8 +2,6 @@ import { ConfetdError } from '../../../lib/index.js';
 import { formatId } from '../../cluster/index.js';
 import type { Backend, Write } from '../../mvcc/index.js';
 
-/** Increased whenever older versions could no longer read the directory. */
-const FORMAT = 2;
 const IDENTITY_ROW = 'identity';
 
 /** The identity of a running member. */
@@ -32,7 +30,6 @@ export interface DirectoryIdentity {
 
 /** A {@link DirectoryIdentity} as it is stored in JSON, with IDs and the digest in hex. */
 interface StoredIdentity {
-  readonly format: number;
   readonly memberId: string;
   readonly clusterId: string;
   /** The directory ID. */
@@ -44,7 +41,6 @@ interface StoredIdentity {
 export function identityRow(identity: DirectoryIdentity): Write {
   const { memberId, clusterId, directoryId, joinedExistingCluster, clusterTokenDigest } = identity;
   const stored: StoredIdentity = {
-    format: FORMAT,
     memberId: formatId(memberId),
     clusterId: formatId(clusterId),
     instance: formatId(directoryId),
@@ -57,7 +53,7 @@ export function identityRow(identity: DirectoryIdentity): Write {
 /**
  * Reads the identity from the state.
  *
- * @throws `data_dir` if there is none, or if the directory has another format.
+ * @throws `data_dir` if there is none.
  */
 export function readIdentity(directory: string, backend: Backend): DirectoryIdentity {
   const row = backend.get('meta', IDENTITY_ROW);
@@ -68,13 +64,6 @@ export function readIdentity(directory: string, backend: Backend): DirectoryIden
     );
   }
   const stored = JSON.parse(row.toString()) as StoredIdentity;
-  if (stored.format !== FORMAT) {
-    const writer = stored.format > FORMAT ? 'a newer' : 'an older';
-    throw new ConfetdError(
-      'data_dir',
-      `the data directory ${directory} was written by ${writer} confetd (format ${stored.format}, this one reads ${FORMAT}); start that version`,
-    );
-  }
   return {
     memberId: BigInt(`0x${stored.memberId}`),
     clusterId: BigInt(`0x${stored.clusterId}`),

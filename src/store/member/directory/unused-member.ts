@@ -6,6 +6,7 @@ import { clusterId } from '../../cluster/index.js';
 import { type Backend, readApplied, readCompacted, type TableName } from '../../mvcc/index.js';
 import { Wal } from '../../wal/index.js';
 import { decodeRequest } from '../log/entry-codec.js';
+import { checkFormat } from './format.js';
 import { type DirectoryIdentity, readIdentity } from './identity.js';
 import { StateDirectory, type StateDirectoryDeps } from './state-directory.js';
 import { resolveWalDirectory } from './wal-directory.js';
@@ -25,6 +26,7 @@ export async function findUnusedMember(
   deps: UnusedMemberDeps,
 ): Promise<DirectoryIdentity | undefined> {
   try {
+    await checkFormat(deps.disk, `${directory}/member/snap`);
     const { backend } = await StateDirectory.open(`${directory}/member/snap`, deps);
     try {
       const identity = readIdentity(directory, backend);
@@ -76,7 +78,7 @@ function isStateUsed(state: Backend): boolean {
       (table) => count(table) > 0,
     ) ||
     hasKeys('latest') ||
-    hasKeys('past') ||
+    hasKeys('runs') ||
     // Compaction may have removed all traces of deleted keys.
     readCompacted(state) > 1
   );

@@ -2,15 +2,16 @@ import { type ByteString, ConfetdError } from '../../../lib/index.js';
 import type { Delay } from '../../../lib/io/index.js';
 
 /**
- * Tables of the state. `latest`: key → its newest version. `past`: (key, revision) → a version that was replaced or
- * deleted. `events`: (revision, position) → a change. `authors`: a number → the user and member that made revisions.
- * `leaseKeys`: (lease, key) → no
- * value. `meta`: the store's own metadata, and what a member must know before it opens its log. The other tables belong
- * to the modules that they are named after.
+ * Tables of the state. `latest`: key → its newest version. `past`: (revision, key) → the version that this revision
+ * replaced or deleted. `runs`: (key, revision) → when the key changed up to then. `events`: (revision, position) → a
+ * change. `authors`: a number → the user and member that made revisions. `leaseKeys`: (lease, key) → no value. `meta`:
+ * the store's own metadata, and what a member must know before it opens its log. The other tables belong to the modules
+ * that they are named after.
  */
 export const TABLES = [
   'latest',
   'past',
+  'runs',
   'events',
   'authors',
   'leaseKeys',
@@ -78,7 +79,7 @@ export interface StateSize {
 }
 
 /** Tables that contain history; compaction removes their rows. */
-export const HISTORY_TABLES: readonly TableName[] = ['past', 'events'];
+export const HISTORY_TABLES: readonly TableName[] = ['past', 'runs', 'events'];
 
 /** There is no space for a batch in the storage. Nothing of the batch was written, and existing data is intact. */
 export class BackendFullError extends Error {

@@ -1,9 +1,10 @@
 import type { ByteString, SliceBudget, Sliced } from '../../../lib/index.js';
+import type { Row } from '../backend/backend.js';
 import { type Bounds, latestBounds } from '../keys.js';
-import { createRevisionOf, decodeRecord, EMPTY_VALUE, modRevisionOf, visibleAt } from '../record.js';
+import { createRevisionOf, decodeRecord, EMPTY_VALUE, modRevisionOf } from '../record.js';
 import type { TableAccess } from '../table-access.js';
 import type { KeyRange, KeyValue, RangeQuery, RangeResult, SortTarget } from '../types.js';
-import { VersionScan } from './version-scan.js';
+import { RevisionScan } from './revision-scan.js';
 
 /**
  * Rows per time slice, after which the read yields to the event loop. A read that needs no more than this returns
@@ -52,7 +53,7 @@ export class RangeScan {
   readonly #bounds: Bounds;
   readonly #filtered: boolean;
   readonly #compare: ((a: KeyValue, b: KeyValue) => number) | undefined;
-  #versions: VersionScan | undefined;
+  #versions: RevisionScan | undefined;
   #next: ByteString;
   #done = false;
   #count = 0;
@@ -119,7 +120,7 @@ export class RangeScan {
       if (keysOnly) this.#count++;
       else this.#visit(key, value);
     }
-    this.#adaptChunkSize(rows, ({ value }) => value);
+    this.#adaptChunkSize(rows);
     if (resumeAfter === undefined) this.#done = true;
     else this.#next = `${resumeAfter}\0`;
     return resumeAfter === undefined ? Math.max(rows.length, 1) : limit;
@@ -127,18 +128,17 @@ export class RangeScan {
 
   /** Reads at an older revision, or after the store has moved on since the read began. */
   #readVersions(limit: number): number {
-    this.#versions ??= new VersionScan(this.#tables, { start: this.#next, end: this.#bounds.end });
-    const versions = this.#versions.slice(limit);
-    for (const { key, record } of versions) {
-      if (visibleAt(record, this.#revision)) this.#visit(key, record);
-    }
-    this.#adaptChunkSize(versions, ({ record }) => record);
+    const bounds = { start: this.#next, end: this.#bounds.end };
+    this.#versions ??= new RevisionScan(this.#tables, bounds, this.#revision);
+    const { visible, skipped } = this.#versions.slice(limit);
+    for (const { key, value } of visible) this.#visit(key, value);
+    this.#adaptChunkSize([...visible, ...skipped]);
     this.#done = this.#versions.done;
-    return this.#done ? Math.max(versions.length, 1) : limit;
+    return this.#done ? Math.max(visible.length + skipped.length, 1) : limit;
   }
 
-  #adaptChunkSize<T>(read: readonly T[], getRecord: (row: T) => Buffer): void {
-    const bytes = read.reduce((sum, row) => sum + getRecord(row).length, 0);
+  #adaptChunkSize(read: readonly Row[]): void {
+    const bytes = read.reduce((sum, { value }) => sum + value.length, 0);
     this.#sliceBytes += bytes;
     const average = Math.max(bytes / Math.max(read.length, 1), 1);
     this.#chunkRows = Math.min(Math.max(Math.floor(CHUNK_BYTES / average), 1), CHUNK_ROWS);

@@ -1,13 +1,13 @@
 import { assert, type ByteString } from '../../../lib/index.js';
-import type { V2Record } from '../../../proto/generated/store.js';
+import { StoredEvent_Previous, type V2Record } from '../../../proto/generated/store.js';
 import { readOrigin } from '../authors.js';
 import type { Row } from '../backend/backend.js';
 import { type DecodedEvent, decodeEvent, deletedKeyValue } from '../events.js';
 import { eventKey, pastKey, revisionOfEvent } from '../keys.js';
-import { recordAt } from '../read/single-key.js';
 import { decodeRecord } from '../record.js';
 import type { Tables } from '../tables.js';
 import type { KeyValue, Origin, StoreEvent } from '../types.js';
+import { type Run, recordAt } from '../versions.js';
 import type { EventSource, EventView } from './event-view.js';
 
 /** The part of the store from which past events are read. */
@@ -55,9 +55,10 @@ export function readHistory(
     isLarge = rows.length === 0;
   }
   const revisions: { revision: number; first: EventSource; events: EventSource[] }[] = [];
+  const runs = new Map<ByteString, Run>();
   for (const { key, value } of rows) {
     const eventRevision = revisionOfEvent(key);
-    const event = new PastEvent(store, eventRevision, decodeEvent(value));
+    const event = new PastEvent(store, eventRevision, decodeEvent(value), runs);
     let current = revisions.at(-1);
     if (current?.revision !== eventRevision) {
       current = { revision: eventRevision, first: event, events: [] };
@@ -106,12 +107,15 @@ class PastEvent implements EventSource, StoreEvent {
   readonly #store: HistorySource;
   readonly #revision: number;
   readonly #record: DecodedEvent;
+  readonly #runs: Map<ByteString, Run> | undefined;
   #kv: KeyValue | undefined;
 
-  constructor(store: HistorySource, revision: number, record: DecodedEvent) {
+  /** `runs` is a cache that the events of one read share. */
+  constructor(store: HistorySource, revision: number, record: DecodedEvent, runs?: Map<ByteString, Run>) {
     this.#store = store;
     this.#revision = revision;
     this.#record = record;
+    this.#runs = runs;
   }
 
   get type(): StoreEvent['type'] {
@@ -147,15 +151,15 @@ class PastEvent implements EventSource, StoreEvent {
   previous(): KeyValue | undefined {
     const { tables, compactedRevision } = this.#store;
     const { key, previous } = this.#record;
-    if (previous === 0 || this.#revision - 1 < compactedRevision) return undefined;
-    const record = tables.get('past', pastKey(key, previous));
+    if (previous === StoredEvent_Previous.NONE || this.#revision - 1 < compactedRevision) return undefined;
+    const record = tables.get('past', pastKey(this.#revision, key));
     return record === undefined ? undefined : decodeRecord(key, record);
   }
 
   #read(): KeyValue {
     const { type, key } = this.#record;
     if (type === 'delete') return deletedKeyValue(key, this.#revision);
-    const record = recordAt(this.#store.tables, key, this.#revision);
+    const record = recordAt(this.#store.tables, key, this.#revision, this.#runs);
     assert(record !== undefined, `revision ${this.#revision} has an event without its version`);
     return decodeRecord(key, record);
   }

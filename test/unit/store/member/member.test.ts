@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { writeFile } from '../../../../src/lib/io/disk.js';
 import {
   AlarmRequest_AlarmAction,
   AlarmType,
@@ -117,16 +118,15 @@ describe('fatal errors', () => {
   });
 
   test.each([
-    ['a newer', 3],
-    ['an older', 1],
-  ])('a directory of %s version', async (writer, format) => {
+    ['4\n', 'was written by a newer confetd (format 4'],
+    ['2\n', 'was written by an older confetd'],
+    ['', 'FORMAT is damaged'],
+  ])('a directory of format %j', async (format, message) => {
     const { clock, host, member } = await started();
     await clock.until(member.stop());
-    const identity = { format, memberId: '8e9e05c52164694d', clusterId: 'cdf818194e3a8c32' };
-    await clock.until(host.state.write(row('identity', identity)));
-    await expect(clock.until(host.start())).rejects.toThrow(
-      `was written by ${writer} confetd (format ${format}`,
-    );
+    await clock.until(host.disk.remove('/data/member/snap/FORMAT'));
+    await clock.until(writeFile(host.disk, '/data/member/snap/FORMAT', [Buffer.from(format)]));
+    await expect(clock.until(host.start())).rejects.toThrow(message);
   });
 
   test('an entry that it does not know: it halts, and halts again at the next start', async () => {

@@ -1,14 +1,18 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { toBytes } from '../../../../src/lib/bytes.js';
-import { StoredEvent, StoredEvent_Kind } from '../../../../src/proto/generated/store.js';
+import {
+  StoredEvent_Previous as Previous,
+  StoredEvent,
+  StoredEvent_Kind,
+} from '../../../../src/proto/generated/store.js';
 import { decodeEvent, encodeEvent } from '../../../../src/store/mvcc/events.js';
 
 it('the hand-written encoder produces the same bytes as the generated one', () => {
   const event = fc.record({
     type: fc.constantFrom('put' as const, 'delete' as const),
     key: fc.uint8Array({ maxLength: 300 }).map((raw) => Buffer.from(raw).toString('latin1')),
-    previous: fc.oneof(fc.constantFrom(0, 127, 128, 2 ** 31, 2 ** 32), fc.maxSafeNat()),
+    previous: fc.constantFrom(Previous.NONE, Previous.VERSION, Previous.VERSION_AND_RUN),
     expired: fc.constant(false),
   });
   const stamp = fc.record({ timeMs: fc.maxSafeNat(), author: fc.nat() });

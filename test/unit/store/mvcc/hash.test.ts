@@ -1,60 +1,41 @@
 import { expect, it } from 'vitest';
-import { crc32c } from '../../../../src/lib/crc32c.js';
 import { runToCompletion } from '../../../../src/lib/sliced.js';
-import { VersionHash } from '../../../../src/store/mvcc/hash.js';
-import { encodeRecord, toSupersededRecord } from '../../../../src/store/mvcc/record.js';
 import { VirtualClock } from '../../../sim/clock.js';
-import { entry, openStore, put } from './harness.js';
+import { entry, openStore, put, remove } from './harness.js';
 
-const version = (key: string, modRevision: number, until: number, value = 'v') => {
-  const kv = {
-    key,
-    value: Buffer.from(value),
-    createRevision: modRevision,
-    modRevision,
-    version: 1,
-    lease: 0n,
-  };
-  return { key, record: toSupersededRecord(encodeRecord(kv), until) };
-};
-
-function hash(versions: ReturnType<typeof version>[]): number {
-  const sum = new VersionHash(10, 20);
-  for (const item of versions) sum.add(item);
-  return sum.value;
+/** A store with these changes: `key=value` puts a key, and `key` deletes it. */
+function storeWith(changes: readonly string[]) {
+  const store = openStore();
+  for (const change of changes) {
+    const [key = '', value] = change.split('=');
+    if (value === undefined) remove(store, key);
+    else put(store, key, value);
+  }
+  return store;
 }
 
-it('does not depend on the progress of compaction or on later writes', () => {
-  const here = [version('a', 8, 12), version('b', 15, 0)];
-  // Ended at or before the compacted revision: gone or not, nobody can read it.
-  expect(hash([version('a', 5, 8), ...here, version('c', 3, 10)])).toBe(hash(here));
-  // Ended or written after the revision: it hasn't happened yet.
-  expect(hash([version('a', 8, 12), version('b', 15, 21), version('b', 21, 0)])).toBe(hash(here));
+it('does not depend on the progress of compaction or on later writes', async () => {
+  const changes = ['a=1', 'a=2', 'c=1', 'c', 'a=3', 'b=1', 'a'];
+  const [here, there] = [storeWith(changes), storeWith([...changes, 'b=2', 'a=4', 'b'])];
+  await entry(there, (txn) => txn.compact(5));
+  // The hash begins before the compaction has deleted anything.
+  void entry(here, (txn) => txn.compact(5));
+  expect(await here.hash(0)).toEqual(await there.hash(here.revision));
 });
 
-it('detects any difference in the readable versions', () => {
-  const base = [version('a', 8, 12), version('b', 15, 0)];
-  const others = [
-    [version('a', 8, 12)],
-    [version('a', 8, 13), version('b', 15, 0)],
-    [version('a', 8, 12), version('b', 16, 0)],
-    [version('a', 8, 12), version('b', 15, 0, 'w')],
-    [version('a', 8, 12), version('bv', 15, 0, '')],
-    [version('a', 8, 12), version('b', 15, 20)],
+it('detects any difference in the readable versions', async () => {
+  const histories = [
+    ['a=1', 'b=1', 'a', 'c=1'],
+    ['a=2', 'b=1', 'a', 'c=1'],
+    ['a=1', 'b=2', 'a', 'c=1'],
+    ['a=1', 'b1=', 'a', 'c=1'],
+    ['a=1', 'b=1', 'c=1', 'a'],
+    ['b=1', 'a=1', 'a', 'c=1'],
+    ['d=1', 'b=1', 'd', 'c=1'],
+    ['a=1', 'b=1', 'a=1', 'c=1'],
   ];
-  expect(new Set([base, ...others].map(hash)).size).toBe(others.length + 1);
-});
-
-it('is the CRC32C of "key", and then of each version with its key, framed', () => {
-  expect(crc32c(0, Buffer.from('123456789'))).toBe(0xe3069283);
-  expect(hash([])).toBe(crc32c(0, Buffer.from('key')));
-  const { record } = version('abc', 12, 0, 'value');
-  const bytes = Buffer.concat([
-    Buffer.from('key\0\0\0\u0003abc'),
-    record.subarray(0, record.length - 5),
-    Buffer.from('\0\0\0\u0005value'),
-  ]);
-  expect(hash([version('abc', 12, 0, 'value')])).toBe(crc32c(0, bytes));
+  const hashes = await Promise.all(histories.map(async (changes) => (await storeWith(changes).hash(0)).hash));
+  expect(new Set(hashes).size).toBe(histories.length);
 });
 
 function filled(keys: number, clock = new VirtualClock()) {

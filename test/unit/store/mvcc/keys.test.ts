@@ -2,14 +2,17 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { toByteString } from '../../../../src/lib/bytes.js';
 import {
+  endOfRun,
   eventKey,
   keyFits,
   keyOfLeaseKey,
   keyOfPast,
+  keyOfRun,
   leaseKeyKey,
-  pastBounds,
   pastKey,
   revisionOfEvent,
+  runBounds,
+  runKey,
 } from '../../../../src/store/mvcc/keys.js';
 
 const key = fc.oneof(
@@ -19,11 +22,14 @@ const key = fc.oneof(
 const revision = fc.integer({ min: 0, max: 2 ** 47 });
 const sign = (a: string | number, b: string | number): number => (a < b ? -1 : a > b ? 1 : 0);
 
-it('sorts composite keys by key, then revision, and reads them back', () => {
+it('sorts runs by key and previous versions by revision, and reads them back', () => {
   fc.assert(
     fc.property(key, revision, key, revision, (a, atA, b, atB) => {
-      expect(sign(pastKey(a, atA), pastKey(b, atB))).toBe(sign(a, b) || sign(atA, atB));
-      expect(keyOfPast(pastKey(a, atA))).toBe(a);
+      expect(sign(runKey(a, atA), runKey(b, atB))).toBe(sign(a, b) || sign(atA, atB));
+      expect(keyOfRun(runKey(a, atA))).toBe(a);
+      expect(endOfRun(runKey(a, atA))).toBe(atA);
+      expect(sign(pastKey(atA, a), pastKey(atB, b))).toBe(sign(atA, atB) || sign(a, b));
+      expect(keyOfPast(pastKey(atA, a))).toBe(a);
       expect(keyOfLeaseKey(leaseKeyKey(-3n, a))).toBe(a);
     }),
     { numRuns: 2_000 },
@@ -33,8 +39,8 @@ it('sorts composite keys by key, then revision, and reads them back', () => {
 it('finds exactly the versions of a range of keys between escaped bounds', () => {
   fc.assert(
     fc.property(key, revision, key, key, (name, at, start, end) => {
-      const bounds = pastBounds({ start, end });
-      const composite = pastKey(name, at);
+      const bounds = runBounds({ start, end });
+      const composite = runKey(name, at);
       const inside = composite >= bounds.start && bounds.end !== undefined && composite < bounds.end;
       expect(inside).toBe(name >= start && name < end);
     }),
@@ -61,9 +67,9 @@ it('keeps the order of a bound that is longer than any key', () => {
   fc.assert(
     fc.property(stored, revision, long, (name, at, bound) => {
       expect(keyFits(name)).toBe(true);
-      const { start } = pastBounds({ start: bound, end: undefined });
-      expect(pastKey(name, at).length).toBeLessThan(1_978);
-      expect(pastKey(name, at) >= start).toBe(name >= bound);
+      const { start } = runBounds({ start: bound, end: undefined });
+      expect(runKey(name, at).length).toBeLessThan(1_978);
+      expect(runKey(name, at) >= start).toBe(name >= bound);
     }),
   );
 });
