@@ -1,5 +1,5 @@
 import type { ServerResponse } from 'node:http';
-import type { Log } from '../../lib/io/index.js';
+import type { Clock, Log } from '../../lib/io/index.js';
 import type { Caller } from '../../store/auth/index.js';
 import type { OpenStream, StreamCall, StreamHandler } from '../grpc/call.js';
 import { type GrpcStatus, Status, toGrpcStatus } from '../grpc/status.js';
@@ -12,14 +12,13 @@ export interface JsonStreamOptions {
   readonly open: OpenStream<unknown, unknown>;
   /** The messages of the client. */
   readonly requests: readonly unknown[];
-  /** Whether the call stays open after the last request, instead of being half-closed. */
-  readonly staysOpen: boolean;
   readonly encode: (response: unknown) => Buffer;
-  /** Formats an encoded message as chunks of JSON. */
+  /** Formats an encoded message as JSON, in parts. */
   readonly format: (message: Buffer) => Iterable<string>;
   readonly response: ServerResponse;
   readonly batcher: Batcher;
   readonly errors: GatewayErrors;
+  readonly clock: Clock;
   readonly log: Log;
   /** Called once, when the response has been sent or the client has disconnected. */
   readonly onEnd: (code: Status) => void;
@@ -27,6 +26,8 @@ export interface JsonStreamOptions {
 
 /** Size of unsent responses above which no more requests are passed to the handler. */
 const MAX_UNSENT_BYTES = 64 * 1024;
+const RESULT_START = Buffer.from('{"result":');
+const RESULT_END = Buffer.from('}\n');
 
 /**
  * A streaming call whose client receives each response as a line of JSON. A response is formatted when the client has
@@ -85,13 +86,13 @@ export class JsonStream implements StreamCall<unknown> {
   }
 
   #read(): void {
-    const { requests, staysOpen, log } = this.#options;
+    const { requests, log } = this.#options;
     try {
       while (!this.#isPaused && !this.#hasEnded && this.unsentBytes <= MAX_UNSENT_BYTES) {
         const at = this.#nextRequest++;
         if (at < requests.length) this.#handler.onMessage(requests[at]);
         else {
-          if (at === requests.length && !staysOpen) this.#handler.onHalfClose();
+          if (at === requests.length) this.#handler.onHalfClose();
           return;
         }
       }
@@ -123,16 +124,18 @@ export class JsonStream implements StreamCall<unknown> {
     this.#read();
   }
 
+  /** Writes a message as one HTTP chunk, as etcd does: clients such as etcd3gw parse each chunk by itself. */
   async #write(message: Buffer): Promise<void> {
-    const { response, format } = this.#options;
+    const { response, format, clock } = this.#options;
     this.#writeHead();
-    let text = '{"result":';
-    for (const chunk of format(message)) {
-      if (!response.write(text)) await drained(response);
+    const parts: Buffer[] = [];
+    for (const part of format(message)) {
+      // Formatting a large message at once would block the event loop.
+      if (parts.length > 0) await clock.yield();
       if (response.destroyed) return;
-      text = chunk;
+      parts.push(Buffer.from(part));
     }
-    if (!response.write(`${text}}\n`)) await drained(response);
+    if (!response.write(Buffer.concat([RESULT_START, ...parts, RESULT_END]))) await drained(response);
   }
 
   #finish(): void {

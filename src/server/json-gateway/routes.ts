@@ -1,5 +1,4 @@
 import { METHODS } from '../../proto/generated/descriptors.js';
-import { WatchService } from '../../proto/generated/etcd_rpc.js';
 import { tooLarge } from '../../proto/index.js';
 import type { StreamContext } from '../grpc/call.js';
 import {
@@ -142,13 +141,12 @@ async function serveStream(
     caller: new GatewayCaller(http),
     open: handler as OpenStream<unknown, unknown>,
     requests,
-    // etcd ends a watch only when the client disconnects.
-    staysOpen: definition.path === WatchService.watch.path,
     encode: definition.responseSerialize,
     format: (message) => protobufToJson(messages.response, message),
     response,
     batcher,
     errors,
+    clock: context.clock,
     log: context.log,
     onEnd: (code) => counts?.ended(code, startMs),
   }).start();

@@ -15,6 +15,10 @@ export class ResponseHeaders {
     this.#member = member;
   }
 
+  get revision(): number {
+    return this.#member.revision;
+  }
+
   now(): ResponseHeader {
     return this.at(this.#member.revision);
   }

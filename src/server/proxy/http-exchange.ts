@@ -4,8 +4,11 @@ import { type Readable, Transform, type Writable } from 'node:stream';
 import { callbackify } from 'node:util';
 import type { Clock, Timer } from '../../lib/io/index.js';
 import { hasBody } from '../http/body.js';
+import { parseTarget } from '../http/request-target.js';
 import { presetHeaders } from '../http/response.js';
+import { STREAM_PATHS } from '../json-gateway/paths.js';
 import { responseHeaders } from './headers.js';
+import { wholeLines } from './whole-lines.js';
 
 /** Limits for the requests to members, in milliseconds; 0: none. */
 export interface HttpTimeouts {
@@ -114,7 +117,9 @@ export class HttpExchange {
       this.#lastReceivedMs = this.#clock.monotonicMs();
     });
     const { readMs } = this.#timeouts;
-    pump(upstreamResponse, response, { readMs, writeMs: 0 }, this.#clock, () =>
+    const isStream = STREAM_PATHS.has(parseTarget(request.url ?? '')?.path ?? '');
+    const body = isStream ? upstreamResponse.pipe(wholeLines()) : upstreamResponse;
+    pump(body, response, { readMs, writeMs: 0 }, this.#clock, () =>
       this.#fail(`the member sent nothing for ${readMs / 1000} s`),
     );
   }

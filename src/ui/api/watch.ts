@@ -40,7 +40,7 @@ export async function* watch(
     const { result, error } = JSON.parse(line) as StreamMessage;
     if (error !== undefined) throw new RpcError(error.grpc_code, error.message);
     if (result?.canceled)
-      throw new RpcError(GRPC_CODE.cancelled, result.cancel_reason ?? 'the watch was cancelled');
+      throw new RpcError(GRPC_CODE.cancelled, result.cancel_reason ?? 'the revision has been compacted');
     const { events = [] } = result ?? {};
     yield events.map(({ type, kv }) => ({
       key: fromBase64(kv?.key),

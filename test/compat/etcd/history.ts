@@ -183,8 +183,7 @@ export class History {
     const cancellation = await this.#testStream.waitFor(() =>
       this.#testStream.responses.find((response) => response.watchId === id && response.canceled),
     );
-    // The cancellation is asynchronous, so its revision varies. Only confetd sets a cancel reason.
-    return [created, { ...cancellation, header: undefined, cancelReason: '' }];
+    return [created, cancellation];
   }
 
   /**

@@ -189,6 +189,11 @@ export class WatchStream {
     this.#stream.write({ requestUnion: { $case: 'progressRequest', value: {} } });
   }
 
+  /** Tells the server that no more requests follow. */
+  halfClose(): void {
+    this.#stream.end();
+  }
+
   cancel(): void {
     this.#stream.cancel();
   }

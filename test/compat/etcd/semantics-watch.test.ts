@@ -1,16 +1,19 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { startEtcd } from '../../support/etcd.js';
+import { postForChunks } from '../../support/http-chunks.js';
 import { bytes, Rpc } from './rpc.js';
-import { KINDS, type Server, startServer } from './servers.js';
+import { KINDS, startServer } from './servers.js';
 import { compareBytes, putOp } from './txn-ops.js';
 
 const EMPTY = bytes('');
+const FREQUENT_PROGRESS = '--watch-progress-notify-interval=100ms';
 
 /** Watch semantics that clients depend on. Each test also passes against a real etcd. */
 describe.each(KINDS)('watches on %s', (kind) => {
-  let server: Server & { stop(): Promise<void> };
+  let server: { readonly endpoint: string; stop(): Promise<void> };
   let rpc: Rpc;
   beforeAll(async () => {
-    server = await startServer(kind);
+    server = await (kind === 'etcd' ? startEtcd(FREQUENT_PROGRESS) : startServer(kind, FREQUENT_PROGRESS));
     rpc = new Rpc(server.endpoint);
   });
   afterAll(async () => {
@@ -54,6 +57,8 @@ describe.each(KINDS)('watches on %s', (kind) => {
       canceled: true,
       compactRevision: at,
       created: false,
+      cancelReason: '',
+      header: { revision: 0 },
     });
     // The compacted revision itself is still there.
     const kept = await watchStream.created({ key: bytes('wc'), startRevision: at });
@@ -126,5 +131,96 @@ describe.each(KINDS)('watches on %s', (kind) => {
       [1, 3],
       [0, 4],
     ]);
+  });
+
+  test('the ID of a compacted watch is taken until the client cancels it', async () => {
+    await rpc.put('id', '1');
+    await rpc.put('id', '2');
+    await rpc.compact(await rpc.revision());
+    const watchStream = rpc.watchStream();
+    const request = { key: bytes('id'), watchId: 7n };
+    await watchStream.created({ ...request, startRevision: 1 });
+    await watchStream.waitFor(() => watchStream.responses[1]);
+    expect((await watchStream.created(request)).cancelReason).toContain('duplicate watch ID');
+    watchStream.stop(7n);
+    expect(await watchStream.created(request)).toMatchObject({ watchId: 7n, canceled: false });
+    expect(watchStream.responses[3]).toMatchObject({ watchId: 7n, canceled: true, compactRevision: 0 });
+  });
+
+  test('a negative start revision is rejected', async () => {
+    expect(await rpc.watchStream().created({ key: bytes('n'), startRevision: -1 })).toMatchObject({
+      watchId: -1n,
+      canceled: true,
+      compactRevision: 0,
+      cancelReason: 'etcdserver: mvcc: required revision has been compacted',
+    });
+  });
+
+  test('the created response has the current revision, and a watch from now begins right after it', async () => {
+    const revision = (await rpc.put('now', '1')).header?.revision ?? 0;
+    const watchStream = rpc.watchStream();
+    const future = await watchStream.created({ key: bytes('now'), startRevision: revision + 10 });
+    const { header, watchId } = await watchStream.created({ key: bytes('now') });
+    expect([future.header?.revision, header?.revision]).toEqual([revision, revision]);
+    await rpc.put('now', '2');
+    const event = await watchStream.waitFor(() => watchStream.events(watchId)[0]);
+    expect(event.kv?.modRevision).toBe(revision + 1);
+  });
+
+  test.each([1, 3])('a watcher that starts %i ahead gets no notification before its start', async (ahead) => {
+    const startRevision = (await rpc.revision()) + ahead;
+    const watchStream = rpc.watchStream();
+    const notified = (id: bigint) =>
+      watchStream.responses.filter(({ watchId, created }) => watchId === id && !created);
+    const future = await watchStream.created({ key: bytes('idle'), startRevision, progressNotify: true });
+    const current = await watchStream.created({ key: bytes('idle'), progressNotify: true });
+    await watchStream.waitFor(() => notified(current.watchId)[1]);
+    for (let count = 0; count < ahead; count++) await rpc.put('other');
+    const first = await watchStream.waitFor(() => notified(future.watchId)[0]);
+    expect(first.header?.revision).toBe(startRevision);
+    watchStream.cancel();
+  });
+
+  test('a progress request is ignored without watchers, and while one starts in the future', async () => {
+    const startRevision = (await rpc.revision()) + 2;
+    const watchStream = rpc.watchStream();
+    const answers = () => watchStream.responses.filter(({ watchId }) => watchId === -1n);
+    watchStream.progress();
+    await watchStream.created({ key: bytes('idle') });
+    const { watchId } = await watchStream.created({ key: bytes('ahead'), startRevision });
+    watchStream.progress();
+    // Requests are handled in order, so this one shows that the progress request has been handled.
+    await watchStream.created({ key: bytes('idle') });
+    await rpc.put('ahead');
+    await rpc.put('ahead');
+    await watchStream.waitFor(() => watchStream.events(watchId)[0]);
+    expect(answers()).toEqual([]);
+    watchStream.progress();
+    expect((await watchStream.waitFor(() => answers()[0])).header?.revision).toBe(startRevision);
+  });
+
+  test('a watch outlives the half-close of its client', async () => {
+    const watchStream = rpc.watchStream();
+    const created = watchStream.created({ key: bytes('half') });
+    watchStream.halfClose();
+    const { watchId } = await created;
+    for (const at of [0, 1]) {
+      await rpc.put('half');
+      await watchStream.waitFor(() => watchStream.events(watchId)[at]);
+    }
+  });
+
+  test('the JSON gateway sends each message of a stream as one HTTP chunk', async () => {
+    const value = 'v'.repeat(500_000);
+    const start_revision = (await rpc.put('chunk', value)).header?.revision;
+    const { ID } = await rpc.grant(60);
+    const messages = async (path: string, request: object, count: number) => {
+      const chunks = await postForChunks(`http://${server.endpoint}/v3${path}`, request, count);
+      return chunks.map((chunk) => JSON.parse(chunk).result);
+    };
+    expect(
+      await messages('/watch', { create_request: { key: btoa('chunk'), start_revision } }, 2),
+    ).toMatchObject([{ created: true }, { events: [{ kv: { value: btoa(value) } }] }]);
+    expect(await messages('/lease/keepalive', { ID: String(ID) }, 1)).toMatchObject([{ TTL: '60' }]);
   });
 });

@@ -95,6 +95,20 @@ test('a watch delivers events while other calls are made, and ends in the member
   while (upstream.watchers.size > 0) await new NodeClock().yield();
 });
 
+test('a watch outlives the half-close of its client, and ends in the member when that cancels', async () => {
+  const { url, member: upstream } = await member();
+  const { raw, client } = await proxy([url]);
+  const call = raw.makeBidiStreamRequest(WATCH.path, WATCH.requestSerialize, WATCH.responseDeserialize);
+  call.on('error', () => {});
+  call.end(CREATE);
+  await once(call, 'data');
+  const received = once(call, 'data');
+  await client.put({ key, value: toBytes('1') });
+  expect(await received).toMatchObject([{ events: [{ kv: { key } }] }]);
+  call.cancel();
+  await expect.poll(() => upstream.watchers.size).toBe(0);
+});
+
 test('a lost member ends its calls with UNAVAILABLE, and the next calls go to another one', async () => {
   const pairs = [];
   for (const upstream of [await member(), await member()])

@@ -9,11 +9,16 @@ const RETRY_MS = 50;
 /** The Watch stream whose progress is reported. A subscription is one of its watch IDs. */
 export interface ProgressOwner {
   subscriptions(): Iterable<WatchSubscription>;
+  /** The store's revision, which a notification reports. */
+  revision(): number;
   /** Sends a progress notification; undefined means one for the whole stream (watch_id -1). */
   send(subscription: WatchSubscription | undefined): void;
 }
 
-/** Reports the progress of a stream. A revision is reported only after all events up to it have been sent. */
+/**
+ * Reports the progress of a stream. Clients resume after the revision of a notification, so a revision is reported only
+ * after all events up to it have been sent, and never if it precedes a watcher's start.
+ */
 export class WatchProgress {
   readonly #clock: Clock;
   readonly #intervalMs: number;
@@ -36,14 +41,18 @@ export class WatchProgress {
       for (const subscription of this.#owner.subscriptions()) {
         if (!subscription.spec.progressNotify) continue;
         hasSubscribers = true;
-        if (subscription.isIdle && subscription.synced) this.#owner.send(subscription);
+        if (subscription.isIdle && subscription.synced && this.hasStarted(subscription))
+          this.#owner.send(subscription);
         subscription.isIdle = true;
       }
       if (hasSubscribers) this.startNotifications();
     });
   }
 
-  /** The client requested progress: respond now, or as soon as all watchers of the stream have caught up. */
+  /**
+   * The client requested progress: responds now, or as soon as all watchers of the stream have caught up. Like etcd,
+   * ignores the request if there are no watchers, or if one starts in the future.
+   */
   request(): void {
     this.#isRequested = true;
     this.#respondIfSynced();
@@ -57,17 +66,24 @@ export class WatchProgress {
     this.#isRequested = false;
   }
 
+  /** False while the store is behind the watcher's start, as after its client has reconnected to a lagging member. */
+  hasStarted({ spec }: WatchSubscription): boolean {
+    return spec.watch.startRevision <= this.#owner.revision();
+  }
+
   #respondIfSynced(): void {
     if (!this.#isRequested) return;
-    for (const subscription of this.#owner.subscriptions()) {
-      if (subscription.synced) continue;
+    const subscriptions = [...this.#owner.subscriptions()];
+    if (subscriptions.length === 0 || !subscriptions.every((each) => this.hasStarted(each))) {
+      this.#isRequested = false;
+    } else if (subscriptions.every(({ synced }) => synced)) {
+      this.#isRequested = false;
+      this.#owner.send(undefined);
+    } else {
       this.#retry ??= this.#clock.schedule(RETRY_MS, () => {
         this.#retry = undefined;
         this.#respondIfSynced();
       });
-      return;
     }
-    this.#isRequested = false;
-    this.#owner.send(undefined);
   }
 }

@@ -72,6 +72,8 @@ class WatchStream implements SubscriptionOwner, StreamHandler<WatchRequest> {
   readonly #call: StreamCall<Buffer>;
   readonly #progress: WatchProgress;
   readonly #subscriptions = new Map<bigint, WatchSubscription>();
+  /** The IDs of watchers that a compaction has ended. As in etcd, they are taken until the client cancels them. */
+  readonly #compactedIds = new Set<bigint>();
   /** Subscriptions that are paused by backpressure, the longest-waiting first. */
   readonly #stalled = new Set<WatchSubscription>();
   /** Subscriptions with buffered events, which the next microtask flushes. */
@@ -88,6 +90,7 @@ class WatchStream implements SubscriptionOwner, StreamHandler<WatchRequest> {
     this.output = new WatchOutput(call, context.limits.watchBufferBytes);
     this.#progress = new WatchProgress(context.clock, deps.progressIntervalMs, {
       subscriptions: () => this.#subscriptions.values(),
+      revision: () => context.headers.revision,
       send: (subscription) => this.#respond({ watchId: subscription?.spec.id ?? NO_WATCHER }),
     });
     try {
@@ -112,11 +115,8 @@ class WatchStream implements SubscriptionOwner, StreamHandler<WatchRequest> {
     }
   }
 
-  onHalfClose(): void {
-    if (this.#ended) return;
-    this.onCancel();
-    this.#call.end();
-  }
+  /** The watchers continue: a client that has no more requests still expects their events. */
+  onHalfClose(): void {}
 
   onReady(): void {
     if (this.output.hasDrained()) this.#resumeStalled();
@@ -174,12 +174,10 @@ class WatchStream implements SubscriptionOwner, StreamHandler<WatchRequest> {
   onCompacted(subscription: WatchSubscription, compactRevision: number): void {
     if (this.#subscriptions.get(subscription.spec.id) !== subscription) return;
     this.#remove(subscription);
-    this.#respond({
-      watchId: subscription.spec.id,
-      canceled: true,
-      compactRevision,
-      cancelReason: WATCH_COMPACTED,
-    });
+    this.#compactedIds.add(subscription.spec.id);
+    // No revision, as in etcd: a client that resumed after the current one would skip the missing events.
+    const header = this.#context.headers.at(0);
+    this.#respond({ header, watchId: subscription.spec.id, canceled: true, compactRevision });
   }
 
   #fail(error: unknown): void {
@@ -189,10 +187,14 @@ class WatchStream implements SubscriptionOwner, StreamHandler<WatchRequest> {
   }
 
   #authorizeAndCreate(request: WatchCreateRequest, authorization: Authorization): void {
+    if (request.startRevision < 0) {
+      this.#rejectCreate(WATCH_COMPACTED);
+      return;
+    }
     const spec: WatchSpec = {
       key: request.key.length === 0 ? '\0' : toByteString(request.key),
       end: toByteString(request.rangeEnd),
-      startRevision: Math.max(request.startRevision, 0),
+      startRevision: request.startRevision,
       noPut: request.filters.includes(Filter.Noput),
       noDelete: request.filters.includes(Filter.Nodelete),
     };
@@ -252,24 +254,31 @@ class WatchStream implements SubscriptionOwner, StreamHandler<WatchRequest> {
     if (request.progressNotify) this.#progress.startNotifications();
   }
 
+  #isTaken(id: bigint): boolean {
+    return this.#subscriptions.has(id) || this.#compactedIds.has(id);
+  }
+
   #allocateId(): bigint {
-    while (this.#subscriptions.has(this.#nextId)) this.#nextId++;
+    while (this.#isTaken(this.#nextId)) this.#nextId++;
     return this.#nextId++;
   }
 
   #validateCreate({ watchId }: WatchCreateRequest, { key, end }: WatchSpec): string | undefined {
     if (end !== '' && end !== FROM_KEY_END && key >= end) return WATCH_RANGE_EMPTY;
-    if (watchId !== 0n && this.#subscriptions.has(watchId)) return WATCH_ID_DUPLICATE;
+    if (watchId !== 0n && this.#isTaken(watchId)) return WATCH_ID_DUPLICATE;
     const { maxWatchersPerStream } = this.#context.limits;
-    if (this.#subscriptions.size < maxWatchersPerStream) return undefined;
+    if (this.#subscriptions.size + this.#compactedIds.size < maxWatchersPerStream) return undefined;
     return `etcdserver: too many watchers on one stream (at most ${maxWatchersPerStream})`;
   }
 
   #cancel(id: bigint): void {
     const subscription = this.#subscriptions.get(id);
-    if (subscription === undefined) return;
-    subscription.flush();
-    this.#remove(subscription);
+    if (subscription !== undefined) {
+      subscription.flush();
+      this.#remove(subscription);
+    } else if (!this.#compactedIds.delete(id)) {
+      return;
+    }
     this.#respond({ watchId: id, canceled: true });
   }
 
@@ -279,7 +288,7 @@ class WatchStream implements SubscriptionOwner, StreamHandler<WatchRequest> {
     subscription.watcher?.cancel();
   }
 
-  /** Sends a response without events, with the store's current revision. */
+  /** Sends a response without events, by default with the store's current revision. */
   #respond(fields: Partial<WatchResponse>): void {
     const header = this.#context.headers.now();
     this.output.send(WatchResponse.encode(WatchResponse.fromPartial({ header, ...fields })).finish());

@@ -200,7 +200,9 @@ describe('Watch through a real client', () => {
       canceled: true,
       compactRevision: 4,
     });
-    // The id is free again.
+    stream.cancel(3n);
+    expect(await stream.next()).toMatchObject({ watchId: 3n, canceled: true, compactRevision: 0 });
+    // The ID is free again.
     stream.create({ key: bytes('a'), startRevision: 5, watchId: 3n });
     expect(await stream.next()).toMatchObject({ watchId: 3n, created: true, canceled: false });
     expect(revisions(await stream.next())).toEqual([5, 6]);
@@ -219,9 +221,9 @@ describe('Watch through a real client', () => {
       cancelReason: '',
     });
     put('a');
-    stream.progress();
-    expect((await stream.next()).watchId).toBe(-1n);
     expect(harness.member.watchers.size).toBe(0);
+    stream.create({ key: bytes('b') });
+    expect(await stream.next()).toMatchObject({ watchId: 1n, created: true });
   });
 
   it('filters puts and deletes', async () => {
@@ -340,17 +342,22 @@ describe('Watch through a real client', () => {
     expect(await stream.next()).toMatchObject({ canceled: true, watchId: -1n });
   });
 
-  it('cancels its watchers when the client cancels, and ends with OK when it half-closes', async () => {
+  it('counts compacted watchers toward that bound until the client cancels them', async () => {
+    for (let i = 0; i < 3; i++) put('a');
+    await harness.member.compact(CompactionRequest.fromPartial({ revision: 4 }));
+    for (let i = 0; i < 600; i++) stream.create({ key: bytes('a'), startRevision: 2 });
+    for (let i = 0; i < 2 * 600; i++) await stream.next();
     stream.create({ key: bytes('a') });
-    await stream.next();
+    expect((await stream.next()).cancelReason).toContain('too many watchers');
+  });
+
+  it('keeps its watchers when the client half-closes, and cancels them when it cancels', async () => {
+    stream.create({ key: bytes('a'), progressNotify: true });
     stream.call.end();
-    expect(await stream.ended).toMatchObject({ code: Status.OK });
-    expect(harness.member.watchers.size).toBe(0);
-    const other = new WatchClient(harness);
-    other.create({ key: bytes('a') });
-    await other.next();
+    await stream.next();
+    expect(await stream.next()).toMatchObject({ watchId: 0n, created: false, canceled: false });
     expect(harness.member.watchers.size).toBe(1);
-    other.call.cancel();
+    stream.call.cancel();
     await expect.poll(() => harness.member.watchers.size).toBe(0);
   });
 
