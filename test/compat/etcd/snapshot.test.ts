@@ -105,7 +105,9 @@ describe.skipIf(!peers('etcd', 'etcdctl', tool))('snapshots and stock etcd', () 
   });
 
   test('saving a snapshot leaves no files in the data directory', async () => {
-    await eventually(async () => expect(await readdir(join(daemon.dataDir, 'member/snap'))).toEqual(['db']));
+    await eventually(async () =>
+      expect(await readdir(join(daemon.dataDir, 'member/snap'))).toEqual(['FORMAT', 'db']),
+    );
   });
 
   test('confetd starts from a snapshot of etcd that confetctl saves, checks and restores', async () => {

@@ -68,7 +68,7 @@ describe('snapshots of a member under write load', () => {
     const begin = () =>
       spawnConfetctl(['--endpoints', daemon.endpoint, 'snapshot', 'save', join(scratch(), 'file')]);
     const copying = () => eventually(async () => expect((await leftovers()).length).toBeGreaterThan(1));
-    const nothingLeft = () => eventually(async () => expect(await leftovers()).toEqual(['db']));
+    const nothingLeft = () => eventually(async () => expect(await leftovers()).toEqual(['FORMAT', 'db']));
     await nothingLeft();
     let saving = begin();
     await copying();

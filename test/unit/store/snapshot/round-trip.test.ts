@@ -209,6 +209,27 @@ test('a revision that etcdutl has bumped is imported, although it has no key', a
   await store.close();
 });
 
+test('of a put and a deletion of a key in one revision, which etcd allows, the deletion is imported', async () => {
+  const change = (revision: number, sub: number, value?: string) => {
+    const fields = { key: Buffer.from('a'), value: Buffer.from(value ?? ''), modRevision: revision };
+    const row = KeyValue.encode(
+      KeyValue.fromPartial({ ...fields, createRevision: 2, version: revision - 1 }),
+    );
+    return [
+      writeRevision({ revision, sub, isDelete: value === undefined }),
+      Buffer.from(row.finish()),
+    ] as const;
+  };
+  const store = openStore(
+    await imported(await createDatabase([change(2, 0, '1'), change(3, 0, '2'), change(3, 1)])),
+  );
+  expect(await watchHistory(store)).toEqual(['put a=1 2/2/1', 'delete a 3']);
+  await entry(store, (txn) => txn.compact(3));
+  for (const table of ['latest', 'past', 'runs'] as const)
+    expect(store.tables.range(table, { start: '', end: undefined, limit: 1 })).toEqual([]);
+  await store.close();
+});
+
 test('malformed rows and a key that is too long are rejected with a reason', async () => {
   const long = {
     key: Buffer.alloc(2_000, 'k'),
