@@ -1,10 +1,10 @@
-import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Clock, Log } from '../lib/io/index.js';
 import { rateLimitedLog } from '../lib/io/index.js';
 import type { MemberService } from '../store/index.js';
 import type { AdminGroup } from './authorization/admin-group.js';
 import { type BrowserPolicy, enforceBrowserPolicy } from './http/browser-policy.js';
+import type { OutgoingResponse } from './http/messages.js';
 import { PATH_FORMATTERS, pathRoutes } from './http/path-routes.js';
 import { send, text } from './http/response.js';
 import { httpRouter } from './http/router.js';
@@ -89,7 +89,7 @@ function admitPeers(group: AdminGroup, log: Log): (socket: Socket) => Promise<bo
 }
 
 /** A proxy knows only the peer URL, so the response includes the client URLs. */
-function rejectAsSingleMember(response: ServerResponse, clientUrls: readonly string[]): void {
+function rejectAsSingleMember(response: OutgoingResponse, clientUrls: readonly string[]): void {
   response.on('error', () => {});
   send(response, {
     ...text(403, 'this member has no peers, so its peer port serves nobody: use its client port\n'),

@@ -1,7 +1,7 @@
-import type { RequestListener } from 'node:http';
 import type { Socket } from 'node:net';
 import { endWithError } from '../grpc/response.js';
 import { Status } from '../grpc/status.js';
+import type { HttpHandler } from '../http/messages.js';
 import { isMonitoring, isPageFile } from '../http/public-paths.js';
 import { json, send } from '../http/response.js';
 import type { ServeStream } from '../http2/stream.js';
@@ -70,7 +70,7 @@ export class AdminGroupGate {
     };
   }
 
-  http(serve: RequestListener): RequestListener {
+  http(serve: HttpHandler): HttpHandler {
     if (this.#group === undefined) return serve;
     return (request, response) => {
       const message = this.#denial(request.socket);

@@ -1,28 +1,33 @@
-import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ConfetdError, GRPC_STATUS } from '../../lib/index.js';
 import type { RequestBudget } from '../listener/request-budget.js';
-import { json, send } from './response.js';
+import type { IncomingRequest, OutgoingResponse } from './messages.js';
+import { addPresetHeaders, json, send } from './response.js';
 
 /**
  * The memory overhead of a chunk. It is charged to the server's memory budget for requests, because the client decides
  * how small chunks are.
  */
-const CHUNK_OVERHEAD_BYTES = 512;
+export const CHUNK_OVERHEAD_BYTES = 512;
 
 /**
  * The body of a request. It is read or discarded, and its length is limited in both cases: a client must not be able to
  * send data forever. The HTTP server's request timeout limits how long it may take.
  */
 export class RequestBody {
-  readonly #request: IncomingMessage;
-  readonly #response: ServerResponse;
+  readonly #request: IncomingRequest;
+  readonly #response: OutgoingResponse;
   readonly #maxBytes: number;
   readonly #budget: RequestBudget | undefined;
   #isRead = false;
   /** Stops receiving, and rejects with the error. */
   #abort: (error: ConfetdError) => void = () => {};
 
-  constructor(request: IncomingMessage, response: ServerResponse, maxBytes: number, budget?: RequestBudget) {
+  constructor(
+    request: IncomingRequest,
+    response: OutgoingResponse,
+    maxBytes: number,
+    budget?: RequestBudget,
+  ) {
     this.#request = request;
     this.#response = response;
     this.#maxBytes = maxBytes;
@@ -70,7 +75,7 @@ export class RequestBody {
     const { headers } = this.#request;
     if (this.#isRead || (headers['content-length'] ?? headers['transfer-encoding']) === undefined) return;
     this.#receive(() => {}).catch((error: ConfetdError) => {
-      if (this.#response.headersSent) this.#request.socket.destroy();
+      if (this.#response.headersSent) this.#request.destroy();
       else send(this.#response, json(413, { error: error.message }));
     });
   }
@@ -104,14 +109,11 @@ export class RequestBody {
 
   /** The rest of the body isn't read, so the connection can't be used for another request. */
   #tooLongError(): ConfetdError {
-    if (!this.#response.headersSent) {
-      this.#response.setHeader('Connection', 'close');
-      this.#response.once('finish', () => this.#request.socket.destroySoon());
-    }
+    addPresetHeaders(this.#response, 'Connection', 'close');
     return new ConfetdError('invalid_argument', `the request's body is longer than ${this.#maxBytes} bytes`);
   }
 }
 
-export function hasBody({ headers }: IncomingMessage): boolean {
+export function hasBody({ headers }: IncomingRequest): boolean {
   return headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0;
 }

@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
-import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import type { TLSSocket } from 'node:tls';
 import { GRPC_STATUS } from '../../lib/index.js';
 import { hasBody } from './body.js';
+import type { HttpHandler, IncomingRequest, OutgoingResponse } from './messages.js';
 import { isMonitoring } from './public-paths.js';
 import { addPresetHeaders, json, type Reply, send, text } from './response.js';
 
@@ -26,13 +26,14 @@ const CORS = [
 ];
 
 /**
- * Enforces the policy in front of an HTTP/1 handler. Otherwise, every page that an administrator visits could use a
- * server that only their computer can reach. gRPC needs nothing like it: browsers don't speak HTTP/2 without TLS.
+ * Enforces the policy in front of an HTTP handler. Otherwise, every page that an administrator visits could use a
+ * server that only their computer can reach. gRPC needs nothing like it: browsers don't speak HTTP/2 without TLS,
+ * and with TLS the listener passes every request that has an origin to this handler.
  */
 export function enforceBrowserPolicy(
-  serve: RequestListener,
+  serve: HttpHandler,
   { origins = [], hosts = ownHosts([]) }: BrowserPolicy = {},
-): RequestListener {
+): HttpHandler {
   const allowsAll = origins.includes('*');
   return (request, response) => {
     const { origin = '' } = request.headers;
@@ -49,7 +50,7 @@ export function enforceBrowserPolicy(
 }
 
 /** Reads needn't be rejected: without CORS headers, the browser hides the response from the script. */
-function isCrossSiteWrite({ method, headers }: IncomingMessage): boolean {
+function isCrossSiteWrite({ method, headers }: IncomingRequest): boolean {
   const { origin, host, 'sec-fetch-site': site } = headers;
   if (origin === undefined || method === 'GET' || method === 'HEAD') return false;
   // Behind a reverse proxy, this server may have another name than the browser knows.
@@ -58,7 +59,7 @@ function isCrossSiteWrite({ method, headers }: IncomingMessage): boolean {
 }
 
 /** Closes the connection if there is a body, because nothing limits its length here. */
-function respond(request: IncomingMessage, response: ServerResponse, reply: Reply): void {
+function respond(request: IncomingRequest, response: OutgoingResponse, reply: Reply): void {
   send(response, hasBody(request) ? { ...reply, headers: { Connection: 'close' } } : reply);
 }
 
@@ -101,7 +102,7 @@ export function listedHosts(hosts: readonly string[]): HostRule {
  * the certificate is for another name.
  */
 function disallowedHost(
-  { socket, headers, url = '' }: IncomingMessage,
+  { socket, headers, url = '' }: IncomingRequest,
   allows: HostRule,
 ): string | undefined {
   if ((socket as Partial<TLSSocket>).encrypted === true) return undefined;

@@ -17,7 +17,7 @@ export class HttpCaller implements Caller {
   }
 
   get address(): string {
-    return this.request.response.socket?.remoteAddress ?? '';
+    return this.request.response.req.socket.remoteAddress ?? '';
   }
 
   /** The denial message for a local account outside --admin-group; undefined for other callers. */
@@ -38,7 +38,7 @@ export class HttpCaller implements Caller {
    */
   get certificate(): string {
     const { headers, response } = this.request;
-    return headers.via === undefined ? peerCommonName(response.socket) : '';
+    return headers.via === undefined ? peerCommonName(response.req.socket) : '';
   }
 }
 

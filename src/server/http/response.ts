@@ -1,6 +1,6 @@
-import type { ServerResponse } from 'node:http';
 import type { Clock } from '../../lib/io/index.js';
 import { type GoJson, goJson } from '../../lib/text/index.js';
+import type { OutgoingResponse } from './messages.js';
 
 /** A complete response, which {@link send} writes. */
 export interface Reply {
@@ -29,7 +29,7 @@ export const NOT_FOUND = text(404, '404 page not found\n');
 
 const PRESET = Symbol('preset headers');
 
-type PresetResponse = ServerResponse & { [PRESET]?: readonly string[] };
+type PresetResponse = OutgoingResponse & { [PRESET]?: readonly string[] };
 
 /** Adds alternating names and values to the headers that {@link writeHead} will send. */
 export function addPresetHeaders(response: PresetResponse, ...headers: readonly string[]): void {
@@ -55,7 +55,7 @@ export function writeHead(
 }
 
 /** Sends the response, unless it has already begun. */
-export function send(response: ServerResponse, reply: Reply): void {
+export function send(response: OutgoingResponse, reply: Reply): void {
   if (response.headersSent || response.destroyed) return;
   // RFC 9110: a response with one of these statuses has no content.
   const isEmpty = reply.status === 204 || reply.status === 304;
@@ -70,7 +70,7 @@ const STALL_TIMEOUT_MS = 60_000;
  * Sends a body that is generated in chunks, with backpressure. If the client disconnects, no more chunks are generated.
  */
 export async function sendChunked(
-  response: ServerResponse,
+  response: OutgoingResponse,
   reply: Omit<Reply, 'body'>,
   chunks: Iterator<string, void>,
   clock: Clock,
@@ -92,14 +92,14 @@ export async function sendChunked(
   response.end();
 }
 
-async function drainOrDisconnect(response: ServerResponse, clock: Clock): Promise<void> {
+async function drainOrDisconnect(response: OutgoingResponse, clock: Clock): Promise<void> {
   const timer = clock.schedule(STALL_TIMEOUT_MS, () => response.destroy());
   await drained(response);
   timer.cancel();
 }
 
 /** Resolves when the response can be written to again, or the client has disconnected. */
-export function drained(response: ServerResponse): Promise<void> {
+export function drained(response: OutgoingResponse): Promise<void> {
   return new Promise((resolve) => {
     const done = () => {
       response.off('drain', done);

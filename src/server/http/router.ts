@@ -1,9 +1,10 @@
-import type { IncomingHttpHeaders, IncomingMessage, RequestListener, ServerResponse } from 'node:http';
+import type { IncomingHttpHeaders } from 'node:http';
 import type { ByteString } from '../../lib/index.js';
 import { ConfetdError } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import type { RequestBudget } from '../listener/request-budget.js';
 import { RequestBody } from './body.js';
+import type { HttpHandler, IncomingRequest, OutgoingResponse } from './messages.js';
 import { cleanPath, escapePath, parseTarget } from './request-target.js';
 import type { Reply } from './response.js';
 import { json, NOT_FOUND, send, text } from './response.js';
@@ -20,7 +21,7 @@ export interface HttpRequest {
   /** Must be called synchronously when the request arrives. Rejects if the body is too long or incomplete. */
   readonly body: () => Promise<Buffer>;
   /** For routes that respond themselves. */
-  readonly response: ServerResponse;
+  readonly response: OutgoingResponse;
 }
 
 /** The handler of a path. */
@@ -43,8 +44,8 @@ export interface RouterOptions {
   readonly log: Log;
 }
 
-/** The HTTP/1.1 handler. Requests for which there is no route get the same responses as from etcd. */
-export function httpRouter(routes: readonly Route[], options: RouterOptions): RequestListener {
+/** Serves the routes. Requests for which there is no route get the same responses as from etcd. */
+export function httpRouter(routes: readonly Route[], options: RouterOptions): HttpHandler {
   const { maxBodyBytes, requestBudget, log } = options;
   const exact = new Map(routes.map((route) => [route.path, route]));
   const prefixRoutes = routes.filter(({ path }) => path.endsWith('/') && path !== '/');
@@ -83,7 +84,7 @@ function allowsVerb({ verbs }: Route, verb = ''): boolean {
   return (verbs as readonly string[]).includes(verb === 'HEAD' ? 'GET' : verb);
 }
 
-function redirect(request: IncomingMessage, response: ServerResponse, path: string, query: string): void {
+function redirect(request: IncomingRequest, response: OutgoingResponse, path: string, query: string): void {
   const location = escapePath(path) + (query === '' ? '' : `?${query}`);
   const isRead = request.method === 'GET' || request.method === 'HEAD';
   send(response, {
@@ -102,7 +103,7 @@ function escapeHtml(text: string): string {
   return text.replace(/[&<>"']/g, (char) => `&#${char.charCodeAt(0)};`);
 }
 
-function sendError(response: ServerResponse, error: unknown, path: string, log: Log): void {
+function sendError(response: OutgoingResponse, error: unknown, path: string, log: Log): void {
   if (error instanceof ConfetdError && error.code === 'unavailable') {
     send(response, json(503, { error: error.message }));
     return;

@@ -82,6 +82,7 @@ export class Connection implements StreamOwner {
   /** Initial window of the client's streams. */
   #sendWindow = DEFAULT_WINDOW;
   #receiveWindow = CONNECTION_WINDOW;
+  #hasSentGoAway = false;
   #isDraining = false;
   #isClosed = false;
   #isEnding = false;
@@ -127,17 +128,19 @@ export class Connection implements StreamOwner {
    * Shuts down gracefully: asks the client to send no more requests, and closes the connection after the last response.
    * Requests that were already in flight are still served (RFC 9113, section 6.8).
    */
-  drain(): void {
-    this.output.frames.goAway(MAX_WINDOW, CODE.none, 'the server is stopping');
-    this.ping(() => this.#sendFinalGoAway());
-    const timer = this.#deps.clock.schedule(ROUND_TRIP_MS, () => this.#sendFinalGoAway());
+  drain(reason: string): void {
+    if (this.#hasSentGoAway) return;
+    this.#hasSentGoAway = true;
+    this.output.frames.goAway(MAX_WINDOW, CODE.none, reason);
+    this.ping(() => this.#sendFinalGoAway(reason));
+    const timer = this.#deps.clock.schedule(ROUND_TRIP_MS, () => this.#sendFinalGoAway(reason));
     this.socket.once('close', () => timer.cancel());
   }
 
-  #sendFinalGoAway(): void {
+  #sendFinalGoAway(reason: string): void {
     if (this.#isDraining || this.#isClosed) return;
     this.#isDraining = true;
-    this.output.frames.goAway(this.#lastStreamId, CODE.none, 'the server is stopping');
+    this.output.frames.goAway(this.#lastStreamId, CODE.none, reason);
   }
 
   ping(onAck: () => void): void {
@@ -318,6 +321,7 @@ export class Connection implements StreamOwner {
       this.#streamError(id, CODE.refusedStream);
     else {
       const stream = new Http2Stream(id, headers, this.#sendWindow, this);
+      stream.hasBody = !isEnd;
       this.#streams.set(id, stream);
       serve(stream);
       stream.trackMemory(headers.bytes);

@@ -1,5 +1,5 @@
 /** Headers that belong to HTTP/1.1's connections (RFC 9113, section 8.2.2). */
-const CONNECTION_SPECIFIC = new Set([
+export const CONNECTION_SPECIFIC = new Set([
   'connection',
   'keep-alive',
   'proxy-connection',

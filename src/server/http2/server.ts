@@ -1,6 +1,10 @@
 import type { Duplex } from 'node:stream';
 import { Connection, type ConnectionDeps } from './connection.js';
 import { MemoryBudget } from './limits.js';
+import type { Http2Stream } from './stream.js';
+
+/** Is offered each request first, and returns whether it serves it. */
+export type InterceptStream = (stream: Http2Stream) => boolean;
 
 /** An HTTP/2 server for sockets that a listener has accepted. */
 export class Http2Server {
@@ -17,8 +21,11 @@ export class Http2Server {
   }
 
   /** Takes over a socket from its first byte on. */
-  accept(socket: Duplex): void {
-    const connection = new Connection(socket, this.#deps);
+  accept(socket: Duplex, intercept?: InterceptStream): void {
+    const serve = (stream: Http2Stream): void => {
+      if (intercept?.(stream) !== true) this.#deps.serve(stream);
+    };
+    const connection = new Connection(socket, { ...this.#deps, serve });
     const { memory } = this.#deps;
     memory.connections = this.#connections.add(connection).size;
     socket.on('close', () => {
@@ -32,7 +39,7 @@ export class Http2Server {
     await Promise.all(
       [...this.#connections].map((connection) => {
         const closed = new Promise((resolve) => connection.socket.once('close', resolve));
-        connection.drain();
+        connection.drain('the server is stopping');
         return closed;
       }),
     );

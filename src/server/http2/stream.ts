@@ -2,9 +2,12 @@ import type { Duplex } from 'node:stream';
 import type { RequestBudget } from '../listener/request-budget.js';
 import { ByteQueue } from './byte-queue.js';
 import { CODE } from './errors.js';
-import { MAX_WINDOW } from './frames.js';
+import { FLAG, FRAME, MAX_WINDOW } from './frames.js';
 import type { BlockedStream, Output } from './output.js';
 import type { RequestHeaders } from './request-headers.js';
+
+/** Makes {@link Http2Stream.end} end a response without trailers. */
+export const NO_TRAILERS = Buffer.alloc(0);
 
 /** Receives the events of a stream until this side has ended it. */
 export interface StreamReceiver {
@@ -33,6 +36,8 @@ export interface StreamOwner {
   ping(onAck: () => void): void;
   /** Counts a cancelled stream toward the limit of concurrent streams until the work for it has ended. */
   keepSlotUntil(work: Promise<void>): void;
+  /** Asks the client to send no more requests, and closes the connection after the last response. */
+  drain(reason: string): void;
   /** The stream has ended on this side. `isEarly`: the client may still send something for it. */
   onStreamClosed(stream: Http2Stream, isEarly: boolean): void;
 }
@@ -46,6 +51,8 @@ export class Http2Stream implements BlockedStream {
    * names.
    */
   kind = '';
+  /** False if the request has ended with its headers. */
+  hasBody = true;
   isRequestComplete = false;
   headersSent = false;
   /** Data that is queued because of flow control. */
@@ -119,6 +126,11 @@ export class Http2Stream implements BlockedStream {
   /** Calls back when the client acknowledges a ping; never if the connection is lost first. */
   ping(onAck: () => void): void {
     this.#owner.ping(onAck);
+  }
+
+  /** Makes the client use a new connection for further requests. Active ones aren't affected. */
+  drainConnection(): void {
+    this.#owner.drain('connect again for further requests');
   }
 
   /** Must be called if the receiver's work continues after the client has cancelled the stream. */
@@ -251,7 +263,8 @@ export class Http2Stream implements BlockedStream {
   }
 
   #finish(trailers: Buffer): void {
-    this.#owner.output.headers(this.id, trailers, true);
+    if (trailers === NO_TRAILERS) this.#owner.output.frames.frame(FRAME.data, FLAG.endStream, this.id);
+    else this.#owner.output.headers(this.id, trailers, true);
     this.#end();
   }
 

@@ -1,9 +1,9 @@
-import type { ServerResponse } from 'node:http';
 import type { Clock, Log } from '../../lib/io/index.js';
 import type { Caller } from '../../store/auth/index.js';
 import type { OpenStream, StreamCall, StreamHandler } from '../grpc/call.js';
 import { type GrpcStatus, Status, toGrpcStatus } from '../grpc/status.js';
 import type { Batcher } from '../http/batcher.js';
+import type { OutgoingResponse } from '../http/messages.js';
 import { drained, writeHead } from '../http/response.js';
 import type { GatewayErrors } from './errors.js';
 
@@ -15,7 +15,7 @@ export interface JsonStreamOptions {
   readonly encode: (response: unknown) => Buffer;
   /** Formats an encoded message as JSON, in parts. */
   readonly format: (message: Buffer) => Iterable<string>;
-  readonly response: ServerResponse;
+  readonly response: OutgoingResponse;
   readonly batcher: Batcher;
   readonly errors: GatewayErrors;
   readonly clock: Clock;
@@ -56,7 +56,7 @@ export class JsonStream implements StreamCall<unknown> {
     this.#read();
   }
 
-  /** An HTTP/1 connection has only one call, so `unsentBytes` covers everything. */
+  /** Messages stay in this call's own queue until they are sent, so `unsentBytes` covers everything. */
   isBackpressured(): boolean {
     return false;
   }

@@ -2,9 +2,13 @@ import http, { type IncomingMessage, type RequestListener } from 'node:http';
 import https from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { TLSSocket } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
 import { ConfetdError, codeOf, messageOf, systemCode } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
+import type { HttpHandler } from '../http/messages.js';
+import type { InterceptStream } from '../http2/server.js';
+import { httpOverHttp2 } from './http-over-http2.js';
 import { lingerIfIncomplete, serializePipelined } from './http1.js';
 import {
   hostPort,
@@ -21,7 +25,7 @@ import { HandshakeErrorLog, manageCertificates, tlsServerOptions } from './tls-s
 export interface ListenerLimits {
   /** Time until a connection's first bytes reveal its protocol. */
   readonly firstBytesMs: number;
-  /** Time for the headers of an HTTP/1 request, and for the complete request. */
+  /** Time for the headers of an HTTP/1 request, and for any complete request that isn't gRPC. */
   readonly headersMs: number;
   readonly requestMs: number;
   /** How long an HTTP/1 connection stays open after a response. */
@@ -49,7 +53,7 @@ const KEEP_ALIVE_MS = 30_000;
 
 /** Serves the HTTP/2 connections, from their first byte on. */
 export interface Http2Service {
-  accept(socket: Duplex): void;
+  accept(socket: Duplex, intercept?: InterceptStream): void;
   /** Ends streams, and resolves when active calls have finished and their connections are closed. */
   drain(): Promise<void>;
 }
@@ -59,7 +63,7 @@ export type Upgrade = (request: IncomingMessage, socket: Duplex, head: Buffer) =
 
 export interface ListenerDeps {
   readonly grpc: Http2Service;
-  readonly http: RequestListener;
+  readonly http: HttpHandler;
   /** Without it, requests to upgrade a connection are served like others. */
   readonly upgrade?: Upgrade;
   /** A new connection isn't served until this resolves, and is closed if the result is false. Must not reject. */
@@ -72,15 +76,16 @@ export interface ListenerDeps {
 }
 
 /**
- * Serves gRPC and HTTP/1.1 on the same address, with or without TLS. A connection's first bytes show which protocol it
- * uses.
+ * Serves gRPC and the HTTP API on the same address, with or without TLS. A connection's first bytes show which protocol
+ * it uses. As in etcd, HTTP/2 carries both with TLS, and only gRPC without.
  */
 export class Listener {
   readonly #deps: ListenerDeps;
   readonly #limits: ListenerLimits;
   readonly #http: RequestListener;
+  readonly #httpOverHttp2: InterceptStream;
   readonly #handshakeErrors: HandshakeErrorLog;
-  /** The traffic over HTTP/2, all of which is gRPC. */
+  /** The traffic over HTTP/2: gRPC, and with TLS also the HTTP API. */
   readonly grpcBytes = new SocketByteCounter();
   readonly #servers: (http.Server | https.Server)[] = [];
   readonly #addresses: ListenAddress[] = [];
@@ -93,6 +98,7 @@ export class Listener {
     this.#deps = deps;
     this.#limits = { ...DEFAULT_LISTENER_LIMITS, ...deps.limits };
     this.#http = serializePipelined(deps.http, () => this.#closing !== undefined);
+    this.#httpOverHttp2 = httpOverHttp2(deps.http, this.#limits, deps.clock);
     this.#handshakeErrors = new HandshakeErrorLog(deps.clock, deps.log);
   }
 
@@ -230,7 +236,7 @@ export class Listener {
           socket.destroy();
         } else if (protocol === 'http2') {
           this.grpcBytes.add(socket);
-          this.#deps.grpc.accept(socket);
+          this.#deps.grpc.accept(socket, socket instanceof TLSSocket ? this.#httpOverHttp2 : undefined);
         } else {
           for (const listener of http1Listeners) listener.call(server, socket);
         }

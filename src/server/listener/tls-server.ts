@@ -12,8 +12,8 @@ type SocketListener = (socket: Socket) => void;
 export function tlsServerOptions(tls: ListenerTls, handshakeMs: number): https.ServerOptions {
   return {
     ...secureContextOptions(tls),
-    // gRPC clients offer only h2. Clients that offer both, such as curl, expect the HTTP API, which is HTTP/1.1.
-    ALPNProtocols: ['http/1.1', 'h2'],
+    // Reverse proxies offer both, and can forward gRPC only if h2 is chosen.
+    ALPNProtocols: ['h2', 'http/1.1'],
     handshakeTimeout: handshakeMs,
     requestCert: tls.clientCertAuth,
     rejectUnauthorized: tls.clientCertAuth,

@@ -15,7 +15,7 @@ import { acceptUpgrade, rejectionName, requestedTicket } from '../../store/trans
 import type { StreamCall } from '../grpc/call.js';
 import { grpcServer } from '../grpc/server.js';
 import { DEFAULT_HTTP2_LIMITS } from '../http2/limits.js';
-import { Http2Server } from '../http2/server.js';
+import { Http2Server, type InterceptStream } from '../http2/server.js';
 import type { Http2Service } from '../listener/listener.js';
 import {
   type Admit,
@@ -86,8 +86,8 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
     this.#peerListener = peerListener;
   }
 
-  accept(socket: Duplex): void {
-    this.#server.accept(socket);
+  accept(socket: Duplex, intercept?: InterceptStream): void {
+    this.#server.accept(socket, intercept);
   }
 
   /** Takes over a connection from an HTTP/1.1 server if the request to upgrade it has a valid ticket. */

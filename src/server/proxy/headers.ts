@@ -1,6 +1,6 @@
-import type { IncomingMessage } from 'node:http';
 import type { Random } from '../../lib/io/index.js';
 import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.js';
+import type { IncomingRequest } from '../http/messages.js';
 
 /** Headers that apply to one connection only (RFC 9110, section 7.6.1), and those that Node handles itself. */
 const HOP_BY_HOP = new Set([
@@ -12,7 +12,7 @@ const HOP_BY_HOP = new Set([
  * Returns the headers to forward, as alternating names and values in their original form. `dropped` is matched against
  * names in lower case.
  */
-function endToEnd({ rawHeaders, headers }: IncomingMessage, dropped: RegExp): string[] {
+function endToEnd({ rawHeaders, headers }: IncomingRequest, dropped: RegExp): string[] {
   const named = (headers.connection ?? '')
     .toLowerCase()
     .split(',')
@@ -28,7 +28,7 @@ function endToEnd({ rawHeaders, headers }: IncomingMessage, dropped: RegExp): st
 
 /** The headers of a request to the member at `authority`. */
 export function requestHeaders(
-  request: IncomingMessage,
+  request: IncomingRequest,
   loopDetector: LoopDetector,
   authority: string,
 ): string[] {
@@ -44,7 +44,7 @@ export function requestHeaders(
 }
 
 /** The headers of a member's response, for the client. The proxy's own --cors decides about CORS. */
-export function responseHeaders(response: IncomingMessage): string[] {
+export function responseHeaders(response: IncomingRequest): string[] {
   return endToEnd(response, /^access-control-/);
 }
 

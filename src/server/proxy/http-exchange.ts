@@ -1,9 +1,10 @@
-import type { ClientRequest, IncomingMessage, ServerResponse } from 'node:http';
+import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Readable, Transform, type Writable } from 'node:stream';
 import { callbackify } from 'node:util';
 import type { Clock, Timer } from '../../lib/io/index.js';
 import { hasBody } from '../http/body.js';
+import type { IncomingRequest, OutgoingResponse } from '../http/messages.js';
 import { parseTarget } from '../http/request-target.js';
 import { presetHeaders } from '../http/response.js';
 import { STREAM_PATHS } from '../json-gateway/paths.js';
@@ -41,7 +42,7 @@ export class HttpExchange {
   #wasSent = false;
   #sentMs = 0;
   #timer: Timer | undefined;
-  #response: ServerResponse | undefined;
+  #response: OutgoingResponse | undefined;
   #lastReceivedMs = 0;
   #isComplete = false;
 
@@ -58,7 +59,7 @@ export class HttpExchange {
   }
 
   /** Never rejects. */
-  async run(request: IncomingMessage, response: ServerResponse): Promise<ExchangeResult> {
+  async run(request: IncomingRequest, response: OutgoingResponse): Promise<ExchangeResult> {
     const upstream = this.#upstream;
     return await new Promise<ExchangeResult>((resolve) => {
       const onClientClose = (): void => {
@@ -84,7 +85,7 @@ export class HttpExchange {
     });
   }
 
-  #connect(socket: Socket, request: IncomingMessage): void {
+  #connect(socket: Socket, request: IncomingRequest): void {
     this.#setTimeout(this.#timeouts.dialMs, 'no connection');
     const isTls = 'encrypted' in socket;
     socket.once(isTls ? 'secureConnect' : 'connect', () => {
@@ -98,14 +99,15 @@ export class HttpExchange {
     });
   }
 
-  #respond(upstreamResponse: IncomingMessage, request: IncomingMessage, response: ServerResponse): void {
+  #respond(upstreamResponse: IncomingMessage, request: IncomingRequest, response: OutgoingResponse): void {
     this.#timer?.cancel();
     upstreamResponse.on('error', () => response.destroy());
     if (response.destroyed) return;
     const headers = [...presetHeaders(response), ...responseHeaders(upstreamResponse)];
     // The rest of the request may never be read.
     if (!request.complete) headers.push('Connection', 'close');
-    response.writeHead(upstreamResponse.statusCode ?? 502, upstreamResponse.statusMessage, headers);
+    response.statusMessage = upstreamResponse.statusMessage;
+    response.writeHead(upstreamResponse.statusCode ?? 502, headers);
     // A long poll gets its headers immediately, and its body when something changes.
     response.flushHeaders();
     this.#response = response;
@@ -139,7 +141,7 @@ export class HttpExchange {
  * Returns the request's body, yielding to the event loop before each chunk. If the member has rejected the request and
  * closed the connection, its response is read meanwhile; writing first would fail and lose the response.
  */
-function yieldingBody(request: IncomingMessage, clock: Clock): Readable {
+function yieldingBody(request: IncomingRequest, clock: Clock): Readable {
   return request.pipe(
     new Transform({
       transform: callbackify(async (chunk: Buffer, _encoding: BufferEncoding) => {

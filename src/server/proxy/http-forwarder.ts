@@ -1,4 +1,4 @@
-import http, { type ClientRequest, type IncomingMessage, type ServerResponse } from 'node:http';
+import http, { type ClientRequest } from 'node:http';
 import https from 'node:https';
 import { messageOf, systemCode } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
@@ -6,6 +6,7 @@ import { serverName } from '../../lib/node/index.js';
 import type { PeerTls } from '../../store/transport/index.js';
 import { connectError, parsePeerUrl } from '../../store/transport/index.js';
 import { hasBody } from '../http/body.js';
+import type { IncomingRequest, OutgoingResponse } from '../http/messages.js';
 import { json, send } from '../http/response.js';
 import { type Endpoints, UNRESPONSIVE_MS } from './endpoints.js';
 import { LOOP_DETECTED, type LoopDetector, requestHeaders } from './headers.js';
@@ -26,7 +27,7 @@ export interface HttpForwarderOptions {
 /** Statuses of a member that can't serve requests now, for example because it has no leader. */
 const UNAVAILABLE_STATUSES: ReadonlySet<number> = new Set([500, 503, 504]);
 
-/** Forwards HTTP/1.1 requests to the members, as etcd's proxy does. */
+/** Forwards the requests that aren't gRPC calls to the members over HTTP/1.1, as etcd's proxy does. */
 export class HttpForwarder {
   readonly #options: HttpForwarderOptions;
   readonly #exchanges = new Set<HttpExchange>();
@@ -35,7 +36,7 @@ export class HttpForwarder {
     this.#options = options;
   }
 
-  readonly serve = (request: IncomingMessage, response: ServerResponse): void => {
+  readonly serve = (request: IncomingRequest, response: OutgoingResponse): void => {
     response.on('error', () => {});
     request.on('error', () => {});
     const { loopDetector, readOnly } = this.#options;
@@ -59,7 +60,7 @@ export class HttpForwarder {
    * Tries one member after the other. A request that may have changed something is sent only once, unlike in etcd's
    * proxy.
    */
-  async #forward(request: IncomingMessage, response: ServerResponse, isRetryable: boolean): Promise<void> {
+  async #forward(request: IncomingRequest, response: OutgoingResponse, isRetryable: boolean): Promise<void> {
     const { endpoints, timeouts, clock, tls } = this.#options;
     await endpoints.initialized;
     for (const url of endpoints.available) {
@@ -86,7 +87,7 @@ export class HttpForwarder {
     this.#reject(response, 503, `confetd: ${endpoints.unavailableReason}`);
   }
 
-  #open(url: string, request: IncomingMessage, files: PeerTls = {}): ClientRequest {
+  #open(url: string, request: IncomingRequest, files: PeerTls = {}): ClientRequest {
     const { host, port, tls, authority } = parsePeerUrl(url);
     return (tls ? https : http).request({
       host,
@@ -100,11 +101,10 @@ export class HttpForwarder {
     });
   }
 
-  #reject(response: ServerResponse, status: number, message: string): void {
+  #reject(response: OutgoingResponse, status: number, message: string): void {
     this.#options.onDropped();
     // The rest of the request isn't read.
-    response.setHeader('Connection', 'close');
-    send(response, json(status, { message }));
+    send(response, { ...json(status, { message }), headers: { Connection: 'close' } });
   }
 }
 

@@ -1,4 +1,3 @@
-import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import type { Registry } from 'prom-client';
 import type { Clock, Log } from '../../lib/io/index.js';
 import type { GoJson } from '../../lib/text/index.js';
@@ -8,6 +7,7 @@ import { AdminGroupGate, type Authentication } from '../authorization/admin-grou
 import { localRenderAuthorizer } from '../authorization/render-authorizer.js';
 import { grpcServer } from '../grpc/server.js';
 import { type BrowserPolicy, enforceBrowserPolicy } from '../http/browser-policy.js';
+import type { HttpHandler, IncomingRequest, OutgoingResponse } from '../http/messages.js';
 import { PATH_FORMATTERS, pathRoutes } from '../http/path-routes.js';
 import { json } from '../http/response.js';
 import type { Route } from '../http/router.js';
@@ -32,7 +32,7 @@ export interface ProxyApiOptions {
   readonly render: RenderControl | undefined;
   readonly registry: Registry;
   readonly grpc: GrpcForwarder;
-  readonly http: RequestListener;
+  readonly http: HttpHandler;
   /** The allowed origins and host names of HTTP requests. */
   readonly browsers?: BrowserPolicy | undefined;
   /** Whether this daemon needs credentials for its keys; see {@link localRenderAuthorizer}. */
@@ -109,7 +109,7 @@ export class ProxyApi extends Listener {
         log,
       }),
       http: enforceBrowserPolicy(
-        gate.http((request: IncomingMessage, response: ServerResponse) => {
+        gate.http((request: IncomingRequest, response: OutgoingResponse) => {
           const [path = ''] = (request.url ?? '').split('?');
           if (localPaths.has(path)) router(request, response);
           else http(request, response);

@@ -1,9 +1,9 @@
-import type { ServerResponse } from 'node:http';
 import type { Clock } from '../../lib/io/index.js';
 import type { Watcher } from '../../store/mvcc/index.js';
 import type { V2Event, V2WatchSink } from '../../store/v2/index.js';
 import { Batcher, type Flushable } from '../http/batcher.js';
 import type { HttpCaller } from '../http/caller.js';
+import type { OutgoingResponse } from '../http/messages.js';
 import { writeHead } from '../http/response.js';
 import type { ResponseHeaders } from '../methods/response-headers.js';
 import type { V2Methods } from '../methods/v2.js';
@@ -26,7 +26,7 @@ export interface KeyWatchDeps {
  * so each keeps little state. A slow client causes backpressure: its watcher pauses at a position in the history.
  */
 export class KeyWatch implements V2WatchSink, Flushable {
-  readonly #response: ServerResponse;
+  readonly #response: OutgoingResponse;
   readonly #deps: KeyWatchDeps;
   readonly #stream: boolean;
   #authorization: ReturnType<V2Methods['watch']> | undefined;
@@ -37,7 +37,7 @@ export class KeyWatch implements V2WatchSink, Flushable {
   /** Why there won't be more events. */
   #end: 'compacted' | 'shutdown' | undefined;
 
-  private constructor(response: ServerResponse, deps: KeyWatchDeps, stream: boolean) {
+  private constructor(response: OutgoingResponse, deps: KeyWatchDeps, stream: boolean) {
     this.#response = response;
     this.#deps = deps;
     this.#stream = stream;
@@ -50,7 +50,7 @@ export class KeyWatch implements V2WatchSink, Flushable {
   static async start(
     { spec, stream }: Extract<KeyRequest, { type: 'watch' }>,
     caller: HttpCaller,
-    response: ServerResponse,
+    response: OutgoingResponse,
     deps: KeyWatchDeps,
   ): Promise<void> {
     const keyWatch = new KeyWatch(response, deps, stream);
@@ -93,12 +93,12 @@ export class KeyWatch implements V2WatchSink, Flushable {
   }
 
   flush(): void {
+    if (this.#response.writableEnded) return;
     const text = this.#pending;
     this.#pending = '';
     if (this.#end === 'shutdown' && (this.#stream || text === '')) {
-      // Clients continue with another member if the connection breaks, but not after an empty response.
-      if (text !== '') this.#response.write(text);
-      this.#response.socket?.destroySoon();
+      // Clients continue with another member if the response breaks off, but not after an empty response.
+      this.#response.write(text, () => this.#response.destroy());
     } else if (!this.#stream || this.#end !== undefined) {
       this.#response.end(text);
     } else if (this.#response.write(text)) {

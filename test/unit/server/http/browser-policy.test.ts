@@ -1,10 +1,11 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import http, { type RequestListener } from 'node:http';
+import http from 'node:http';
 import https from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
 import { enforceBrowserPolicy, listedHosts, ownHosts } from '../../../../src/server/http/browser-policy.js';
+import type { HttpHandler } from '../../../../src/server/http/messages.js';
 import { Certificates } from '../certificates.js';
 import { Harness } from '../harness.js';
 import { ProxyHarness } from '../proxy/harness.js';
@@ -21,7 +22,7 @@ async function requestWithHost(url: string, host: string): Promise<[number | und
   return [response.statusCode, body];
 }
 
-const handler: RequestListener = (_request, response) => response.end('served');
+const handler: HttpHandler = (_request, response) => response.end('served');
 
 async function statusByHost(server: http.Server, scheme: string, hosts: readonly string[]) {
   server.listen(0, '127.0.0.1');
