@@ -96,32 +96,52 @@ export function withAdvice<Result>(advice: string, parse: () => Result): Result 
   }
 }
 
-/** Returns the first two words of a command line that are neither flags nor values of global flags, with their indexes. */
+/** An argument, with its position. */
+interface Word {
+  readonly text: string;
+  readonly index: number;
+}
+
+/**
+ * Returns the first two words of a command line that are neither flags nor their values. A flag that isn't among `flags`
+ * has a value only if `isValue` says so of the next word.
+ */
 export function leadingWords(
   argv: readonly string[],
   flags: FlagSet,
-): readonly { readonly text: string; readonly index: number }[] {
-  const words: { readonly text: string; readonly index: number }[] = [];
+  isValue: (word: string) => boolean = () => false,
+): readonly Word[] {
+  const words: Word[] = [];
   for (let index = 0; index < argv.length && words.length < 2; index++) {
     const word = argv[index] ?? '';
     if (word === '--') break;
     if (!word.startsWith('-') || word === '-') words.push({ text: word, index });
-    else if (takesNextWord(word, flags)) index++;
+    else if (takesNextWord(word, flags) ?? (!word.includes('=') && isValue(argv[index + 1] ?? ''))) index++;
   }
   return words;
 }
 
-function takesNextWord(word: string, flags: FlagSet): boolean {
+/** Undefined for an unknown flag. */
+function takesNextWord(word: string, flags: FlagSet): boolean | undefined {
   const spec = findFlag(flags, word);
-  return spec !== undefined && spec.kind !== 'boolean';
+  return spec && spec.kind !== 'boolean';
 }
 
 /**
- * Finds the command's name, of one or two words, between the global flags, and returns it with the remaining arguments.
+ * Finds the command's name, of one or two words, between the flags, and returns it with the remaining arguments.
  * If there is no such command, `name` is undefined and `words` holds what was typed in its place.
  */
 export function findCommand({ flags, commands }: CommandSet, argv: readonly string[]) {
   const words = leadingWords(argv, flags);
+  // As in etcdctl, a command's own flags may precede it. Which of them have a value isn't known before it is found.
+  const isValue = (word: string) =>
+    !word.startsWith('-') && !Object.keys(commands).some((name) => name.split(' ').includes(word));
+  const found =
+    matchCommand(commands, words, argv) ?? matchCommand(commands, leadingWords(argv, flags, isValue), argv);
+  return found ?? { name: undefined, words: words.map(({ text }) => text), rest: argv };
+}
+
+function matchCommand(commands: CommandSet['commands'], words: readonly Word[], argv: readonly string[]) {
   for (const count of [2, 1]) {
     const candidate = words.slice(0, count);
     const name = candidate.map(({ text }) => text).join(' ');
@@ -133,7 +153,7 @@ export function findCommand({ flags, commands }: CommandSet, argv: readonly stri
       };
     }
   }
-  return { name: undefined, words: words.map(({ text }) => text), rest: argv };
+  return undefined;
 }
 
 /** Whether a command, or a group of them, has this name. */

@@ -57,7 +57,10 @@ async function run(): Promise<number> {
     return 0;
   }
   if (config.flags.version) {
-    writeStdout(`confetd ${packageVersion()} (node ${process.version})\n`);
+    // Scripts that install or test etcd look for the second line.
+    writeStdout(
+      `confetd ${packageVersion()} (node ${process.version})\netcd Version: ${config.flags['reported-version']}\n`,
+    );
     return 0;
   }
   try {

@@ -25,8 +25,14 @@ export { probeAddress, waitForAddresses } from './listener/wait-for-addresses.js
 export type { CheckRequest, RenderControl } from './methods/render-control.js';
 export { apiVersions } from './methods/versions.js';
 export { registerCertificateMetrics } from './metrics/certificates.js';
+export { registerClusterMetrics } from './metrics/cluster.js';
 export { metricsAddresses, openMetricsListeners } from './metrics/listener.js';
-export { type MemberMeters, registerMetrics, registerSnapshotMetrics } from './metrics/member.js';
+export {
+  type MemberMeters,
+  registerMemberCounts,
+  registerMetrics,
+  registerSnapshotMetrics,
+} from './metrics/member.js';
 export { registerRenderMetrics } from './metrics/render.js';
 export { registerPeerTraffic } from './metrics/traffic.js';
 export { PeerApi } from './peer-api.js';

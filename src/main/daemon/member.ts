@@ -10,6 +10,8 @@ import {
   peerListenerAccess,
   readPage,
   registerCertificateMetrics,
+  registerClusterMetrics,
+  registerMemberCounts,
   registerMetrics,
   registerPeerTraffic,
   registerRenderMetrics,
@@ -120,6 +122,8 @@ export async function startMemberServer(
 
   const registry = new Registry();
   meters = registerMetrics(registry, member, member, quotaBytes);
+  registerMemberCounts(registry, member);
+  registerClusterMetrics(registry, member, network.transport, versions);
   registerPeerTraffic(registry, network.traffic.all);
   registerCertificateMetrics(registry, clientTls, peerTls?.listening);
 

@@ -117,6 +117,7 @@ export class IncomingCall implements StreamReceiver, StreamCall<unknown> {
       response instanceof EncodedMessage
         ? response.framed
         : framed(this.#method.definition.responseSerialize(response));
+    this.#method.counts?.sent();
     sendHeaders(this.#stream);
     this.#stream.write(message);
   }
@@ -183,6 +184,7 @@ export class IncomingCall implements StreamReceiver, StreamCall<unknown> {
     } catch (error) {
       throw new ConfetdError('internal', `grpc: error unmarshalling request: ${messageOf(error)}`);
     }
+    this.#method.counts?.received();
     this.#hasFirstRequest = true;
     this.#firstRequestTimer?.cancel();
     this.#handler.onMessage(request);

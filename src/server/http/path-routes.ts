@@ -3,6 +3,7 @@ import type { Member } from '../../proto/generated/etcd_rpc.js';
 import type { CheckResult } from '../methods/health.js';
 import type { PathMethods, PathResults } from '../methods/http-paths.js';
 import type { Method } from '../methods/method.js';
+import { RAFT_STATES } from './raft-states.js';
 import { formatRenderReadiness } from './render-readiness.js';
 import type { Reply } from './response.js';
 import { json, text } from './response.js';
@@ -67,6 +68,18 @@ export const PATH_FORMATTERS: PathFormatters<PathResults> = {
     body: `[${members.map(memberJson).join(',')}]\n`,
   }),
   '/metrics': (metrics) => ({ status: 200, ...metrics }),
+  '/debug/vars': ({ fileDescriptorLimit, memberId, term, committedIndex, leader, role, appliedIndex }) =>
+    json(200, {
+      file_descriptor_limit: fileDescriptorLimit,
+      'raft.status': {
+        id: memberId.toString(16),
+        term,
+        commit: committedIndex,
+        lead: leader.toString(16),
+        raftState: RAFT_STATES[role],
+        applied: appliedIndex,
+      },
+    }),
 };
 
 /** Lists each check if one has failed, or with `?verbose`. */

@@ -104,6 +104,7 @@ async function serveUnary(
     // Like etcd, ignores what follows the first value.
     const request = decode(method, jsonReader(await http.body(), context).next() ?? null, context);
     startMs = counts?.begin();
+    counts?.received();
     const unaryHandler = handler as UnaryHandler<unknown, unknown>;
     encoded = definition.responseSerialize(await unaryHandler(request, new GatewayCaller(http)));
   } catch (error) {
@@ -112,6 +113,7 @@ async function serveUnary(
     return errors.reply(status);
   }
   if (startMs !== undefined) counts?.ended(Status.OK, startMs);
+  counts?.sent();
   const chunks = protobufToJson(messages.response, encoded);
   await sendChunked(http.response, { status: 200, contentType: 'application/json' }, chunks, context.clock);
   return;
@@ -137,11 +139,15 @@ async function serveStream(
   // The 'close' event has already been emitted, so nothing would end the call.
   if (response.destroyed) return;
   const startMs = counts?.begin() ?? 0;
+  counts?.received(requests.length);
   new JsonStream({
     caller: new GatewayCaller(http),
     open: handler as OpenStream<unknown, unknown>,
     requests,
-    encode: definition.responseSerialize,
+    encode: (message) => {
+      counts?.sent();
+      return definition.responseSerialize(message);
+    },
     format: (message) => protobufToJson(messages.response, message),
     response,
     batcher,

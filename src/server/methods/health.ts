@@ -1,3 +1,4 @@
+import type { Registry } from 'prom-client';
 import { ConfetdError, etcdError, messageOf } from '../../lib/index.js';
 import { type Clock, withTimeout } from '../../lib/io/index.js';
 import { AlarmRequest, RangeRequest } from '../../proto/generated/etcd_rpc.js';
@@ -9,6 +10,7 @@ import {
 import { INTERNAL_PRINCIPAL } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
 import { alarmName } from '../../store/index.js';
+import { healthCounter } from '../metrics/health.js';
 import type { ServerStreamHandler } from './method.js';
 import { type MemberGate, type Method, method, type StreamMethod } from './method.js';
 
@@ -92,19 +94,30 @@ export function checkPaths(member: MemberService, clock: Clock) {
  * etcd's `/health`. A member is unhealthy with an active alarm, without a leader, or if no quorum responds. `?exclude=`
  * ignores an alarm, and `?serializable=true` checks only this member.
  */
-export function memberHealth(member: MemberService, clock: Clock): Method<URLSearchParams, Health> {
+export function memberHealth(
+  member: MemberService,
+  clock: Clock,
+  registry: Registry | undefined,
+): Method<URLSearchParams, Health> {
+  const count = registry && healthCounter(registry);
   return method({
     permission: 'none',
     run: async (query) => {
-      const excluded = query.getAll('exclude');
-      const alarm = (await activeAlarms(member)).find((active) => !excluded.includes(active));
-      if (alarm !== undefined) return { healthy: false, reason: `ALARM ${alarm}` };
-      const isLocal = query.get('serializable') === 'true';
-      if (!isLocal && member.leader === 0n) return { healthy: false, reason: 'RAFT NO LEADER' };
-      const { failure } = await runCheck(isLocal ? 'serializable_read' : 'linearizable_read', member, clock);
-      return failure === undefined ? { healthy: true } : { healthy: false, reason: `RANGE ERROR:${failure}` };
+      const health = await checkHealth(member, clock, query);
+      count?.(health.healthy);
+      return health;
     },
   });
+}
+
+async function checkHealth(member: MemberService, clock: Clock, query: URLSearchParams): Promise<Health> {
+  const excluded = query.getAll('exclude');
+  const alarm = (await activeAlarms(member)).find((active) => !excluded.includes(active));
+  if (alarm !== undefined) return { healthy: false, reason: `ALARM ${alarm}` };
+  const isLocal = query.get('serializable') === 'true';
+  if (!isLocal && member.leader === 0n) return { healthy: false, reason: 'RAFT NO LEADER' };
+  const { failure } = await runCheck(isLocal ? 'serializable_read' : 'linearizable_read', member, clock);
+  return failure === undefined ? { healthy: true } : { healthy: false, reason: `RANGE ERROR:${failure}` };
 }
 
 async function runCheck(name: CheckName, member: MemberService, clock: Clock): Promise<CheckResult> {

@@ -3,7 +3,8 @@ import { ConfetdError, messageOf } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import type { MemberListResponse } from '../../proto/generated/etcd_rpc.js';
 import type { RenderStatusResponse } from '../../proto/generated/render.js';
-import type { MemberService } from '../../store/index.js';
+import type { MemberService, MemberStatistics, MemberStatus } from '../../store/index.js';
+import { fileDescriptorLimit } from '../metrics/file-descriptors.js';
 import { type CheckResult, checkPaths, type Health, memberHealth } from './health.js';
 import { type Method, method } from './method.js';
 import type { RenderControl } from './render-control.js';
@@ -29,6 +30,12 @@ export interface PathResults {
   readonly '/members': MemberListResponse;
   /** In the Prometheus text format. */
   readonly '/metrics': { readonly contentType: string; readonly body: string };
+  readonly '/debug/vars': DebugVariables;
+}
+
+/** What etcd adds to Go's own variables. Those include the command line, which may contain passwords. */
+export interface DebugVariables extends MemberStatus, Pick<MemberStatistics, 'memberId' | 'role'> {
+  readonly fileDescriptorLimit: number | undefined;
 }
 
 /** Each port serves some of the paths. The methods receive the query. */
@@ -47,12 +54,24 @@ interface MemberPathDeps {
 /** The paths on a member's client port. */
 export function memberPaths({ member, clock, versions, render, registry }: MemberPathDeps): PathMethods {
   return {
-    '/health': memberHealth(member, clock),
+    '/health': memberHealth(member, clock, registry),
     ...checkPaths(member, clock),
     '/version': version(versions, () => member),
     ...(render === undefined ? {} : { '/readyz/render': renderReadiness(render, clock) }),
-    ...(registry === undefined ? {} : { '/metrics': metrics(registry) }),
+    ...(registry === undefined
+      ? {}
+      : { '/metrics': metrics(registry), '/debug/vars': debugVariables(member, registry) }),
   };
+}
+
+function debugVariables(member: MemberService, registry: Registry): Method<unknown, DebugVariables> {
+  return method({
+    permission: 'none',
+    run: async () => {
+      const { memberId, role } = member.statistics();
+      return { ...member.status(), memberId, role, fileDescriptorLimit: await fileDescriptorLimit(registry) };
+    },
+  });
 }
 
 /** The paths that members request from each other; there may be no member yet. */

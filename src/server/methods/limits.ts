@@ -2,7 +2,7 @@
 export interface ApiLimits {
   /** max-txn-ops: limits the number of compares, of success and of failure operations in a transaction. */
   readonly maxTxnOps: number;
-  /** max-request-bytes: limits the size of a request as written to the log. */
+  /** max-request-bytes: limits the encoded size of a request that changes something. */
   readonly maxRequestBytes: number;
   /** Unsent bytes of one watch stream's responses above which delivery pauses. */
   readonly watchBufferBytes: number;

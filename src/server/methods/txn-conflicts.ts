@@ -1,4 +1,11 @@
-import { type ByteString, etcdError, type Interval, intervalOf, toByteString } from '../../lib/index.js';
+import {
+  type ByteString,
+  etcdError,
+  INFINITY,
+  type Interval,
+  intervalOf,
+  toByteString,
+} from '../../lib/index.js';
 import type { RequestOp } from '../../proto/generated/etcd_rpc.js';
 
 /**
@@ -13,18 +20,15 @@ interface Writes {
   readonly deletions: readonly Deletion[];
 }
 
-/** Owner of the list's own deletes: they may overlap each other, but nothing else may overlap them. */
+/** A list's own deletes count as its first operations, and its own puts as its last, wherever they stand. */
 const OWN_DELETES = -1;
-const OWN_PUTS = -2;
-/** Covered by the deletes of several owners. */
-const MULTIPLE_OWNERS = -3;
-const NO_OWNER = -4;
+const OWN_PUTS = Number.POSITIVE_INFINITY;
 
 /**
- * Throws `duplicate key` (invalid_argument) if two operations of a list write the same key, unless both are deletes. A
- * nested transaction counts as one operation that writes everything that either branch writes; its branches exclude
- * each other, so they may overlap. This is stricter than etcd in one case: a put in a nested transaction and a delete
- * in a later one conflict in either order.
+ * Throws `duplicate key` (invalid_argument) if two operations of a list put the same key, or one puts a key that
+ * another deletes. A nested transaction counts as one operation that writes everything that either branch writes; its
+ * branches exclude each other, so they may overlap. etcd overlooks two conflicts, and programs rely on that: a delete
+ * of all keys from one on conflicts with nothing, and a nested transaction may delete what an earlier one has put.
  */
 export function checkWriteConflicts(ops: readonly RequestOp[]): void {
   collectWrites(ops);
@@ -44,7 +48,7 @@ function collectWrites(ops: readonly RequestOp[]): Writes {
       put(toByteString(request.value.key), OWN_PUTS);
     } else if (request.$case === 'requestDeleteRange') {
       const { start, end } = intervalOf(request.value.key, request.value.rangeEnd);
-      if (start < end) deletions.push({ start, end, owner: OWN_DELETES });
+      if (start < end && end !== INFINITY) deletions.push({ start, end, owner: OWN_DELETES });
     } else if (request.$case === 'requestTxn') {
       const whenTrue = collectWrites(request.value.success);
       const whenFalse = collectWrites(request.value.failure);
@@ -54,48 +58,37 @@ function collectWrites(ops: readonly RequestOp[]): Writes {
       }
     }
   }
-  if (deletions.length > 0 && ownerOfPut.size > 0) {
-    const covered = coverage(deletions);
-    for (const [key, owner] of ownerOfPut) {
-      const deleter = covered.at(key);
-      if (deleter !== NO_OWNER && deleter !== owner) throw etcdError('duplicateKey');
-    }
-  }
+  if (deletions.length > 0 && ownerOfPut.size > 0) checkDeletions(deletions, ownerOfPut);
   return { puts: ownerOfPut, deletions };
 }
 
 /**
- * Finds the owner of the deletes that cover a key, with a sweep over the ranges' ends and a binary search: n log n even
- * if ranges overlap.
+ * Throws if a key is deleted by an owner before the one that puts it. Only the first owner that deletes a key matters,
+ * so each key is checked once and then skipped: n log n even if ranges overlap.
  */
-function coverage(deletions: readonly Deletion[]): { at(key: ByteString): number } {
-  const edges: { at: ByteString; owner: number; step: 1 | -1 }[] = [];
-  for (const { start, end, owner } of deletions) {
-    edges.push({ at: start, owner, step: 1 }, { at: end, owner, step: -1 });
+function checkDeletions(deletions: readonly Deletion[], ownerOfPut: ReadonlyMap<ByteString, number>): void {
+  const keys = [...ownerOfPut.keys()].sort();
+  /** For the position of a checked key: a later position before which all keys are checked too. */
+  const checkedUntil = new Uint32Array(keys.length);
+  for (const { start, end, owner } of deletions.toSorted((a, b) => a.owner - b.owner)) {
+    const to = countBelow(keys, end);
+    for (let at = countBelow(keys, start); at < to; ) {
+      const next = checkedUntil[at] as number;
+      if (next === 0 && owner < (ownerOfPut.get(keys[at] as ByteString) as number))
+        throw etcdError('duplicateKey');
+      checkedUntil[at] = Math.max(next, to);
+      at = Math.max(next, at + 1);
+    }
   }
-  edges.sort((a, b) => (a.at < b.at ? -1 : a.at > b.at ? 1 : 0));
-  const starts: ByteString[] = [];
-  const owners: number[] = [];
-  const active = new Map<number, number>();
-  edges.forEach(({ at, owner, step }, index) => {
-    const count = (active.get(owner) ?? 0) + step;
-    if (count === 0) active.delete(owner);
-    else active.set(owner, count);
-    if (edges[index + 1]?.at === at) return;
-    const [first] = active.keys();
-    starts.push(at);
-    owners.push(first === undefined ? NO_OWNER : active.size > 1 ? MULTIPLE_OWNERS : first);
-  });
-  return {
-    at(key) {
-      let low = 0;
-      let high = starts.length;
-      while (low < high) {
-        const middle = (low + high) >>> 1;
-        if ((starts[middle] as ByteString) <= key) low = middle + 1;
-        else high = middle;
-      }
-      return low === 0 ? NO_OWNER : (owners[low - 1] as number);
-    },
-  };
+}
+
+function countBelow(sorted: readonly ByteString[], key: ByteString): number {
+  let low = 0;
+  let high = sorted.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((sorted[middle] as ByteString) < key) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }

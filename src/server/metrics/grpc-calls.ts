@@ -20,6 +20,8 @@ export class MethodCounts {
   readonly byCode = new Map<number, number>();
   readonly durations = new Histogram(BOUNDS);
   started = 0;
+  messagesReceived = 0;
+  messagesSent = 0;
   readonly #clock: Clock;
 
   constructor({ path, requestStream, responseStream }: CountedMethod, clock: Clock) {
@@ -36,6 +38,14 @@ export class MethodCounts {
   begin(): number {
     this.started++;
     return this.#clock.monotonicMs();
+  }
+
+  received(messages = 1): void {
+    this.messagesReceived += messages;
+  }
+
+  sent(): void {
+    this.messagesSent++;
   }
 
   ended(code: number, startMs: number): void {
@@ -58,6 +68,18 @@ export class CallCounts {
     registerSeries(registry, Counter, started, () =>
       [...methods.values()].map((counts) => [counts.started, counts.labels]),
     );
+    for (const [direction, field] of [
+      ['received', 'messagesReceived'],
+      ['sent', 'messagesSent'],
+    ] as const) {
+      const name = `grpc_server_msg_${direction}_total`;
+      registerSeries(
+        registry,
+        Counter,
+        { name, help: `Messages ${direction} by the server.`, labelNames },
+        () => [...methods.values()].map((counts) => [counts[field], counts.labels]),
+      );
+    }
     const handled = {
       name: 'grpc_server_handled_total',
       help: 'Calls completed on the server, by outcome.',

@@ -204,7 +204,7 @@ function createRoutes(options: MetricsListenerOptions, flag: string): Route[] {
   const { member, clock } = options;
   if (flag === '--metrics-addr' || member === undefined) return routes;
   const health = pathRoutes(
-    { '/health': memberHealth(member, clock), ...checkPaths(member, clock) },
+    { '/health': memberHealth(member, clock, options.registry), ...checkPaths(member, clock) },
     PATH_FORMATTERS,
   );
   return [...routes.filter(({ path }) => path !== '/health'), ...health];

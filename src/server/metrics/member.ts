@@ -1,5 +1,6 @@
 import { Counter, collectDefaultMetrics, Gauge, Histogram, type Registry } from 'prom-client';
-import type { MemberService } from '../../store/index.js';
+import type { MemberCounts, MemberService } from '../../store/index.js';
+import { registerFileDescriptorMetrics } from './file-descriptors.js';
 import { registerSeries } from './series.js';
 
 /** Callbacks through which the member reports the durations of its disk operations. */
@@ -26,6 +27,31 @@ export function registerSnapshotMetrics(
   registerSeries(registry, Gauge, { name, help }, () => [[scheduled.lastSuccessMs / 1000]]);
 }
 
+const COUNTERS: Readonly<Record<keyof MemberCounts, readonly [name: string, help: string]>> = {
+  puts: ['etcd_mvcc_put_total', 'Number of puts, including those in transactions.'],
+  deletes: [
+    'etcd_mvcc_delete_total',
+    'Number of deletes of a key or a range, including those in transactions.',
+  ],
+  ranges: ['etcd_mvcc_range_total', 'Number of reads of a key or a range, including those in transactions.'],
+  txns: ['etcd_mvcc_txn_total', 'Number of transactions.'],
+  slowApplies: [
+    'etcd_server_slow_apply_total',
+    'Number of times that applying an entry took more than 100 ms.',
+  ],
+  failedReads: ['etcd_server_read_indexes_failed_total', 'Number of linearizable reads that timed out.'],
+  lateHeartbeats: [
+    'etcd_server_heartbeat_send_failures_total',
+    'Number of heartbeats that the leader sent more than one interval late.',
+  ],
+};
+
+/** Registers what the member counts itself. */
+export function registerMemberCounts(registry: Registry, member: { counts(): MemberCounts }): void {
+  for (const [field, [name, help]] of Object.entries(COUNTERS))
+    registerSeries(registry, Counter, { name, help }, () => [[member.counts()[field as keyof MemberCounts]]]);
+}
+
 /** Registers metrics with etcd's names wherever the meaning is the same, and the process's own metrics. */
 export function registerMetrics(
   registry: Registry,
@@ -34,6 +60,7 @@ export function registerMetrics(
   quotaBytes: number,
 ): MemberMeters {
   collectDefaultMetrics({ register: registry });
+  registerFileDescriptorMetrics(registry);
   const gauge = (name: string, help: string, read: () => number) =>
     registerSeries(registry, Gauge, { name, help }, () => [[read()]]);
   const counter = (name: string, help: string, read: () => number) =>

@@ -3,6 +3,7 @@ import type { Clock } from '../../lib/io/index.js';
 import type { GoJsonObject } from '../../lib/text/index.js';
 import type { FollowerStatistics, MemberStatistics } from '../../store/index.js';
 import type { V2ActionCounts } from '../../store/v2/index.js';
+import { RAFT_STATES } from '../http/raft-states.js';
 import { json, type Reply } from '../http/response.js';
 import type { Route } from '../http/router.js';
 import type { V2Methods } from '../methods/v2.js';
@@ -29,19 +30,12 @@ export function statsRoutes(
   ];
 }
 
-const STATES = {
-  leader: 'StateLeader',
-  follower: 'StateFollower',
-  candidate: 'StateCandidate',
-  'pre-candidate': 'StatePreCandidate',
-} as const;
-
 function selfStats(stats: MemberStatistics, nowMs: number): GoJsonObject {
   const { name, memberId, role, leader, leaderSinceMs, startedAtMs, received, sent } = stats;
   return {
     name,
     id: memberId.toString(16),
-    state: STATES[role],
+    state: RAFT_STATES[role],
     startTime: goTime(startedAtMs),
     leaderInfo: {
       leader: leader.toString(16),

@@ -31,7 +31,7 @@ export type { DirectoryIdentity } from './directory/identity.js';
 export type { StateDirectoryDeps } from './directory/state-directory.js';
 export { archiveUnusedMember, findUnusedMember, type UnusedMemberDeps } from './directory/unused-member.js';
 export { Member } from './member.js';
-export type { MemberService, StoredCluster } from './member-service.js';
+export type { MemberCounts, MemberService, MemberStatus, StoredCluster } from './member-service.js';
 export type { MemberOptions } from './options.js';
 export { peerListenerRequiredError } from './peers/peer-listener.js';
 export { setRootPassword } from './root-password.js';

@@ -115,6 +115,18 @@ export interface MemberService {
   linearizable(): Promise<void>;
 }
 
+/** What a member has counted since its start, for metrics. */
+export interface MemberCounts {
+  readonly puts: number;
+  readonly deletes: number;
+  readonly ranges: number;
+  readonly txns: number;
+  readonly slowApplies: number;
+  /** Linearizable reads that no quorum has confirmed in time. */
+  readonly failedReads: number;
+  readonly lateHeartbeats: number;
+}
+
 /** The cluster according to a member's data directory. */
 export interface StoredCluster {
   readonly identity: Pick<DirectoryIdentity, 'memberId' | 'clusterTokenDigest' | 'joinedExistingCluster'>;

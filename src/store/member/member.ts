@@ -36,6 +36,7 @@ import { type Alarms, alarmName } from './apply/alarms.js';
 import type { AppliedCompaction } from './apply/apply.js';
 import { downgradeTarget } from './apply/cluster-version.js';
 import { revisionHeader, toLongRangeResponse, toRangeQuery, toRangeResponse } from './apply/convert.js';
+import type { OperationCounts } from './apply/operation-counts.js';
 import { isReadOnly, isSerializable, readTxn } from './apply/txn.js';
 import type { Leadership } from './consensus/leadership.js';
 import type { PendingProposals } from './consensus/proposals.js';
@@ -47,7 +48,7 @@ import type { MemberStatistics, Statistics } from './consensus/statistics.js';
 import type { Defragmenter } from './directory/defragmenter.js';
 import type { DirectoryIdentity, MemberIdentity } from './directory/identity.js';
 import type { LocalState } from './directory/local-state.js';
-import type { MemberService, MemberStatus, StoredCluster } from './member-service.js';
+import type { MemberCounts, MemberService, MemberStatus, StoredCluster } from './member-service.js';
 import type { MemberOptions } from './options.js';
 import { readKeyHistory } from './services/history.js';
 import type { Leases } from './services/leases.js';
@@ -70,12 +71,13 @@ export interface MemberDeps {
   readonly alarms: Pick<Alarms, 'matching' | 'raised' | 'rejectIfCorrupt'>;
   readonly auth: AuthRules;
   readonly raft: Pick<RawNode, 'isLearner' | 'status' | 'term'>;
-  readonly loop: Pick<RaftLoop, 'appliedIndex' | 'readIndex'>;
+  readonly loop: Pick<RaftLoop, 'appliedIndex' | 'failedReads' | 'readIndex' | 'slowApplies'>;
   readonly proposals: Pick<PendingProposals, 'failures' | 'size'>;
   readonly proposer: Pick<Proposer, 'propose' | 'stop'>;
   readonly quota: Pick<Quota, 'limitBytes'>;
   readonly leadership: Pick<Leadership, 'stepDown' | 'transferTo'>;
-  readonly statistics: Pick<Statistics, 'read'>;
+  readonly statistics: Pick<Statistics, 'lateHeartbeats' | 'read'>;
+  readonly operations: OperationCounts;
   readonly headers: Pick<ResponseHeaders, 'complete'>;
   readonly authenticator: Authenticator;
   readonly leases: Leases;
@@ -149,6 +151,21 @@ export class Member implements MemberService {
     return this.#deps.proposals.failures;
   }
 
+  counts(): MemberCounts {
+    const { operations, loop, statistics } = this.#deps;
+    const { puts, deletes, ranges, txns } = operations;
+    const { slowApplies, failedReads } = loop;
+    return {
+      puts,
+      deletes,
+      ranges,
+      txns,
+      slowApplies,
+      failedReads,
+      lateHeartbeats: statistics.lateHeartbeats,
+    };
+  }
+
   status(): MemberStatus {
     const { raft, loop, store, alarms, quota } = this.#deps;
     const { leader, term, commit, confState, id } = raft.status;
@@ -178,6 +195,7 @@ export class Member implements MemberService {
       this.#deps.alarms.rejectIfCorrupt();
       const { store, clock, headers } = this.#deps;
       const result = await store.range(toRangeQuery(request));
+      this.#deps.operations.ranges++;
       if (result.kvs.length <= RESPONSE_SLICE_ROWS) return headers.complete(toRangeResponse(result));
       const budget = new SliceBudget(RESPONSE_SLICE_ROWS);
       return headers.complete(await runInSlices(toLongRangeResponse(result, budget), () => clock.yield()));
@@ -193,6 +211,7 @@ export class Member implements MemberService {
       return store.range(query);
     };
     for await (const chunk of streamRange(request, read)) yield headers.complete(chunk);
+    this.#deps.operations.ranges++;
   }
 
   /**
@@ -221,9 +240,9 @@ export class Member implements MemberService {
     if (!isSerializable(request)) await this.linearizable();
     recheckPermission(this.authRules, principal, this.#accesses.txn, request);
     this.#deps.alarms.rejectIfCorrupt();
-    return this.#deps.headers.complete(
-      await this.#deps.store.withReadView((txn) => readTxn({ txn }, request)),
-    );
+    const response = await this.#deps.store.withReadView((txn) => readTxn({ txn }, request));
+    this.#deps.operations.record('txn', response);
+    return this.#deps.headers.complete(response);
   }
 
   async compact(request: rpc.CompactionRequest, principal = ANONYMOUS): Promise<rpc.CompactionResponse> {

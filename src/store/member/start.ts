@@ -10,6 +10,7 @@ import { RawNode } from '../raft/index.js';
 import { V2Stats } from '../v2/index.js';
 import { Alarms } from './apply/alarms.js';
 import { EntryApplier } from './apply/entry-applier.js';
+import { OperationCounts } from './apply/operation-counts.js';
 import { ApplyAuthorizer } from './apply/permissions.js';
 import type { BackgroundTask, MemberEvent } from './consensus/events.js';
 import { Leadership } from './consensus/leadership.js';
@@ -205,6 +206,7 @@ function createBase(options: MemberOptions, deps: StartMemberDeps, storage: Memb
     lessor,
     alarms: new Alarms(store.table('alarms')),
     auth: new AuthState(store, authProviders),
+    operations: new OperationCounts(),
     v2Stats: new V2Stats(),
   };
 }
@@ -245,7 +247,7 @@ function createConsensus(base: BaseComponents) {
   const { self, boot, identity, options, requestTimeoutMs, clock, log, raft, store, auth } = base;
   const proposals = new PendingProposals({ member: self, boot }, requestTimeoutMs);
   const headers = new ResponseHeaders(identity, raft);
-  const statistics = new Statistics(identity, clock);
+  const statistics = new Statistics(identity, clock, options.heartbeatMs);
   const retention = new LogRetention(base);
   const authorizer = new ApplyAuthorizer(auth, (lease, from) => store.nextLeaseKey(lease, from));
   const applier = new EntryApplier({ ...base, authorizer });

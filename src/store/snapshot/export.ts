@@ -225,6 +225,8 @@ function metaRows({ state }: ExportOptions): readonly SmallRow[] {
   return [
     ['consistent_index', toBytes(revisionBytes(index))],
     ...(revision === 0 ? [] : compactionRows),
+    // The schema is that of etcd 3.6. Older versions don't read this row.
+    ['storageVersion', Buffer.from('3.6.0')],
     ['term', toBytes(revisionBytes(term))],
   ];
 }

@@ -19,6 +19,7 @@ describe('the command line', () => {
     const version = await runConfetd(['-version']);
     expect([version.code, version.stderr]).toEqual([0, '']);
     expect(version.stdout).toMatch(/^confetd \d+\.\d+\.\d+/);
+    expect(version.stdout).toMatch(/^etcd Version: 3\.6\.\d+$/m);
   });
 
   test('an unknown backend or log level exits with 1, as in confd', async () => {

@@ -13,6 +13,7 @@ const QUERIED: readonly (readonly [name: string, labels?: Readonly<Record<string
   ['etcd_disk_wal_fsync_duration_seconds_bucket'],
   ['etcd_mvcc_db_total_size_in_bytes'],
   ['etcd_mvcc_db_total_size_in_use_in_bytes'],
+  ['etcd_network_active_peers', { Local: /^[0-9a-f]+$/, Remote: /^[0-9a-f]+$/ }],
   ['etcd_network_client_grpc_received_bytes_total'],
   ['etcd_network_client_grpc_sent_bytes_total'],
   ['etcd_network_peer_received_bytes_total', { From: /^[0-9a-f]+$/ }],
@@ -72,16 +73,26 @@ describe.skipIf(peer('etcd') === undefined || peer('etcdctl') === undefined)('/m
       },
       { timeoutMs: 60_000 },
     );
+    const whole = await scrape(observed.endpoint);
+    expect(total(whole, 'etcd_network_active_peers')).toBe(2);
     await leader.kill();
     await cluster.waitForStableLeader([observed, other]);
     await observed.call(KVService.range, RangeRequest.fromPartial({ key }));
     await other.kill();
-    await observed.tryCall(KVService.put, PutRequest.fromPartial({ key }), 1_000);
+    await Promise.all([
+      observed.tryCall(KVService.put, PutRequest.fromPartial({ key }), 1_000),
+      observed.tryCall(KVService.range, RangeRequest.fromPartial({ key }), 1_000),
+    ]);
     return await eventually(
       async () => {
         const metrics = await scrape(observed.endpoint);
         expect(total(metrics, 'etcd_server_proposals_failed_total')).toBeGreaterThan(0);
         expect(total(metrics, 'etcd_server_has_leader')).toBe(0);
+        expect(total(metrics, 'etcd_network_active_peers')).toBe(0);
+        // etcd counts a read that has timed out as slow instead.
+        if (kind === 'confetd') expect(total(metrics, 'etcd_server_read_indexes_failed_total')).toBe(1);
+        await fetch(`http://${observed.endpoint}/health`);
+        expect(total(metrics, 'etcd_server_health_failures')).toBeGreaterThan(0);
         expect(total(metrics, 'etcd_network_peer_sent_failures_total')).toBeGreaterThan(0);
         return metrics;
       },
@@ -104,6 +115,9 @@ describe.skipIf(peer('etcd') === undefined || peer('etcdctl') === undefined)('/m
     // The first leader, and its successor.
     expect(total(ours, 'etcd_server_leader_changes_seen_total')).toBeGreaterThanOrEqual(2);
     const names = new Set(ours.samples.map(({ name }) => name));
+    // These depend on how busy the machine is.
+    names.delete('etcd_server_slow_apply_total');
+    names.delete('etcd_server_heartbeat_send_failures_total');
     const stuckAtZero = [...names].filter((name) => total(theirs, name) !== 0 && total(ours, name) === 0);
     expect(stuckAtZero).toEqual([]);
   });

@@ -37,6 +37,11 @@ describe.each(KINDS)('KV semantics on %s', (kind) => {
       expect(first.header).toMatchObject({ revision: 2, raftTerm: 2 });
     });
 
+    test('a store that was never compacted accepts a compaction at revision 0', async () => {
+      await rpc.compact(0, true);
+      expect((await rpc.range('first', { revision: 1 })).count).toBe(0);
+    });
+
     test('a txn’s writes share one revision, its nested headers have only that, and cluster responses have none', async () => {
       const before = await rpc.revision();
       const { header, responses } = await rpc.txn({ success: [putOp('t/1'), putOp('t/2'), rangeOp('t/1')] });
@@ -129,6 +134,14 @@ describe.each(KINDS)('KV semantics on %s', (kind) => {
       expect(bare.kvs.map(({ value }) => value.length)).toEqual([0, 0, 0, 0]);
     });
 
+    test('no key is below a negative maximum revision, and all are above a negative minimum', async () => {
+      await rpc.put('negative');
+      const rangeEnd = bytes('negativf');
+      expect(await keys('negative', { rangeEnd, maxModRevision: -1 })).toEqual([]);
+      expect(await keys('negative', { rangeEnd, maxCreateRevision: -1 })).toEqual([]);
+      expect(await keys('negative', { rangeEnd, minModRevision: -1 })).toEqual(['negative']);
+    });
+
     test('sorting precedes the limit; a target without an order sorts ascending', async () => {
       const span = { rangeEnd: bytes('r0') };
       expect(await keys('r/', { ...span, sortOrder: 2, limit: 1 })).toEqual(['r/d']);
@@ -178,7 +191,8 @@ describe.each(KINDS)('KV semantics on %s', (kind) => {
       expect(await rpc.callError(KVService.put, put('big', 'x'.repeat(1_572_864)))).toBe(
         '3 etcdserver: request is too large',
       );
-      expect((await rpc.put('big', 'x'.repeat(1_500_000))).header?.revision).toBeGreaterThan(1);
+      // 30 bytes below the limit, with the key and the tags.
+      expect((await rpc.put('big', 'x'.repeat(1_572_864 - 39))).header?.revision).toBeGreaterThan(1);
       expect(await rpc.callError(KVService.put, put('big', 'x'.repeat(2_200_000)))).toMatch(
         /^8 grpc: received message larger than max \(22000\d\d vs\. 2097152\)$/,
       );

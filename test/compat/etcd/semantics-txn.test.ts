@@ -43,6 +43,22 @@ describe.each(KINDS)('transactions on %s', (kind) => {
     await rpc.txn({ success: [txnOp({ success: [putOp('d')], failure: [putOp('d')] })] });
   });
 
+  test('a delete of all keys from one on may overlap a put, before or after it', async () => {
+    await rpc.txn({ success: [putOp('y1', 'old'), putOp('y2', 'old')] });
+    await rpc.txn({ success: [delOp('y', '\0'), putOp('y1', 'new')] });
+    const { kvs } = await rpc.range('y', { rangeEnd: bytes('z') });
+    expect(kvs).toMatchObject([{ key: bytes('y1'), value: bytes('new'), version: 1 }]);
+    await rpc.txn({ success: [putOp('y3'), delOp('y', '\0')] });
+    expect(await keys('y', { rangeEnd: bytes('z') })).toEqual([]);
+  });
+
+  test('a nested txn may delete what an earlier one has put, but not put what that has deleted', async () => {
+    const [puts, deletes] = [txnOp({ success: [putOp('n')] }), txnOp({ success: [delOp('n')] })];
+    await rpc.txn({ success: [puts, deletes] });
+    expect(await keys('n')).toEqual([]);
+    expect(await txnError({ success: [deletes, puts] })).toBe(DUPLICATE);
+  });
+
   test('an empty operation fails with "key not found", and too many operations are rejected', async () => {
     expect(await txnError({ success: [{ request: undefined }] })).toBe('3 etcdserver: key not found');
     const many = (count: number) => Array.from({ length: count }, (_, at) => putOp(`many/${at}`));

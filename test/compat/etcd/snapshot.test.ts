@@ -98,6 +98,8 @@ describe.skipIf(!peers('etcd', 'etcdctl', tool))('snapshots and stock etcd', () 
 
   test('etcd restores a snapshot of confetd with the same revisions, history and leases', async () => {
     await output(daemon.endpoint, 'snapshot', 'save', file);
+    const status = await confetctl(['snapshot', 'status', file, '-w', 'json']);
+    expect(JSON.parse(status.stdout)).toMatchObject({ version: '3.6.0' });
     const dataDir = join(scratch(), 'restored');
     expect(await snapshotTool('restore', file, '--data-dir', dataDir)).toMatchObject({ code: 0 });
     etcd = await startEtcd('--data-dir', dataDir);

@@ -19,6 +19,8 @@ const PAUSE_FACTOR = 1.5;
 const MAX_PAUSE_MS = 20;
 /** Limits the sum of all pauses until the queue is short again: a member that pauses too much may never catch up. */
 const PAUSE_BUDGET_MS = 2_000;
+/** As in etcd, applying is slow if it takes longer than this. */
+const SLOW_APPLY_MS = 100;
 
 export interface ApplyQueueDeps {
   readonly clock: Clock;
@@ -57,6 +59,7 @@ export class ApplyQueue {
   #longEntry: Entry | undefined;
   /** Pause time left until the queue is short again. */
   #pauseBudgetMs = PAUSE_BUDGET_MS;
+  #slowApplies = 0;
 
   constructor(deps: ApplyQueueDeps, appliedIndex: number) {
     this.#deps = deps;
@@ -65,6 +68,11 @@ export class ApplyQueue {
 
   get appliedIndex(): number {
     return this.#appliedIndex;
+  }
+
+  /** Number of slow batches and long entries. A batch ends soon after its budget, so only a slow entry makes it slow. */
+  get slowApplies(): number {
+    return this.#slowApplies;
   }
 
   get length(): number {
@@ -102,9 +110,11 @@ export class ApplyQueue {
   /** Applies entries until the time budget, counted from `startMs`, is spent. Returns whether any entry was applied. */
   applyBatch(startMs: number): boolean {
     const before = this.#appliedIndex;
+    let elapsedBeforeMs = 0;
     for (let count = 0; this.length > 0 && !this.#paused && this.#longEntry === undefined; count++) {
       if (count % CLOCK_CHECK_ENTRIES === 0) {
         const elapsedMs = this.#deps.clock.monotonicMs() - startMs;
+        if (count === 0) elapsedBeforeMs = elapsedMs;
         if (elapsedMs > BUDGET_MS) {
           this.#continueLater(elapsedMs);
           break;
@@ -115,7 +125,13 @@ export class ApplyQueue {
       else this.#pause(drained);
     }
     if (this.length <= CATCH_UP_BACKLOG) this.#pauseBudgetMs = PAUSE_BUDGET_MS;
-    return this.#appliedIndex > before;
+    if (this.#appliedIndex === before) return false;
+    this.#countIfSlow(startMs + elapsedBeforeMs);
+    return true;
+  }
+
+  #countIfSlow(startMs: number): void {
+    if (this.#deps.clock.monotonicMs() - startMs > SLOW_APPLY_MS) this.#slowApplies++;
   }
 
   #applyNext(): void {
@@ -150,10 +166,12 @@ export class ApplyQueue {
 
   #awaitLongEntry(entry: Entry, applying: Promise<ApplyResult | undefined>): void {
     this.#longEntry = entry;
+    const startMs = this.#deps.clock.monotonicMs();
     applying.then(
       (result) => {
         if (result === undefined || this.#longEntry !== entry) return;
         this.#longEntry = undefined;
+        this.#countIfSlow(startMs);
         this.#deps.guard(() => {
           this.#complete(entry, result);
           this.#deps.resume();

@@ -121,8 +121,10 @@ export interface AppliedCompaction {
   readonly response: CompactionResponse;
 }
 
-function applyCompaction({ txn }: ApplyContext, { revision }: CompactionRequest): AppliedCompaction {
-  const physical = txn.compact(revision);
+function applyCompaction({ txn, store }: ApplyContext, { revision }: CompactionRequest): AppliedCompaction {
+  // A program that keeps the last N revisions may ask for 0 while the store is young, which etcd accepts.
+  const hasNoEffect = revision === 0 && store.compactedRevision === 0;
+  const physical = hasNoEffect ? Promise.resolve() : txn.compact(revision);
   return { physical, response: { header: revisionHeader(txn.revision) } };
 }
 

@@ -25,6 +25,7 @@ import type { Alarms } from './alarms.js';
 import { applyInSlices, applyRequest, mayBeLong, type SlicedKind } from './apply.js';
 import type { ApplyContext } from './context.js';
 import { applyMemberChange } from './membership.js';
+import type { OperationCounts } from './operation-counts.js';
 import type { ApplyAuthorizer } from './permissions.js';
 
 /** The result of an entry, for the member that proposed it. */
@@ -66,6 +67,7 @@ export interface EntryApplierDeps {
   readonly alarms: Alarms;
   readonly auth: AuthState;
   readonly authorizer: Pick<ApplyAuthorizer, 'authorize'>;
+  readonly operations: Pick<OperationCounts, 'record'>;
   readonly v2Stats: Pick<V2Stats, 'record'>;
 }
 
@@ -121,6 +123,7 @@ export class EntryApplier {
     let result: ApplyResult;
     try {
       result = { id, response: applyRequest(this.#context(txn, entry), kind) };
+      this.#deps.operations.record(kind.$case, result.response);
     } catch (error) {
       result = { id, error: asRequestError(error) };
     }
@@ -158,6 +161,7 @@ export class EntryApplier {
     let result: ApplyResult;
     try {
       result = { id, response: yield* applyInSlices(this.#context(txn, entry), kind) };
+      this.#deps.operations.record(kind.$case, result.response);
     } catch (error) {
       result = { id, error: asRequestError(error) };
     }

@@ -6,7 +6,7 @@ import type { MembersChanged } from '../../../proto/generated/peer.js';
 import { INTERNAL_PRINCIPAL, type Principal } from '../../auth/index.js';
 import type { ConfChangeRejection, RawNode } from '../../raft/index.js';
 import type { Alarms } from '../apply/alarms.js';
-import { type RequestKind, toConfChange } from '../log/entry-codec.js';
+import { type RequestKind, requestBytes, toConfChange } from '../log/entry-codec.js';
 import { type PendingProposals, proposalError } from './proposals.js';
 import type { Quota } from './quota.js';
 import type { RaftLoop } from './raft-loop.js';
@@ -98,7 +98,8 @@ export class Proposer {
     }
     const proposal = proposals.register(kind, principal, requiredTerm, clock);
     const { length } = proposal.data;
-    if (length > options.maxRequestBytes) {
+    // The ID and the author in an entry don't count: they are longer than in etcd, whose requests must fit here too.
+    if (length > options.maxRequestBytes && requestBytes(kind) > options.maxRequestBytes) {
       proposals.fail(proposal, etcdError('requestTooLarge'));
     } else if (!quota.admits(kind, length)) {
       proposals.fail(proposal, etcdError('noSpace'));

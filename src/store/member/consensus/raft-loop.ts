@@ -107,6 +107,14 @@ export class RaftLoop {
     return this.#applyQueue.length;
   }
 
+  get slowApplies(): number {
+    return this.#applyQueue.slowApplies;
+  }
+
+  get failedReads(): number {
+    return this.#reads.failures;
+  }
+
   /** Starts participating in the cluster. From now on `listener` receives the events. */
   start(listener: (event: MemberEvent) => void): void {
     this.#emit = listener;

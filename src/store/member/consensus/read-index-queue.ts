@@ -45,9 +45,15 @@ export class ReadIndexQueue {
   /** Confirmed reads, by the index that must be applied before they may run. */
   readonly #confirmed = new Map<number, PendingRead[]>();
   #sequence = 0;
+  #failures = 0;
 
   constructor(options: ReadIndexQueueOptions) {
     this.#options = options;
+  }
+
+  /** Number of reads that have failed while they were waiting. */
+  get failures(): number {
+    return this.#failures;
   }
 
   /** Resolves when the read may run. Rejects with etcd's `too many requests` or `request timed out`. */
@@ -146,6 +152,7 @@ export class ReadIndexQueue {
 
   #fail(reads: readonly PendingRead[], error: Error): void {
     this.#size -= reads.length;
+    this.#failures += reads.length;
     for (const read of reads) read.reject(error);
   }
 }

@@ -42,21 +42,26 @@ export interface MemberStatistics extends MemberIdentity {
   readonly followers: ReadonlyMap<bigint, FollowerStatistics>;
 }
 
-/** Measures the replication of the log, for `/v2/stats`. */
+/** Measures the replication of the log, for `/v2/stats` and `/metrics`. */
 export class Statistics implements BackgroundTask {
   readonly #identity: MemberIdentity;
   readonly #clock: Clock;
+  readonly #heartbeatMs: number;
   readonly #startedAtMs: number;
   readonly #sent: TrafficMeter;
   readonly #received: TrafficMeter;
   /** Filled only while this member is the leader. */
   readonly #followers = new Map<bigint, FollowerMeter>();
+  /** Follower ID → when it was last sent a heartbeat; also filled only while this member is the leader. */
+  readonly #heartbeatSentMs = new Map<bigint, number>();
+  #lateHeartbeats = 0;
   #leader = 0n;
   #leaderSinceMs = 0;
   #leaderChanges = 0;
   #role: Role = 'follower';
 
-  constructor(identity: MemberIdentity, clock: Clock) {
+  constructor(identity: MemberIdentity, clock: Clock, heartbeatMs: number) {
+    this.#heartbeatMs = heartbeatMs;
     this.#identity = identity;
     this.#clock = clock;
     this.#startedAtMs = clock.wallMs();
@@ -64,11 +69,19 @@ export class Statistics implements BackgroundTask {
     this.#received = new TrafficMeter(clock);
   }
 
+  /** Number of heartbeats that were sent more than two intervals after the previous one. */
+  get lateHeartbeats(): number {
+    return this.#lateHeartbeats;
+  }
+
   onEvent(event: MemberEvent): void {
     if (event.type !== 'leader') return;
     const { leader, role } = event.state;
     this.#role = role;
-    if (role !== 'leader') this.#followers.clear();
+    if (role !== 'leader') {
+      this.#followers.clear();
+      this.#heartbeatSentMs.clear();
+    }
     if (leader === this.#leader) return;
     this.#leader = leader;
     this.#leaderSinceMs = this.#clock.wallMs();
@@ -77,6 +90,7 @@ export class Statistics implements BackgroundTask {
 
   sent(messages: readonly Message[]): void {
     for (const message of messages) {
+      if (message.type === MessageType.HEARTBEAT) this.#heartbeatSent(message.to);
       if (message.type !== MessageType.APP) continue;
       this.#sent.add(message);
       if (this.#role !== 'leader') continue;
@@ -87,6 +101,13 @@ export class Statistics implements BackgroundTask {
       }
       follower.sent(message.index + message.entries.length, this.#clock.monotonicMs());
     }
+  }
+
+  #heartbeatSent(follower: bigint): void {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - (this.#heartbeatSentMs.get(follower) ?? nowMs) > 2 * this.#heartbeatMs)
+      this.#lateHeartbeats++;
+    this.#heartbeatSentMs.set(follower, nowMs);
   }
 
   received(messages: readonly Message[]): void {

@@ -22,6 +22,11 @@ export function encodeRequest(
   }).finish();
 }
 
+/** The size of an entry's data without its ID and origin. */
+export function requestBytes(kind: RequestKind): number {
+  return Request.encode({ id: undefined, kind, origin: undefined }).finish().length;
+}
+
 /**
  * Decodes the data of an entry. Keys and values are views of `data`, which must not change afterwards. Throws if `data`
  * isn't a Request.

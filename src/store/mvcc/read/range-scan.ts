@@ -74,10 +74,10 @@ export class RangeScan {
     this.#bounds = latestBounds(query.key, query.end);
     this.#next = this.#bounds.start;
     this.#filtered =
-      query.minModRevision > 0 ||
-      query.maxModRevision > 0 ||
-      query.minCreateRevision > 0 ||
-      query.maxCreateRevision > 0;
+      query.minModRevision !== 0 ||
+      query.maxModRevision !== 0 ||
+      query.minCreateRevision !== 0 ||
+      query.maxCreateRevision !== 0;
     this.#compare = comparator(query);
   }
 

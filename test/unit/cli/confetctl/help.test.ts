@@ -50,7 +50,7 @@ test.each([
   [['--verison'], 'unknown flag: --verison: did you mean --version?\nTry confetctl --help.'],
   [
     ['--endpoint', 'a:1', 'get', 'k'],
-    'unknown flag: --endpoint: did you mean --endpoints?\nTry confetctl --help.',
+    'unknown flag: --endpoint: did you mean --endpoints?\nUsage: confetctl get [flags] <key> [range_end]\nTry confetctl get --help.',
   ],
   [['render', '--diff'], 'unknown flag: --diff\nTo preview files, run confetd render.'],
   [['why', 'a'], 'unknown command "why a" for "confetctl": did you mean one of fleet why, render why?'],

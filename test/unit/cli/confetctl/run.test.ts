@@ -13,6 +13,15 @@ describe('without a server', () => {
     expect((await confetctl(['help', 'lease', 'grant'])).stdout).toContain('confetctl lease grant');
   });
 
+  test.each([
+    [['--consistency', 's', 'get', 'a'], 'get'],
+    [['--prefix', '--limit', '1', '--keys-only', 'get', 'a'], 'get'],
+    [['member', '--peer-urls', 'http://b:2380', 'add', 'b'], 'member add'],
+  ])('%j: a command’s flags may precede it', async (argv, command) => {
+    const { stdout, stderr } = await confetctl([...argv, '--help']);
+    expect([stdout.split(':')[0], stderr]).toEqual([`confetctl ${command}`, '']);
+  });
+
   test('an unknown flag prints the error and then the usage line on standard error', async () => {
     const run = await confetctl(['get', '--nonsense', 'k']);
     expect(run).toMatchObject({ exitCode: 1, stdout: '' });
@@ -76,7 +85,9 @@ describe('without a server', () => {
       'k',
     ]);
     expect(run.exitCode).toBe(1);
-    expect(run.stderr).toMatch(/^Error: can't connect: 127\.0\.0\.1:1: .*ECONNREFUSED.*\n$/);
+    expect(run.stderr).toMatch(
+      /^Error: can't connect: 127\.0\.0\.1:1: connection refused .*ECONNREFUSED.*\n$/,
+    );
     expect(run.stderr).toContain('check that the server runs, and --endpoints or ETCDCTL_ENDPOINTS');
   });
 

@@ -36,8 +36,9 @@ function wire(op: Op): RequestOp {
   return { request: { $case: 'requestTxn', value } };
 }
 
+/** etcd overlooks a delete of all keys from one on. */
 const deletes = ({ from, to }: { from: string; to: string }, key: string) =>
-  to === '' ? key === from : key >= from && (to === '\0' || key < to);
+  to === '' ? key === from : key >= from && key < to;
 
 /** Every way the branches can go, as the lists of single writes that then happen. */
 function runs(list: readonly Op[]): (Op & { kind: 'put' | 'delete' })[][] {
@@ -50,14 +51,27 @@ function runs(list: readonly Op[]): (Op & { kind: 'put' | 'delete' })[][] {
   );
 }
 
-/** The specification: there is a conflict if in some run a key is put twice, or put and deleted. */
+/** Orders each list as etcd checks it: its deletes, its nested transactions, its puts. */
+function inCheckedOrder(list: readonly Op[]): Op[] {
+  return ['delete', 'txn', 'put']
+    .flatMap((kind) => list.filter((op) => op.kind === kind))
+    .map((op) =>
+      op.kind === 'txn'
+        ? { ...op, success: inCheckedOrder(op.success), failure: inCheckedOrder(op.failure) }
+        : op,
+    );
+}
+
+/** The specification: there is a conflict if in some run, in that order, a key is put after it was put or deleted. */
 function conflicts(list: readonly Op[]): boolean {
-  return runs(list).some((run) =>
-    KEYS.some((key) => {
-      const puts = run.filter((op) => op.kind === 'put' && op.key === key).length;
-      const isDeleted = run.some((op) => op.kind === 'delete' && deletes(op, key));
-      return puts > 1 || (puts === 1 && isDeleted);
-    }),
+  return runs(inCheckedOrder(list)).some((run) =>
+    run.some(
+      (op, at) =>
+        op.kind === 'put' &&
+        run
+          .slice(0, at)
+          .some((earlier) => (earlier.kind === 'put' ? earlier.key === op.key : deletes(earlier, op.key))),
+    ),
   );
 }
 
@@ -90,5 +104,11 @@ describe('conflicting writes of a transaction', () => {
         : { kind: 'txn', success: [{ kind: 'delete', from: `key${i}`, to: '' }], failure: [] },
     );
     expect(() => checkWriteConflicts(many.map(wire))).not.toThrow();
+    const overlapping: Op[] = many.map((_, i) => ({
+      kind: 'txn',
+      success: [i < 50_000 ? { kind: 'put', key: `key${i}` } : { kind: 'delete', from: 'a', to: 'z' }],
+      failure: [],
+    }));
+    expect(() => checkWriteConflicts(overlapping.map(wire))).not.toThrow();
   });
 });

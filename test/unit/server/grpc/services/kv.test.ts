@@ -234,8 +234,8 @@ describe('KV through a real client', () => {
         'duplicate key given in txn request',
       ],
       [
-        'a put from a deleted key on',
-        txn([putOp('z'), deleteOp('a', '\0')]),
+        'a nested put of what an earlier nested one deletes',
+        txn([txnOp([deleteOp('a')]), txnOp([putOp('a')])]),
         'duplicate key given in txn request',
       ],
       [

@@ -63,6 +63,18 @@ describe('ApplyQueue', () => {
 
   const upTo = (index: number) => entries(11, index).map((entry) => entry.index);
 
+  it('counts a slow entry, but not the time before its batch', () => {
+    nowMs = 3;
+    costMs = 99;
+    queue.add(entries(11, 11));
+    queue.applyBatch(0);
+    expect(queue.slowApplies).toBe(0);
+    costMs = 101;
+    queue.add(entries(12, 12));
+    queue.applyBatch(nowMs);
+    expect(queue.slowApplies).toBe(1);
+  });
+
   it('applies entries in order, including those added later', () => {
     expect(queue.applyBatch(0)).toBe(false);
     queue.add(entries(11, 13));

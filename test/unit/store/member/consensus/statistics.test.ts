@@ -8,7 +8,7 @@ const entry = { data: Buffer.alloc(100) };
 
 test('measures the latency of followers and the rate of appends', async () => {
   const clock = new VirtualClock();
-  const statistics = new Statistics(identity, clock);
+  const statistics = new Statistics(identity, clock, 100);
   const append = (to: bigint, index: number, count: number) =>
     Message.fromPartial({ type: MessageType.APP, to, index, entries: Array(count).fill(entry) });
   const acknowledgement = (from: bigint, index: number, reject = false) =>
@@ -52,4 +52,18 @@ test('measures the latency of followers and the rate of appends', async () => {
     sent: { count: 6, perSecond: 1, bytesPerSecond: 100 },
     received: { count: 0, perSecond: 0, bytesPerSecond: 0 },
   });
+});
+
+test('a heartbeat is late after two intervals, but not after a time as follower', async () => {
+  const clock = new VirtualClock();
+  const statistics = new Statistics(identity, clock, 100);
+  const sendAfter = async (ms: number) => {
+    await clock.advance(ms);
+    statistics.sent([2n, 3n].map((to) => Message.fromPartial({ type: MessageType.HEARTBEAT, to })));
+    return statistics.lateHeartbeats;
+  };
+  expect([await sendAfter(1_000), await sendAfter(200), await sendAfter(201)]).toEqual([0, 0, 2]);
+  statistics.onEvent({ type: 'leader', state: { leader: 2n, role: 'follower' } });
+  statistics.onEvent({ type: 'leader', state: { leader: 1n, role: 'leader' } });
+  expect(await sendAfter(1_000)).toBe(2);
 });
