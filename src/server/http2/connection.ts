@@ -97,7 +97,7 @@ export class Connection implements StreamOwner {
       this.#onFrame(type, flags, id, payload),
     );
     this.#frameBudget = new FrameBudget(clock);
-    this.output = new Output(socket, this.#frameBudget, memory, () => deps.scheduleFlush(this));
+    this.output = new Output(socket, this.#frameBudget, memory, clock, () => deps.scheduleFlush(this));
     this.#keepAlive = new KeepAlive(
       clock,
       { intervalMs: limits.keepaliveIntervalMs, timeoutMs: limits.keepaliveTimeoutMs },
@@ -262,7 +262,7 @@ export class Connection implements StreamOwner {
       case FRAME.ping:
         if (id !== 0) throw ConnectionError.protocol('PING on a stream');
         if (payload.length !== 8) throw ConnectionError.frameSize(`PING of ${payload.length} bytes`);
-        if ((flags & FLAG.ack) === 0) this.output.frames.frame(FRAME.ping, FLAG.ack, 0, payload);
+        if ((flags & FLAG.ack) === 0) this.output.acknowledgePing(payload);
         else this.#onPingAck(payload.readUInt32BE(0));
         break;
       case FRAME.priority:

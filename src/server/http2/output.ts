@@ -1,13 +1,22 @@
 import type { Duplex } from 'node:stream';
+import type { Clock, Timer } from '../../lib/io/index.js';
 import { Backlog, type WaitingStream } from './backlog.js';
 import type { ByteQueue } from './byte-queue.js';
-import { DEFAULT_WINDOW, FrameWriter, MAX_FRAME_BYTES, MAX_WINDOW } from './frames.js';
+import { DEFAULT_WINDOW, FLAG, FRAME, FrameWriter, MAX_FRAME_BYTES, MAX_WINDOW } from './frames.js';
 import { NO_TABLE } from './hpack/encoder.js';
 import type { FrameBudget, MemoryBudget } from './limits.js';
 import { SOCKET_DATA_LIMIT_BYTES, SOCKET_PAUSE_BYTES } from './limits.js';
 
 /** Data of this size is passed to the socket where it is. Less is cheaper to copy than to pass separately. */
 const ZERO_COPY_BYTES = 2 * 1024;
+
+/**
+ * The payload of the PING with which gRPC's Go client estimates the bandwidth-delay product. It sends one for every
+ * response, unless its previous one is still unacknowledged.
+ */
+const BANDWIDTH_PROBE = Buffer.from([2, 4, 16, 16, 9, 14, 7, 7]);
+/** How long the acknowledgement of that PING waits for other frames; QUIC's default for delayed acknowledgements. */
+const MAX_ACK_DELAY_MS = 25;
 
 /** A stream that is blocked by flow control or by backpressure. */
 export interface BlockedStream extends WaitingStream {
@@ -23,7 +32,10 @@ export interface BlockedStream extends WaitingStream {
 export class Output {
   readonly #socket: Duplex;
   readonly #frameBudget: FrameBudget;
+  readonly #clock: Clock;
   readonly #scheduleFlush: () => void;
+  /** Runs while the acknowledgement of a bandwidth probe is delayed. */
+  #ackTimer: Timer | undefined;
   /** The next write: these buffers, followed by the content of `#frames`. */
   #chunks: Buffer[] = [];
   #chunkBytes = 0;
@@ -38,7 +50,14 @@ export class Output {
   #memoryBytes = 0;
 
   /** `scheduleFlush` is called with the first frame after each flush; {@link flush} must follow. */
-  constructor(socket: Duplex, budget: FrameBudget, memory: MemoryBudget, scheduleFlush: () => void) {
+  constructor(
+    socket: Duplex,
+    budget: FrameBudget,
+    memory: MemoryBudget,
+    clock: Clock,
+    scheduleFlush: () => void,
+  ) {
+    this.#clock = clock;
     this.#socket = socket;
     this.#memory = memory;
     this.#frameBudget = budget;
@@ -52,7 +71,28 @@ export class Output {
   /** The writer for frames that aren't subject to flow control. */
   get frames(): FrameWriter {
     if (this.#collectedBytes === 0) this.#scheduleFlush();
+    if (this.#ackTimer !== undefined) {
+      this.#ackTimer.cancel();
+      this.#ackTimer = undefined;
+      this.#frames.frame(FRAME.ping, FLAG.ack, 0, BANDWIDTH_PROBE);
+    }
     return this.#frames;
+  }
+
+  /**
+   * Acknowledges a PING. A bandwidth probe on an otherwise silent connection is acknowledged together with the next
+   * frame: a write of its own would double the system calls of a short request, on both sides (docs/decisions/0020).
+   */
+  acknowledgePing(payload: Buffer): void {
+    const isSilent = this.#collectedBytes === 0 && this.#ackTimer === undefined;
+    if (!isSilent || !BANDWIDTH_PROBE.equals(payload)) {
+      this.frames.frame(FRAME.ping, FLAG.ack, 0, payload);
+      return;
+    }
+    this.#ackTimer = this.#clock.schedule(MAX_ACK_DELAY_MS, () => {
+      this.#ackTimer = undefined;
+      this.frames.frame(FRAME.ping, FLAG.ack, 0, BANDWIDTH_PROBE);
+    });
   }
 
   headers(stream: number, block: Buffer, isEnd: boolean): void {
