@@ -14,7 +14,7 @@ import { ProcessClock, type ProcessTime } from './process-clock.js';
 import type { World } from './world.js';
 
 export const HEARTBEAT_MS = 100;
-const ELECTION_MS = 1_000;
+export const ELECTION_MS = 1_000;
 const MAX_REQUEST_BYTES = 1_572_864;
 const QUOTA_BYTES = 2 ** 31;
 const AUTO_COMPACTION_MS = 10_000;

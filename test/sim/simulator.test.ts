@@ -16,6 +16,7 @@ const PLANTED_ALWAYS = [
   'expire a lease on a follower',
   'count a stall against leases',
   'read without the heartbeat round',
+  'report progress before the start of a watcher',
 ];
 const BUGS = NIGHTLY ? PLANTED_BUGS.map(({ name }) => name) : PLANTED_ALWAYS;
 const ROLLOUTS = NIGHTLY ? 60 : 4;

@@ -1,27 +1,34 @@
+import { toBytes } from '../../../src/lib/bytes.js';
 import { sleep } from '../../../src/lib/io/clock.js';
 import type { Prng } from '../../../src/lib/prng.js';
-import type { WatchBatch, Watcher } from '../../../src/store/mvcc/types.js';
-import { WatchCheck } from '../check/watch-check.js';
-import type { Machine } from '../machine.js';
-import type { ProcessClock } from '../process-clock.js';
+import type { Event } from '../../../src/proto/generated/etcd_kv.js';
+import {
+  WatchCreateRequest_FilterType as Filter,
+  WatchCreateRequest,
+  type WatchResponse,
+} from '../../../src/proto/generated/etcd_rpc.js';
+import { WatchCheck, type Watched } from '../check/watch-check.js';
 import type { World } from '../world.js';
+import { type Server, WatchConnection } from './watch-connection.js';
 
-const RANGES = [
-  { key: 'a', end: 'z' },
-  { key: 't', end: 'u' },
-  { key: 'r0', end: '' },
-  { key: 'l', end: 'm' },
-];
+const ALL_KEYS = { key: 'a', end: 'z' };
+const RANGES = [ALL_KEYS, { key: 't', end: 'u' }, { key: 'r0', end: '' }, { key: 'l', end: 'm' }];
+const FILTERS = { put: Filter.Noput, delete: Filter.Nodelete };
+const MAX_WATCHERS = 3n;
+/** The watch ID of a progress notification for all watchers of the stream. */
+const ALL_WATCHERS = -1n;
 
-/** A client that watches. It resumes at its position on any member, and is slow at times. */
+/**
+ * A client with several watchers on one stream, like Go's clientv3. It reconnects when the stream breaks and at random,
+ * often to the member that lags most, and each watcher resumes after its last event or progress notification.
+ */
 export class WatchClient {
   readonly #world: World;
   readonly #name: string;
   readonly #prng: Prng;
-  #check: WatchCheck | undefined;
-  #stream:
-    | { readonly machine: Machine; readonly process: ProcessClock; readonly watcher: Watcher }
-    | undefined;
+  readonly #watchers = new Map<bigint, ClientWatcher>();
+  #lastId = 0n;
+  #connection: WatchConnection | undefined;
 
   constructor(world: World, name: string) {
     this.#world = world;
@@ -32,96 +39,150 @@ export class WatchClient {
   /** Runs until the end of the run, including the liveness check. */
   async run(): Promise<void> {
     const world = this.#world;
+    const prng = this.#prng;
     while (world.watchersRunning) {
-      await sleep(world.clock, 20 + this.#prng.float() * 400);
-      const stream = this.#stream;
-      if (stream?.process.dead === true) this.#stream = undefined;
-      if (this.#stream === undefined) this.#open(world.anyMachine(this.#prng));
-      else if (this.#prng.chance(0.1)) this.#cancel();
-      else this.#requestProgress();
+      await sleep(world.clock, 20 + prng.float() * 400);
+      const connection = this.#connection;
+      // After the faults a working stream is kept, so that the liveness check notices a watcher that is stuck.
+      if (connection === undefined || isUseless(connection) || (world.faulty && prng.chance(0.15)))
+        this.#reconnect();
+      else if (this.#watchers.size === 0 || (world.faulty && prng.chance(0.08))) this.#addWatcher(connection);
+      else connection.request({ $case: 'progressRequest', value: {} });
     }
-    this.#cancel();
+    this.#connection?.cancel();
   }
 
-  /** Whether the client has received every revision. */
+  /** Whether the client has received every event. */
   get complete(): boolean {
-    return this.#check !== undefined && this.#stream !== undefined && this.#isSynced();
+    return this.#watchers.size > 0 && [...this.#watchers.values()].every(({ isComplete }) => isComplete);
   }
 
-  #isSynced(): boolean {
-    const stream = this.#stream;
-    return stream?.watcher.synced === true && stream.watcher.position > this.#world.history.model.head;
+  /** Replaces the oldest watcher if there are enough. */
+  #addWatcher(connection: WatchConnection): void {
+    const id = ++this.#lastId;
+    const oldest = id - MAX_WATCHERS;
+    if (this.#watchers.delete(oldest))
+      connection.request({ $case: 'cancelRequest', value: { watchId: oldest } });
+    const watcher = new ClientWatcher(this.#world, this.#prng, `${this.#name}.${id}`, id);
+    this.#watchers.set(id, watcher);
+    watcher.create(connection);
   }
 
-  #open(machine: Machine): void {
-    const { process, member } = machine;
-    if (process === undefined || member === undefined || process.paused) return;
-    process.enter(() => {
-      const range = RANGES[this.#prng.below(RANGES.length)] ?? { key: 'a', end: 'z' };
-      const startRevision = this.#check?.next ?? (this.#prng.chance(0.5) ? 0 : 1);
-      const spec = { ...(this.#range ?? range), startRevision, noPut: false, noDelete: false };
-      this.#range ??= range;
-      const watcher = member.watch(spec, {
-        deliver: (batch) => this.#onEvents(process, batch),
-        compacted: (revision) => this.#onCompacted(revision),
-      });
-      this.#check ??= new WatchCheck(
-        this.#world.violations,
-        this.#world.history.model,
-        this.#name,
-        range,
-        watcher.position,
-      );
-      this.#world.trace.add(
-        this.#name,
-        `watches [${spec.key}, ${spec.end}) at ${machine.name} from ${startRevision}`,
-      );
-      this.#stream = { machine, process, watcher };
+  #reconnect(): void {
+    this.#connection?.cancel();
+    this.#connection = undefined;
+    const server = this.#chooseServer();
+    if (server === undefined) return;
+    const connection = new WatchConnection(this.#world, this.#prng, server, (response, compactedRevision) => {
+      const { watchId, created } = response;
+      if (watchId !== ALL_WATCHERS)
+        this.#watchers.get(watchId)?.receive(response, compactedRevision, connection);
+      else if (created) throw new Error(`a watcher was rejected: ${response.cancelReason}`);
+      else for (const watcher of this.#watchers.values()) watcher.progressNotified(response);
     });
+    this.#connection = connection;
+    for (const watcher of this.#watchers.values()) watcher.create(connection);
   }
 
-  #range: { key: string; end: string } | undefined;
-
-  #onEvents(process: ProcessClock, batch: WatchBatch): boolean {
-    if (this.#stream !== undefined && this.#stream.process !== process) return true;
-    this.#check?.delivered(batch);
-    this.#world.counters.watched++;
-    if (!this.#prng.chance(0.05)) return true;
-    this.#world.clock.schedule(this.#prng.float() * 300, () => {
-      const stream = this.#stream;
-      if (stream?.process === process) process.enter(() => stream.watcher.resume());
+  #chooseServer(): Server | undefined {
+    const servers = this.#world.machines.flatMap((machine) => {
+      const { process, member } = machine;
+      return process === undefined || member === undefined ? [] : [{ machine, process, member }];
     });
-    return false;
+    if (this.#prng.chance(0.4)) return servers.sort((a, b) => a.member.revision - b.member.revision)[0];
+    return servers.length === 0 ? undefined : servers[this.#prng.below(servers.length)];
   }
+}
 
-  /** The earlier history is gone, so the watch continues after it. */
-  #onCompacted(revision: number): void {
-    this.#world.trace.add(this.#name, `watch cancelled: compacted at ${revision}`);
-    if (this.#check !== undefined && revision < this.#check.next)
-      this.#world.violations.add(
-        'watches have no gaps',
-        `${this.#name} was cancelled at ${this.#check.next}, which isn't compacted`,
-      );
-    if (this.#check !== undefined) this.#check.next = Math.max(this.#check.next, revision);
-    this.#stream = undefined;
-  }
+/** Whether the stream is broken, or its member may never receive another revision. */
+function isUseless({ isBroken, server: { machine } }: WatchConnection): boolean {
+  return isBroken || machine.removed || machine.wiped;
+}
 
-  #cancel(): void {
-    const stream = this.#stream;
-    this.#stream = undefined;
-    stream?.process.enter(() => stream.watcher.cancel());
-  }
+/** One watcher with random options, over all streams of its client. It believes what it is told, like Go's. */
+class ClientWatcher {
+  readonly #world: World;
+  readonly #watched: Watched;
+  readonly #request: WatchCreateRequest;
+  /** Where the watcher starts on the next stream; 0 means after that member's revision. */
+  #nextRevision: number;
+  /** Undefined until the watcher has been created for the first time. */
+  #check: WatchCheck | undefined;
+  /** Whether the current stream has confirmed the watcher. */
+  #isCreated = false;
+  #fragments: Event[] = [];
 
-  /**
-   * Requests a progress notification. If the watcher is synced, everything up to the member's revision must have been
-   * delivered.
-   */
-  #requestProgress(): void {
-    const stream = this.#stream;
-    stream?.process.enter(() => {
-      const { machine, watcher } = stream;
-      if (this.#stream === stream && watcher.synced && machine.member !== undefined)
-        this.#check?.progressNotified(machine.member.revision);
+  constructor(world: World, prng: Prng, name: string, watchId: bigint) {
+    this.#world = world;
+    const { key, end } = RANGES[prng.below(RANGES.length)] ?? ALL_KEYS;
+    const without = prng.chance(0.8) ? undefined : (['put', 'delete'] as const)[prng.below(2)];
+    const prevKv = prng.chance(0.7);
+    this.#watched = { name, key, end, without, prevKv };
+    this.#request = WatchCreateRequest.fromPartial({
+      watchId,
+      key: toBytes(key),
+      rangeEnd: toBytes(end),
+      filters: without === undefined ? [] : [FILTERS[without]],
+      prevKv,
+      progressNotify: prng.chance(0.7),
+      fragment: prng.chance(0.3),
     });
+    // From now, from the past, or from the near future.
+    this.#nextRevision = prng.chance(0.5) ? 0 : 1 + prng.below(world.history.model.head + 10);
+  }
+
+  get isComplete(): boolean {
+    return this.#isCreated && this.#check?.isComplete === true;
+  }
+
+  create(connection: WatchConnection): void {
+    const { name, key, end } = this.#watched;
+    const startRevision = this.#nextRevision;
+    this.#isCreated = false;
+    this.#fragments = [];
+    this.#world.trace.add(
+      name,
+      `watches [${key}, ${end}) at ${connection.server.machine.name} from ${startRevision}`,
+    );
+    connection.request({ $case: 'createRequest', value: { ...this.#request, startRevision } });
+  }
+
+  receive(response: WatchResponse, compactedRevision: number, connection: WatchConnection): void {
+    if (response.created) this.#onCreated(response);
+    else if (response.compactRevision !== 0) this.#onCompacted(response, connection);
+    else if (response.events.length > 0) this.#onEvents(response, compactedRevision);
+    else if (!response.canceled) this.progressNotified(response);
+  }
+
+  progressNotified({ header }: WatchResponse): void {
+    if (!this.#isCreated) return;
+    const revision = header?.revision ?? 0;
+    this.#check?.progressNotified(revision);
+    this.#nextRevision = revision + 1;
+  }
+
+  #onCreated({ header }: WatchResponse): void {
+    const { violations, history } = this.#world;
+    this.#isCreated = true;
+    if (this.#nextRevision === 0) this.#nextRevision = (header?.revision ?? 0) + 1;
+    this.#check ??= new WatchCheck(violations, history.model, this.#watched, this.#nextRevision);
+  }
+
+  #onEvents({ events, fragment }: WatchResponse, compactedRevision: number): void {
+    this.#fragments.push(...events);
+    if (fragment) return;
+    const joined = this.#fragments.splice(0);
+    this.#check?.delivered(joined, compactedRevision);
+    this.#nextRevision = (joined.at(-1)?.kv?.modRevision ?? 0) + 1;
+    this.#world.counters.watched += new Set(joined.map(({ kv }) => kv?.modRevision)).size;
+  }
+
+  /** The earlier history is gone, so the watcher continues with what is left. */
+  #onCompacted({ watchId, compactRevision }: WatchResponse, connection: WatchConnection): void {
+    this.#world.trace.add(this.#watched.name, `watch cancelled: compacted at ${compactRevision}`);
+    this.#check?.compacted(compactRevision);
+    this.#nextRevision = compactRevision;
+    connection.request({ $case: 'cancelRequest', value: { watchId } });
+    this.create(connection);
   }
 }

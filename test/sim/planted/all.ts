@@ -18,6 +18,7 @@ import {
 } from './raft.js';
 import { RENDERER_BUGS } from './renderer.js';
 import { hideRolloutFailure, releaseSlotEarly, renderStaleKeys } from './rollouts.js';
+import { progressBeforeStart, progressOvertakesEvents } from './watches.js';
 
 /** Bugs that lose data or reloads, or that change too many hosts. The simulator must find each of them. */
 export const PLANTED_BUGS: readonly PlantedBug[] = [
@@ -35,6 +36,8 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   expireOnFollower,
   countStall,
   exposePartialEntry,
+  progressBeforeStart,
+  progressOvertakesEvents,
   releaseSlotEarly,
   renderStaleKeys,
   hideRolloutFailure,
