@@ -78,6 +78,14 @@ export class DaemonProgress extends Progress {
     );
   };
 
+  /** A new member doesn't have its cluster's keys yet. */
+  catchingUp(member: LeaderState): void {
+    this.show((elapsedMs) => {
+      const activity = member.leader === 0n ? 'waiting for a leader' : 'catching up with the cluster';
+      return `${activity} for ${formatElapsed(elapsedMs)}`;
+    });
+  }
+
   /** Clients are served. `source` is undefined if nothing is rendered. */
   serving(member: LeaderState | undefined, source: SourceSpec | undefined): void {
     this.#member = member;

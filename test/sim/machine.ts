@@ -66,6 +66,11 @@ export class Machine {
   #disk: SimDisk;
   #process: ProcessClock | undefined;
   #member: Member | undefined;
+  /** The calls of clients that the current process is handling. */
+  #calls = new Set<Promise<void>>();
+  #isDraining = false;
+  /** The cluster's revision when a member was first started on this disk. */
+  #joinedAtRevision: number | undefined;
   role: Role;
   incarnation = 0;
   reportedVersion = '3.6.17';
@@ -111,6 +116,17 @@ export class Machine {
     return this.#member;
   }
 
+  /** Passes a client's call to the member. Returns false if the connection is refused. */
+  accept(call: (member: Member) => Promise<void>): boolean {
+    const [process, member, calls] = [this.#process, this.#member, this.#calls];
+    if (process === undefined || member === undefined || this.#isDraining) return false;
+    process.enter(() => {
+      const handled = call(member).finally(() => calls.delete(handled));
+      calls.add(handled);
+    });
+    return true;
+  }
+
   /** The live database on the disk. */
   get backend(): SimBackend | undefined {
     const indexOf = (backend: SimBackend) => readApplied(backend).index;
@@ -134,6 +150,7 @@ export class Machine {
     this.#disk = this.#disk.crashProcess(process);
     this.#world.machinesByProcess.set(process, this);
     this.incarnation++;
+    this.#joinedAtRevision ??= this.#world.history.model.head;
     this.diskFailed = this.#full;
     this.#trace(`starts (${this.role.clusterState}), incarnation ${this.incarnation}`);
     process.enter(() => this.#boot(process));
@@ -146,11 +163,30 @@ export class Machine {
     const failed = (error: unknown) => {
       this.#onHalt(process, toHaltReason(error));
     };
-    startMember(this.#options(), this.#world.wrapPorts(this.#ports(process, failed), this)).then((member) => {
-      if (this.#process !== process) return;
-      this.#member = member;
-      this.#trace('serves');
-    }, failed);
+    startMember(this.#options(), this.#world.wrapPorts(this.#ports(process, failed), this)).then(
+      async (member) => {
+        const isNew = !member.caughtUp;
+        await member.ready();
+        if (this.#process !== process) return;
+        this.#serve(member);
+        const { faulty, profile } = this.#world;
+        if (isNew && faulty && profile.crashAfterCatchUp > 0 && this.#prng.chance(profile.crashAfterCatchUp))
+          this.crashSoon('power', 1);
+      },
+      failed,
+    );
+  }
+
+  #serve(member: Member): void {
+    this.#member = member;
+    this.#trace('serves');
+    // Serializable reads and watches see this revision.
+    if (member.revision < (this.#joinedAtRevision ?? 0)) {
+      this.#world.violations.add(
+        'a new member serves only after it has caught up',
+        `${this.name} serves revision ${member.revision}, but joined at ${this.#joinedAtRevision}`,
+      );
+    }
   }
 
   #options(): MemberOptions {
@@ -204,6 +240,10 @@ export class Machine {
       removeBackend: (path) => disk.remove(path),
       network: new Endpoint(this.#world.network, process, this.name, [this.url, this.otherUrl]),
       halted,
+      drainClients: async () => {
+        this.#isDraining = true;
+        await Promise.all(this.#calls);
+      },
     };
   }
 
@@ -277,6 +317,7 @@ export class Machine {
     this.#disk = this.#newDisk();
     this.#backends = new SimBackends();
     this.admittedPeers.clear();
+    this.#joinedAtRevision = undefined;
   }
 
   #terminate(): void {
@@ -284,6 +325,8 @@ export class Machine {
     this.#process = undefined;
     this.#member = undefined;
     this.#opened = [];
+    this.#calls = new Set();
+    this.#isDraining = false;
   }
 
   #trace(event: string): void {

@@ -23,6 +23,8 @@ export interface Profile {
   /** Average interval between two faults. */
   readonly faultEveryMs: number;
   readonly faults: Readonly<Partial<Record<FaultKind, number>>>;
+  /** Nothing happens but the operator's planned work, so no request may fail. */
+  readonly isFaultless: boolean;
   readonly conditions: NetworkConditions;
   /** Maximum deviation of the members' clock rates. */
   readonly drift: number;
@@ -32,6 +34,8 @@ export interface Profile {
   readonly crashAfterVote: number;
   /** Probability that a start is interrupted at a step of its disk. */
   readonly crashDuringStart: number;
+  /** Probability that a member loses power as soon as it serves for the first time. */
+  readonly crashAfterCatchUp: number;
   /** Maximum duration of an operation on a slow disk. */
   readonly slowDiskMs: number;
   readonly tuning: Tuning;
@@ -66,11 +70,13 @@ const BASE: Profile = {
   faultMs: 20_000,
   faultEveryMs: 1_500,
   faults: {},
+  isFaultless: false,
   conditions: RELIABLE,
   drift: 0.002,
   restartMs: 3_000,
   crashAfterVote: 0,
   crashDuringStart: 0.05,
+  crashAfterCatchUp: 0,
   slowDiskMs: 150,
   tuning: SMALL,
 };
@@ -121,6 +127,7 @@ const PROFILES: readonly Profile[] = [
       addVoter: 1,
       promote: 4,
       remove: 2,
+      replaceLeader: 1,
       update: 1,
       wipe: 1,
       kill: 1,
@@ -310,12 +317,37 @@ const STALLS: readonly Profile[] = [1, 3].map((members) => ({
   faults: { pauseAll: 1 },
 }));
 
+/** On demand: one member after another is replaced, without any fault, or while processes crash and the network fails. */
+const REPLACEMENTS: readonly Profile[] = [
+  {
+    ...BASE,
+    name: 'replacements',
+    thinkTimeMs: 50,
+    faultEveryMs: 500,
+    crashDuringStart: 0,
+    faults: { replace: 1, replaceLeader: 2 },
+    isFaultless: true,
+  },
+  {
+    ...BASE,
+    name: 'joins',
+    faultMs: 30_000,
+    faultEveryMs: 800,
+    crashDuringStart: 0.5,
+    crashAfterCatchUp: 0.7,
+    restartMs: 500,
+    conditions: LOSSY,
+    tuning: LARGE,
+    faults: { replace: 4, replaceLeader: 6, isolateLeader: 1, heal: 3 },
+  },
+];
+
 export function randomProfile(prng: Prng): Profile {
   return PROFILES[prng.below(PROFILES.length)] as Profile;
 }
 
 export function profileNamed(name: string): Profile {
-  const all = [...PROFILES, ROLLOUTS, ...STALLS];
+  const all = [...PROFILES, ROLLOUTS, ...STALLS, ...REPLACEMENTS];
   const profile = all.find((candidate) => candidate.name === name);
   if (profile === undefined)
     throw new Error(

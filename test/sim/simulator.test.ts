@@ -21,6 +21,7 @@ const PLANTED_ALWAYS = [
 const BUGS = NIGHTLY ? PLANTED_BUGS.map(({ name }) => name) : PLANTED_ALWAYS;
 const ROLLOUTS = NIGHTLY ? 60 : 4;
 const STALLS = NIGHTLY ? 60 : 4;
+const REPLACEMENTS = NIGHTLY ? 60 : 2;
 const RENDERER_SEEDS = NIGHTLY ? 10_000 : 300;
 const RENDERER_FROM = NIGHTLY ? Math.floor(Date.now() / 1_000) * RENDERER_SEEDS : 0;
 const TIMEOUT_MS = NIGHTLY ? 3_600_000 : 900_000;
@@ -97,6 +98,16 @@ describe('a whole cluster under virtual time', () => {
     `${STALLS} seeds of %s, in which all members are paused at once, violate no invariant`,
     async (profile) => {
       const seeds = ['--seeds', String(STALLS), '--from', String(FROM)];
+      const { output, failed } = await simulate('--profile', profile, ...seeds);
+      expect(failed, output).toBe(false);
+    },
+    TIMEOUT_MS,
+  );
+
+  test.each(['replacements', 'joins'])(
+    `${REPLACEMENTS} seeds of %s, in which one member after another is replaced, violate no invariant`,
+    async (profile) => {
+      const seeds = ['--seeds', String(REPLACEMENTS), '--from', String(FROM)];
       const { output, failed } = await simulate('--profile', profile, ...seeds);
       expect(failed, output).toBe(false);
     },

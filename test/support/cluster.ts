@@ -14,6 +14,9 @@ export const CLUSTER_KIND: ClusterKind = process.env.TEST_E2E_PEER === 'etcd' ? 
  */
 export const CLUSTER_TEST_TIMEOUT_MS = 90_000;
 
+/** Allows membership changes before the members have been connected for five seconds. */
+export const NO_RECONFIG_CHECK = ['--strict-reconfig-check=false'];
+
 export interface ClusterOptions {
   readonly kind?: ClusterKind;
   readonly size?: number;
@@ -47,11 +50,17 @@ export class Cluster {
     this.network = new PeerNetwork(() => new Map(this.#members.map((member) => [member.pid, member.name])));
   }
 
-  /** Resolves once every member knows the leader. */
-  static async start(options: ClusterOptions = {}): Promise<Cluster> {
+  /** Allocates the initial members, without starting them. */
+  static async create(options: ClusterOptions = {}): Promise<Cluster> {
     const cluster = new Cluster(options);
     const { size = 3 } = options;
     for (let number = 1; number <= size; number++) await cluster.createMember(`m${number}`);
+    return cluster;
+  }
+
+  /** Resolves once every member knows the leader. */
+  static async start(options: ClusterOptions = {}): Promise<Cluster> {
+    const cluster = await Cluster.create(options);
     for (const member of cluster.members) member.start('new');
     try {
       await cluster.waitForStableLeader();
@@ -130,7 +139,7 @@ export class Cluster {
   }
 
   /**
-   * Adds a member through `via`; the caller starts it. Retries while the cluster is "unhealthy", which it is until all
+   * Adds a member through `via`; the caller starts it. Retries while the cluster is "unhealthy", which it is until enough
    * members have been connected for 5 s.
    */
   async add(name: string, via: ClusterMember, isLearner = false): Promise<ClusterMember> {

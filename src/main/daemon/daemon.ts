@@ -30,9 +30,10 @@ async function runUntilStopped(mode: DaemonMode, context: DaemonContext): Promis
   try {
     const server = await startServer(mode, context);
     const renderer = context.flags['no-render'] ? undefined : createRenderer(server, context);
+    await serveMetrics(server, renderer, context);
+    await waitUntilCaughtUp(server, context);
     // The ports are bound before the first file is written.
     await serveClients(server, renderer, context);
-    await serveMetrics(server, renderer, context);
     notifyStarted(server, renderer, context);
     await startRenderer(server, renderer, context);
     return await context.lifecycle.exitCode;
@@ -42,6 +43,20 @@ async function runUntilStopped(mode: DaemonMode, context: DaemonContext): Promis
   } finally {
     await shutDown(context);
   }
+}
+
+/** A new member's client ports stay closed until it has the cluster's keys, so that clients turn to other members. */
+async function waitUntilCaughtUp(
+  server: DaemonServer,
+  { log, progress, systemd, lifecycle }: DaemonContext,
+): Promise<void> {
+  const { member } = server;
+  if (member === undefined || member.caughtUp) return;
+  const status = 'this member is new: it serves clients and renders once it has caught up with its cluster';
+  log.info({}, status);
+  void systemd.status(unitStatus(server, status), server.conflicts().length > 0);
+  progress.catchingUp(member);
+  await lifecycle.interruptibly(() => member.ready());
 }
 
 async function serveClients(

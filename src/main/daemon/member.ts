@@ -88,6 +88,7 @@ export async function startMemberServer(
     ...(peerTls && { tls: peerTls.listening }),
   });
   let meters: MemberMeters | undefined;
+  let clients: ClientApi | undefined;
   const start = async (): Promise<Member> => {
     // The peer API listens before the member exists, because members query each other during bootstrap.
     const peerUrls = flags['listen-peer-urls'];
@@ -107,6 +108,7 @@ export async function startMemberServer(
           acceptsCertificates: flags['client-cert-auth'],
         },
         halted: lifecycle.fail,
+        drainClients: async () => await clients?.close(),
         walSynced: (durationMs) => meters?.walFsync(durationMs / 1000),
         stateWritten: (durationMs) => meters?.backendCommit(durationMs / 1000),
       },
@@ -137,7 +139,6 @@ export async function startMemberServer(
   const scheduled = scheduleSnapshots(flags, { member, disk, clock, log, snapshots });
   if (scheduled !== undefined) registerSnapshotMetrics(registry, scheduled);
 
-  let clients: ClientApi | undefined;
   return {
     member,
     dataDirectory: directory,

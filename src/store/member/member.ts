@@ -55,6 +55,7 @@ import type { Leases } from './services/leases.js';
 import { type Membership, toRpcMember } from './services/membership.js';
 import { streamRange } from './services/range-stream.js';
 import type { UserService } from './services/users.js';
+import type { CatchUp } from './tasks/catch-up.js';
 import { hashKv } from './tasks/corruption-checker.js';
 
 /** Rows converted into a response in one iteration of the event loop. */
@@ -67,6 +68,7 @@ export interface MemberDeps {
   readonly clock: Pick<Clock, 'yield'>;
   readonly cluster: Pick<RaftCluster, 'isRemoved' | 'isSingleMember' | 'members'>;
   readonly localState: Pick<LocalState, 'caughtUp'>;
+  readonly catchUp: Pick<CatchUp, 'done'>;
   readonly store: Store;
   readonly alarms: Pick<Alarms, 'matching' | 'raised' | 'rejectIfCorrupt'>;
   readonly auth: AuthRules;
@@ -139,6 +141,14 @@ export class Member implements MemberService {
    */
   get caughtUp(): boolean {
     return this.#deps.localState.caughtUp;
+  }
+
+  /**
+   * Resolves once the member has {@link caughtUp}. Until then it may lack any of the cluster's keys and users, so no
+   * client may reach it.
+   */
+  ready(): Promise<void> {
+    return this.#deps.catchUp.done;
   }
 
   /** Number of this member's proposals that aren't applied yet. */

@@ -65,6 +65,11 @@ export interface StartMemberDeps extends StateDirectoryDeps {
    * Called once if the member halts after a fatal error. It no longer participates in the cluster or serves requests.
    */
   halted(reason: ConfetdError): void;
+  /**
+   * Called once if the member is removed from its cluster. It halts when this has resolved: clients should be sent away,
+   * and their requests finished.
+   */
+  readonly drainClients?: () => Promise<void>;
   /** For metrics: called with the duration of each fdatasync of the log. */
   readonly walSynced?: (durationMs: number) => void;
   /** For metrics: called with the duration of each durable write of the state. */

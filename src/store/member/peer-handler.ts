@@ -13,7 +13,7 @@ import type { Store } from '../mvcc/index.js';
 import type { OutgoingSnapshot, PeerHandler } from '../transport/index.js';
 import type { Leadership } from './consensus/leadership.js';
 import type { RaftLoop } from './consensus/raft-loop.js';
-import { removedError, replacementAdvice, staleDirectoryError } from './directory/errors.js';
+import { replacementAdvice, staleDirectoryError } from './directory/errors.js';
 import type { LocalState } from './directory/local-state.js';
 import type { SnapshotInstaller } from './directory/snapshot-installer.js';
 import type { Halt } from './halt.js';
@@ -23,6 +23,7 @@ import type { PeerAdmission } from './peers/admission.js';
 import type { Leases } from './services/leases.js';
 import type { Membership } from './services/membership.js';
 import { hashKv } from './tasks/corruption-checker.js';
+import type { Departure } from './tasks/departure.js';
 
 export interface MemberPeerHandlerDeps {
   /** The handshake message with which this member identifies itself to its peers. */
@@ -41,6 +42,7 @@ export interface MemberPeerHandlerDeps {
   readonly admission: Pick<PeerAdmission, 'admit' | 'hello'>;
   readonly membership: Pick<Membership, 'change'>;
   readonly leases: Pick<Leases, 'keepAlive' | 'timeToLive'>;
+  readonly departure: Pick<Departure, 'onRejected'>;
   readonly halt: Pick<Halt, 'isHalted' | 'trigger'>;
 }
 
@@ -79,6 +81,7 @@ export class MemberPeerHandler implements PeerHandler {
     const { hello, log } = this.#deps;
     const reason = fatalRejectionError(handshake, hello.memberId, by);
     if (reason !== undefined) this.#deps.halt.trigger(reason);
+    else if (handshake === HandshakeResult.REMOVED) this.#deps.departure.onRejected();
     else if (handshake !== HandshakeResult.STARTING) {
       log.warn(
         { peer: this.memberName(by), reason: HandshakeResult[handshake] },
@@ -208,10 +211,9 @@ const REJECTION_MESSAGES: Readonly<Partial<Record<HandshakeResult, string>>> = {
 const DUPLICATE_MESSAGE =
   'another daemon has called with the identity of this member and was rejected: its data directory is a copy of the one here, as on a cloned host; stop it there, and give it an empty --data-dir';
 
-/** Returns the error with which member `id` must halt because member `by` rejects it, or undefined if it may retry. */
+/** Returns the error with which member `id` must halt at once because member `by` rejects it, if there is one. */
 function fatalRejectionError(handshake: HandshakeResult, id: bigint, by: bigint): ConfetdError | undefined {
   const [self, peer] = [formatId(id), formatId(by)];
-  if (handshake === HandshakeResult.REMOVED) return removedError(id);
   if (handshake === HandshakeResult.OLDER_COPY)
     return staleDirectoryError(id, `member ${peer} has seen a later start of it`);
   if (handshake === HandshakeResult.OTHER_INSTANCE) {

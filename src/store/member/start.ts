@@ -39,12 +39,13 @@ import { createTokenReplicator, Users } from './services/users.js';
 import { MemberV2Keys } from './services/v2-keys.js';
 import { AttributePublisher } from './tasks/attribute-publisher.js';
 import { AutoCompactor } from './tasks/auto-compactor.js';
-import { catchUp } from './tasks/catch-up.js';
+import { CatchUp } from './tasks/catch-up.js';
 import { CorruptionChecker } from './tasks/corruption-checker.js';
+import { Departure } from './tasks/departure.js';
 import { DowngradeMonitor } from './tasks/downgrade-monitor.js';
 import { ElectionMonitor } from './tasks/election-monitor.js';
 import { LeaseExpiry } from './tasks/lease-expiry.js';
-import { MembershipLogger, PeerUpdater, RemovalMonitor } from './tasks/membership-changes.js';
+import { MembershipLogger, PeerUpdater } from './tasks/membership-changes.js';
 import { StorageMonitor } from './tasks/storage-monitor.js';
 
 const KiB = 1024;
@@ -59,7 +60,7 @@ const STALL_HEARTBEATS = 3;
 /**
  * Starts a member on its data directory, whose lock the caller must hold. In a single-member cluster, this resolves
  * when the member can serve requests. In a larger one it may take long until there is a leader, so there it resolves as
- * soon as the member participates.
+ * soon as the member participates; clients must then wait for {@link Member.ready}.
  *
  * @throws `data_dir`, `wal_corrupt` or `disk`, whose message names the file and what to do; and the errors of
  * {@link bootstrap} at the first start.
@@ -91,12 +92,15 @@ async function run(options: MemberOptions, deps: StartMemberDeps, storage: Membe
     failureLog: rateLimitedLog(log, clock),
   });
   const corruptionChecker = new CorruptionChecker(components);
-  const tasks = createTasks(components);
+  const departure = new Departure({ ...components, drainClients: deps.drainClients ?? (async () => {}) });
+  const catchUp = new CatchUp(components);
+  const tasks = [...createTasks(components), departure];
   const member = new Member({
     ...components,
     leases,
     membership,
     authenticator,
+    catchUp,
     users: new Users({ ...components, authenticator }),
     v2: new MemberV2Keys(components),
     defragmenter: new Defragmenter(components),
@@ -107,6 +111,7 @@ async function run(options: MemberOptions, deps: StartMemberDeps, storage: Membe
     ...components,
     log: peerLog,
     halt,
+    departure,
     leases,
     membership,
     admission: createAdmission(components, directory, peerLog),
@@ -131,7 +136,7 @@ async function run(options: MemberOptions, deps: StartMemberDeps, storage: Membe
     emit({ type: 'members' });
     // A joining member can't reach anyone until the leader contacts it.
     if (directory.identity.joinedExistingCluster) resolve();
-    void catchUp(components).then(resolve);
+    void catchUp.run().then(resolve);
   });
   return member;
 }
@@ -278,7 +283,6 @@ function createTasks(components: Components): readonly BackgroundTask[] {
     new DowngradeMonitor(components),
     new StorageMonitor({ ...components, autoCompactor: new AutoCompactor(components) }),
     new LeaseExpiry(components),
-    new RemovalMonitor(components),
     new MembershipLogger(components),
     components.statistics,
   ];

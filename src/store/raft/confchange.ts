@@ -42,6 +42,8 @@ export class Membership {
   readonly #limits: ProgressLimits;
   readonly #voters = new Set<NodeId>();
   readonly #progress = new Map<NodeId, Progress>();
+  /** Removed members that still get the log. They have a progress like learners, but aren't in the configuration. */
+  #departing: ReadonlySet<NodeId> = new Set();
 
   constructor(conf: ConfState, limits: ProgressLimits) {
     this.#limits = limits;
@@ -54,11 +56,12 @@ export class Membership {
 
   get confState(): ConfState {
     const conf: ConfState = { voters: [...this.#voters], learners: [] };
-    for (const { id, isLearner } of this.#progress.values()) if (isLearner) conf.learners.push(id);
+    for (const { id, isLearner } of this.#progress.values())
+      if (isLearner && !this.isDeparting(id)) conf.learners.push(id);
     return conf;
   }
 
-  /** Voters and learners, including this member. */
+  /** Voters, learners and departing members, including this member. */
   get progress(): ReadonlyMap<NodeId, Progress> {
     return this.#progress;
   }
@@ -67,11 +70,22 @@ export class Membership {
     return this.#voters.has(id);
   }
 
+  isDeparting(id: NodeId): boolean {
+    return this.#departing.has(id);
+  }
+
+  /** Replaces the departing members, none of which may be in the configuration. */
+  setDeparting(ids: ReadonlySet<NodeId>, lastIndex: number): void {
+    const conf = this.confState;
+    this.#departing = ids;
+    this.set(conf, lastIndex);
+  }
+
   /** Existing members keep their progress; new ones start after `lastIndex`. */
   set(conf: ConfState, lastIndex: number): void {
     this.#voters.clear();
     for (const id of conf.voters) this.#voters.add(id);
-    const learners = new Set(conf.learners);
+    const learners = new Set([...conf.learners, ...this.#departing]);
     for (const id of this.#progress.keys()) {
       if (!this.#voters.has(id) && !learners.has(id)) this.#progress.delete(id);
     }

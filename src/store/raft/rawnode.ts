@@ -156,6 +156,16 @@ export class RawNode {
   }
 
   /**
+   * Names the removed members to which a leader still sends its log, so that they can finish their requests. They count
+   * for no quorum.
+   */
+  setDeparting(ids: ReadonlySet<NodeId>): void {
+    const state = this.#state;
+    state.membership.setDeparting(ids, state.log.lastIndex);
+    if (state.role === 'leader') state.sendDue = true;
+  }
+
+  /**
    * Requests an index at which a read is linearizable; the response is a read state with this context, which must never
    * be reused. Returns false if there is no leader or too many requests are waiting. There is no response if leadership
    * changes or messages are lost: the application must retry with a new context.

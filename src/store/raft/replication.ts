@@ -58,8 +58,8 @@ export function sendAppend(raft: RaftState, progress: Progress, sendIfEmpty: boo
 }
 
 function sendSnapshot(raft: RaftState, progress: Progress): boolean {
-  // The member may be down, and a snapshot is too large to be sent in vain.
-  if (!progress.recentActive) return false;
+  // The member may be down or about to stop, and a snapshot is too large to be sent in vain.
+  if (!progress.recentActive || raft.membership.isDeparting(progress.id)) return false;
   const snapshot = raft.log.snapshot();
   if (snapshot === undefined) return false;
   raft.send(MessageType.SNAP, progress.id, { snapshot });

@@ -1,7 +1,9 @@
-import { rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
-import { ClusterService } from '../../../src/proto/generated/etcd_rpc.js';
-import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
+import { ClusterService, KVService, RangeRequest } from '../../../src/proto/generated/etcd_rpc.js';
+import { put } from '../../compat/etcd/rpc.js';
+import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster, NO_RECONFIG_CHECK } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
 import { eventually } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
@@ -42,25 +44,55 @@ describe('membership changes', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
     expect(await cluster.waitForStableLeader()).toBeDefined();
   });
 
-  test.skipIf(CLUSTER_KIND === 'etcd')(
-    'a learner can be added before the dead leader is removed, and then replaces it (etcd rejects this)',
-    async () => {
-      cluster = await Cluster.start();
-      const workload = await new Workload(cluster).start();
-      const dead = await cluster.leader();
-      await dead.kill();
-      const leader = await cluster.waitForStableLeader();
-      await workload.writes(100);
-      const added = await cluster.add('m4', leader, true);
+  test('with one of four members down a member can be added, with one of three not even a learner', async () => {
+    cluster = await Cluster.start({ size: 4 });
+    const leader = await cluster.leader();
+    const [first, second] = cluster.others(leader) as [ClusterMember, ClusterMember];
+    await first.kill();
+    await cluster.remove(await cluster.add('m5', leader), leader);
+    await cluster.remove(first, leader);
+    await second.kill();
+    const request = { peerURLs: ['http://127.0.0.1:1'], isLearner: true };
+    // The leader may not have noticed the second failure yet.
+    await eventually(async () => {
+      const result = await leader.tryCall(ClusterService.memberAdd, request);
+      expect(result).toMatchObject({ details: 'etcdserver: unhealthy cluster' });
+    });
+  });
+
+  test('the leader is removed through a follower, and a member through itself', async () => {
+    cluster = await Cluster.start({ args: () => NO_RECONFIG_CHECK });
+    const leader = await cluster.leader();
+    const [follower] = cluster.others(leader) as [ClusterMember];
+    await cluster.remove(leader, follower);
+    await leader.process?.exited;
+    const next = await cluster.waitForStableLeader();
+    const [last] = cluster.others(next) as [ClusterMember];
+    const id = (await cluster.idOf(next, last)).toString(16);
+    // etcd has no v2 API, and may stop before it has responded.
+    if (cluster.kind === 'etcd') return;
+    const response = await fetch(`http://${next.endpoint}/v2/members/${id}`, { method: 'DELETE' });
+    expect(response.status).toBe(204);
+    await next.process?.exited;
+    const { members } = await last.call(ClusterService.memberList, { linearizable: true });
+    expect(members.map(({ name }) => name)).toEqual([last.name]);
+  });
+
+  test.each(['voter', 'learner'])(
+    'a new %s answers nothing before it has caught up, also after a restart',
+    async (role) => {
+      cluster = await Cluster.start({ size: 1 });
+      const first = await cluster.leader();
+      for (let at = 0; at < 10; at++) await first.call(KVService.put, put(`large${at}`, 'x'.repeat(500_000)));
+      await first.call(KVService.put, put('k', 'v'));
+      const added = await cluster.add('m2', first, role === 'learner');
+      const read = RangeRequest.fromPartial({ key: Buffer.from('k'), serializable: true });
       added.start('existing');
-      await cluster.remove(dead, leader);
-      const ID = await eventually(() => cluster.idOf(added, leader), { timeoutMs: 20_000 });
-      await eventually(() => leader.call(ClusterService.memberPromote, { ID }), { timeoutMs: 20_000 });
-      await added.ready();
-      await workload.writes(100);
-      await cluster.waitForStableLeader();
-      await workload.stop();
-      await verify('a member replaced by way of a learner', cluster, workload);
+      await eventually(() => expect(existsSync(join(added.dataDir, 'member/wal'))).toBe(true));
+      await added.kill();
+      const child = added.start('existing');
+      const { kvs } = await eventually(() => added.call(KVService.range, read), { timeoutMs: 30_000 });
+      expect(kvs, child.output).toMatchObject([{ value: Buffer.from('v') }]);
     },
   );
 

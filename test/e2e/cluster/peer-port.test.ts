@@ -153,10 +153,11 @@ describe('a cluster', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
     await eventually(async () =>
       expect((await listMembers(leader)).map(({ name }) => name)).not.toContain(''),
     );
-    const { member } = await leader.call(ClusterService.memberAdd, {
-      peerURLs: [LEARNER_URL],
-      isLearner: true,
-    });
+    // The members must have been connected for five seconds.
+    const { member } = await eventually(
+      () => leader.call(ClusterService.memberAdd, { peerURLs: [LEARNER_URL], isLearner: true }),
+      { timeoutMs: 20_000 },
+    );
     const idsFor = async (peerUrls: string[]) => {
       const { kind } = (await callPeerPort(leader, { peerUrls })).described;
       return kind?.$case === 'description' ? kind.value.members.map(({ id }) => id) : [];

@@ -1,10 +1,11 @@
+import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { KVService } from '../../../src/proto/generated/etcd_rpc.js';
 import { put } from '../../compat/etcd/rpc.js';
 import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
-import { scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { claimPort, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 
 /** Creates a host's configuration directory, and returns it with the destination of its file. */
 function host(): { confdir: string; file: string } {
@@ -49,6 +50,38 @@ describe.skipIf(CLUSTER_KIND === 'etcd')(
       expect(new Set(await files([first, second], '=2\n')).size).toBe(1);
       await leader.restart();
       expect(new Set(await files(cluster.members, '=2\n')).size).toBe(1);
+    });
+
+    test('without a quorum, a new member neither serves nor renders, but one that has caught up does', async () => {
+      const hosts = { m1: host(), m2: host(), m3: host() };
+      const metrics = `http://127.0.0.1:${await claimPort()}`;
+      cluster = await Cluster.create({
+        renders: true,
+        args: (name) => [
+          ...['--confdir', hosts[name as keyof typeof hosts].confdir],
+          ...(name === 'm3' ? ['--listen-metrics-urls', metrics] : []),
+        ],
+      });
+      const [first, second, late] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
+      for (const member of [first, second]) member.start('new');
+      await cluster.waitForStableLeader();
+      await first.call(KVService.put, put('/hosts/a', '1'));
+      await waitForFile(hosts.m1.file, (text) => text === '/hosts/a=1\n');
+      await Promise.all([first.stop(), second.stop()]);
+
+      const waiting = late.start('new');
+      await waiting.printed('this member is new');
+      expect((await fetch(`${metrics}/readyz`)).status).toBe(503);
+      await expect(fetch(`http://${late.endpoint}/version`)).rejects.toThrow();
+      expect(await late.stop()).toEqual({ code: 0, signal: null });
+      expect(waiting.output).not.toContain('serving clients');
+      expect(existsSync(hosts.m3.file)).toBe(false);
+
+      rmSync(hosts.m1.file);
+      first.start('new');
+      await waitForFile(hosts.m1.file, (text) => text === '/hosts/a=1\n');
+      late.start('new');
+      expect(await waitForFile(hosts.m3.file, () => true)).toBe('/hosts/a=1\n');
     });
   },
 );

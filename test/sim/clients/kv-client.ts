@@ -92,7 +92,7 @@ export class KvClient {
         outcomes.unreachable++;
         break;
       case 'timeout':
-        outcomes.unknown++;
+        this.#onUnknownOutcome(operation, 'timed out');
     }
     world.trace.add(this.#name, `${operation.tag} ${reply.kind}`);
   }
@@ -103,9 +103,16 @@ export class KvClient {
       operation.rejected = error.message;
       counters.outcomes.rejected++;
     } else {
-      counters.outcomes.unknown++;
+      this.#onUnknownOutcome(operation, error.message);
     }
     trace.add(this.#name, `${operation.tag} ${error.code} ${error.message}`);
+  }
+
+  #onUnknownOutcome({ tag, machine }: Operation, reason: string): void {
+    const { counters, profile, violations } = this.#world;
+    counters.outcomes.unknown++;
+    if (profile.isFaultless)
+      violations.add('no request fails without a fault', `${tag} at ${machine}: ${reason}`);
   }
 
   #remember(operation: Operation): void {

@@ -48,17 +48,14 @@ export class RpcClient {
         if (isPending) complete({ kind: 'timeout' });
       });
       clock.schedule(this.#delayMs(), () => {
-        const { process, member } = machine;
-        if (process === undefined || member === undefined) {
-          respond({ kind: 'unreachable' });
-          return;
-        }
-        process.enter(() => {
-          run(member).then(
-            (response) => respond({ kind: 'ok', response }),
-            (error) => respond({ kind: 'error', error: toError(error) }),
-          );
+        const isAccepted = machine.accept(async (member) => {
+          try {
+            respond({ kind: 'ok', response: await run(member) });
+          } catch (error) {
+            respond({ kind: 'error', error: toError(error) });
+          }
         });
+        if (!isAccepted) respond({ kind: 'unreachable' });
       });
     });
   }

@@ -40,6 +40,8 @@ export type FaultKind =
   | 'addVoter'
   | 'promote'
   | 'remove'
+  | 'replace'
+  | 'replaceLeader'
   | 'update';
 
 /** Injects random faults, weighted by the profile, like Jepsen's nemesis. */
@@ -121,6 +123,8 @@ export class Nemesis {
       case 'addVoter':
       case 'promote':
       case 'remove':
+      case 'replace':
+      case 'replaceLeader':
       case 'update':
       case 'wipe':
         this.#operator[kind]();

@@ -10,6 +10,8 @@ const TIMEOUT_MS = 8_000;
 const MAX_MACHINES = 8;
 const MIN_VOTERS = 3;
 const MAX_WIPES = 1;
+/** The longest pause between adding a member and removing the one that it replaces. */
+const MAX_JOIN_MS = 2_000;
 
 /** The cluster's operator: compacts, defragments, transfers leadership and changes members, one action at a time. */
 export class Operator {
@@ -97,6 +99,14 @@ export class Operator {
     });
   }
 
+  replace(): void {
+    this.#runIfIdle(() => this.#replace(() => this.#world.anyMachine(this.#prng)));
+  }
+
+  replaceLeader(): void {
+    this.#runIfIdle(() => this.#replace(() => this.#world.leader));
+  }
+
   /** Replaces a disk by an empty one. The member starts as if new, is rejected, and is then replaced properly. */
   wipe(): void {
     this.#runIfIdle(async () => {
@@ -123,6 +133,18 @@ export class Operator {
   async #add(isLearner: boolean): Promise<void> {
     if (this.#world.machines.length >= MAX_MACHINES) return;
     await this.#join(this.#world.newMachine(), isLearner);
+  }
+
+  /** Adds a voter unless there is one to spare, and then removes a member through any member, including itself. */
+  async #replace(choose: () => Machine | undefined): Promise<void> {
+    const hasSpareVoter = (members: readonly MemberRow[] | undefined) =>
+      (members ?? []).filter(({ isLearner }) => !isLearner).length > MIN_VOTERS;
+    if (!hasSpareVoter(await this.#members())) await this.#add(false);
+    await sleep(this.#world.clock, this.#prng.float() * MAX_JOIN_MS);
+    const members = await this.#members();
+    const id = choose()?.id;
+    const row = members?.find(({ ID }) => ID === id);
+    if (row !== undefined && hasSpareVoter(members)) await this.#remove(row);
   }
 
   /** Adds a member for an empty machine, and starts it there. */
@@ -157,6 +179,7 @@ export class Operator {
     this.#traceReply(`${this.#nameOf(row)} removed`, reply);
     const members = await this.#members();
     const isRemoved = members?.every(({ ID }) => ID !== row.ID) === true;
+    if (members !== undefined) this.#checkRemovalReply(row, reply, isRemoved);
     if (machine === undefined) return isRemoved;
     if (members !== undefined) machine.removed = isRemoved;
     // The process may have exited meanwhile, and a member that was to be removed isn't restarted automatically.
@@ -164,6 +187,16 @@ export class Operator {
     if (isRemoved && !machine.wiped)
       await sleep(this.#world.clock, 3_000).then(() => this.#world.retire(machine));
     return isRemoved;
+  }
+
+  /** Only a fault may keep the operator from learning that a member was removed. */
+  #checkRemovalReply(row: MemberRow, { kind }: Reply<unknown>, isRemoved: boolean): void {
+    const { profile, violations } = this.#world;
+    if (kind === 'ok' ? isRemoved : !isRemoved || !profile.isFaultless) return;
+    violations.add(
+      'a removal reports its outcome',
+      `${this.#nameOf(row)} is ${isRemoved ? 'removed' : 'still a member'}, but the reply was: ${kind}`,
+    );
   }
 
   async #members(): Promise<MemberRow[] | undefined> {

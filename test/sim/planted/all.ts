@@ -7,6 +7,7 @@ import {
   skipVoteSync,
 } from './durability.js';
 import { countStall, expireOnFollower } from './leases.js';
+import { abandonRemovedMember, catchUpOnlyInMemory, serveBeforeCatchingUp } from './membership.js';
 import type { PlantedBug } from './planted-bug.js';
 import {
   acceptStaleAcknowledgement,
@@ -33,6 +34,9 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   reuseReadContext,
   snapshotWithoutConfiguration,
   letWipedMemberVote,
+  serveBeforeCatchingUp,
+  catchUpOnlyInMemory,
+  abandonRemovedMember,
   expireOnFollower,
   countStall,
   exposePartialEntry,

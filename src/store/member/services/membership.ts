@@ -1,4 +1,4 @@
-import { ConfetdError, etcdError, Mutex } from '../../../lib/index.js';
+import { ConfetdError, codeOf, etcdError, Mutex, unreachable } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
 import type * as rpc from '../../../proto/generated/etcd_rpc.js';
 import { type MemberChange, MemberChange_Kind } from '../../../proto/generated/member.js';
@@ -10,6 +10,7 @@ import {
   memberChangeError,
   memberId,
   type RaftCluster,
+  samePeerUrls,
 } from '../../cluster/index.js';
 import type { RawNode } from '../../raft/index.js';
 import type { Transport } from '../../transport/index.js';
@@ -22,6 +23,8 @@ import { learnerNotReadyError, strictReconfigError } from './reconfig-check.js';
 
 /** Maximum number of changes that are queued or in progress; raft accepts one at a time. */
 const MAX_PENDING_CHANGES = 16;
+/** Maximum number of successive leaders to which one change is submitted. */
+const MAX_LEADERS = 3;
 
 export interface MembershipDeps {
   readonly self: bigint;
@@ -36,7 +39,7 @@ export interface MembershipDeps {
   readonly transport: Pick<Transport, 'activeSince'>;
   readonly loop: Pick<RaftLoop, 'readIndex'>;
   readonly proposer: Pick<Proposer, 'changeMembers'>;
-  readonly leadership: Pick<Leadership, 'isLeader'>;
+  readonly leadership: Pick<Leadership, 'isLeader' | 'stepDown'>;
   readonly peerClient: Pick<PeerClient, 'callLeader'>;
 }
 
@@ -101,18 +104,39 @@ export class Membership {
     }
   }
 
+  /**
+   * The leader's response may be lost, and often because of the change itself: members reconnect to a peer that has new
+   * URLs, and disconnect from a removed one. This member's own copy of the membership then shows the outcome.
+   */
   async #submit(
     kind: MemberChange_Kind,
     member: Member,
     { user, certificate }: Principal,
   ): Promise<MembersChanged> {
-    const { self, leadership, peerClient } = this.#deps;
-    const change: MemberChange = {
-      id: undefined,
-      kind,
-      member,
-      requester: { user, certificate, member: self },
-    };
+    const { self, raft, loop, cluster } = this.#deps;
+    const requester = { user, certificate, member: self };
+    const change: MemberChange = { id: undefined, kind, member, requester };
+    const wasInEffect = isInEffect(cluster, kind, member);
+    const hasTakenEffect = () => !wasInEffect && isInEffect(cluster, kind, member);
+    for (let attempt = 1; ; attempt++) {
+      const { leader } = raft.status;
+      try {
+        return await this.#sendToLeader(change);
+      } catch (error) {
+        if (codeOf(error) !== 'unavailable') throw error;
+        // After a linearizable read, whatever a former leader has proposed is either applied here or lost for good.
+        if (!hasTakenEffect()) await loop.readIndex().catch(() => Promise.reject(error));
+        if (hasTakenEffect()) {
+          const members = cluster.members();
+          return { member: members.find(({ id }) => id === member.id), members: [...members] };
+        }
+        if (raft.status.leader === leader || attempt === MAX_LEADERS) throw error;
+      }
+    }
+  }
+
+  async #sendToLeader(change: MemberChange): Promise<MembersChanged> {
+    const { leadership, peerClient } = this.#deps;
     if (!leadership.isLeader) {
       const response = await peerClient.callLeader({ $case: 'changeMembers', value: change });
       if (response?.kind?.$case === 'membersChanged') return response.kind.value;
@@ -137,12 +161,17 @@ export class Membership {
   }
 
   async #propose(change: MemberChange): Promise<MembersChanged> {
-    const { loop, proposer } = this.#deps;
+    const { self, loop, proposer, leadership } = this.#deps;
     // A new leader must know of its predecessor's changes.
     await loop.readIndex();
     const error = this.#validate(change);
     if (error !== undefined) throw error;
     const id = change.member?.id;
+    if (change.kind === MemberChange_Kind.REMOVE && id === self) {
+      // The next leader removes this member, so that no write has to wait for an election.
+      await leadership.stepDown();
+      if (!leadership.isLeader) throw etcdError('leaderChanged');
+    }
     const before = this.#deps.cluster.members().find((member) => member.id === id);
     const { members } = await proposer.changeMembers(change);
     return { member: members.find((member) => member.id === id) ?? before, members };
@@ -167,6 +196,23 @@ export class Membership {
       (options.strictReconfigCheck ? strictReconfigError(view, change) : undefined) ??
       memberChangeError({ members, isRemoved: (id) => cluster.isRemoved(id) }, change)
     );
+  }
+}
+
+/** Whether the membership is as the change would leave it. */
+function isInEffect(cluster: MembershipDeps['cluster'], kind: MemberChange_Kind, requested: Member): boolean {
+  const current = cluster.members().find(({ id }) => id === requested.id);
+  switch (kind) {
+    case MemberChange_Kind.ADD:
+      return current !== undefined;
+    case MemberChange_Kind.REMOVE:
+      return cluster.isRemoved(requested.id);
+    case MemberChange_Kind.UPDATE:
+      return current !== undefined && samePeerUrls(current.peerUrls, requested.peerUrls);
+    case MemberChange_Kind.PROMOTE:
+      return current?.isLearner === false;
+    default:
+      return unreachable(kind);
   }
 }
 

@@ -20,9 +20,7 @@ export interface ClusterView {
 
 /**
  * Returns an error for a change that would leave too few members for a quorum, or soon could (etcd's
- * strict-reconfig-check); undefined if the change may begin. Unlike in etcd, a learner can be added while a voter is
- * down: it doesn't count for the quorum until it is promoted, so the replacement of a dead member can be added before
- * that member is removed.
+ * strict-reconfig-check); undefined if the change may begin.
  */
 export function strictReconfigError(
   view: ClusterView,
@@ -30,7 +28,7 @@ export function strictReconfigError(
 ): ConfetdError | undefined {
   switch (kind) {
     case MemberChange_Kind.ADD:
-      return member?.isLearner === true ? undefined : additionError(view);
+      return additionError(view, member?.isLearner === true);
     case MemberChange_Kind.REMOVE:
       return removalError(view, member?.id ?? 0n);
     case MemberChange_Kind.PROMOTE:
@@ -53,14 +51,14 @@ export function learnerNotReadyError({ self, status }: ClusterView, id: bigint):
   return match < (matchIndex(self) ?? 0) * LEARNER_READY_RATIO ? etcdError('learnerNotReady') : undefined;
 }
 
-function additionError(view: ClusterView): ConfetdError | undefined {
+/** The connected voters must be a quorum of the larger cluster. As in etcd, that includes a learner, as a future voter. */
+function additionError(view: ClusterView, isLearner: boolean): ConfetdError | undefined {
   const voters = listVoters(view);
-  const isSecondMember = voters.length === 1 && voters.every(isStarted);
-  if (!isSecondMember) {
-    const error = notEnoughStartedError(voters, 1, 0);
-    if (error !== undefined) return error;
-  }
-  return countConnected(view, voters) < voters.length ? etcdError('unhealthy') : undefined;
+  // A single member couldn't grow otherwise.
+  if (voters.length === 1) return undefined;
+  const error = isLearner ? undefined : notEnoughStartedError(voters, 1, 0);
+  if (error !== undefined) return error;
+  return countConnected(view, voters) < quorum(voters.length + 1) ? etcdError('unhealthy') : undefined;
 }
 
 function removalError(view: ClusterView, id: bigint): ConfetdError | undefined {
@@ -71,8 +69,11 @@ function removalError(view: ClusterView, id: bigint): ConfetdError | undefined {
   if (error !== undefined) return error;
   // Removing a member that is down doesn't reduce the number of connected ones.
   if (id !== self && view.activeSince(id) === undefined) return undefined;
-  const quorumAfter = 1 + Math.floor((voters.length - 1) / 2);
-  return countConnected(view, voters) - 1 < quorumAfter ? etcdError('unhealthy') : undefined;
+  return countConnected(view, voters) - 1 < quorum(voters.length - 1) ? etcdError('unhealthy') : undefined;
+}
+
+function quorum(voters: number): number {
+  return Math.floor(voters / 2) + 1;
 }
 
 function listVoters({ members }: ClusterView): readonly Member[] {
@@ -88,9 +89,8 @@ function notEnoughStartedError(
   added = 0,
   addedStarted = 0,
 ): ConfetdError | undefined {
-  const quorum = Math.floor((voters.length + added) / 2) + 1;
   const started = voters.filter(isStarted).length + addedStarted;
-  return started < quorum ? etcdError('notEnoughStarted') : undefined;
+  return started < quorum(voters.length + added) ? etcdError('notEnoughStarted') : undefined;
 }
 
 /** Counts this member and those that have been connected for a while. */

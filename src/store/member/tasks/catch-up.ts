@@ -1,5 +1,6 @@
 import { messageOf } from '../../../lib/index.js';
 import { type Clock, type Log, sleep } from '../../../lib/io/index.js';
+import type { Store } from '../../mvcc/index.js';
 import type { RawNode } from '../../raft/index.js';
 import type { RaftLoop } from '../consensus/raft-loop.js';
 import type { LocalState } from '../directory/local-state.js';
@@ -10,28 +11,57 @@ export interface CatchUpDeps {
   readonly clock: Clock;
   readonly log: Log;
   readonly raft: Pick<RawNode, 'status'>;
-  readonly localState: Pick<LocalState, 'setCaughtUp'>;
+  readonly store: Pick<Store, 'flush'>;
+  readonly localState: Pick<LocalState, 'caughtUp' | 'setCaughtUp'>;
   readonly loop: Pick<RaftLoop, 'appliedIndex' | 'isStopped' | 'readIndex'>;
 }
 
 /**
- * Resolves once this member has caught up with its cluster and recorded that, or has stopped. It has caught up when a
- * linearizable read succeeds: then there is a leader, and everything committed is applied.
+ * Finds out when this member has caught up with its cluster. That is so when a linearizable read succeeds: then there is
+ * a leader, and everything committed is applied.
  */
-export async function catchUp({ clock, log, raft, localState, loop }: CatchUpDeps): Promise<void> {
-  for (;;) {
-    try {
-      await loop.readIndex();
-      await localState.setCaughtUp();
-      return;
-    } catch (error) {
-      if (loop.isStopped) return;
-      const { appliedIndex } = loop;
-      const committedIndex = raft.status.commit;
-      // The election monitor already logs that there is no leader.
-      const level = raft.status.leader === 0n ? 'debug' : 'info';
-      log[level]({ committedIndex, appliedIndex }, `still catching up with the cluster: ${messageOf(error)}`);
-      await sleep(clock, RETRY_MS);
+export class CatchUp {
+  /** Resolves once the member has caught up, in this process or in an earlier one. */
+  readonly done: Promise<void>;
+  readonly #deps: CatchUpDeps;
+  #resolve = (): void => {};
+
+  constructor(deps: CatchUpDeps) {
+    this.#deps = deps;
+    this.done = new Promise((resolve) => {
+      this.#resolve = resolve;
+    });
+    if (deps.localState.caughtUp) this.#resolve();
+  }
+
+  /** Resolves once the member has caught up in this process, or has stopped. */
+  async run(): Promise<void> {
+    const { clock, log, raft, loop } = this.#deps;
+    for (;;) {
+      try {
+        await loop.readIndex();
+        await this.#record();
+        return;
+      } catch (error) {
+        if (loop.isStopped) return;
+        const { appliedIndex } = loop;
+        const committedIndex = raft.status.commit;
+        // The election monitor already logs that there is no leader.
+        const level = raft.status.leader === 0n ? 'debug' : 'info';
+        log[level](
+          { committedIndex, appliedIndex },
+          `still catching up with the cluster: ${messageOf(error)}`,
+        );
+        await sleep(clock, RETRY_MS);
+      }
     }
+  }
+
+  async #record(): Promise<void> {
+    const { store, localState } = this.#deps;
+    // After a crash, the next process serves the state on disk at once, before it has replayed the log.
+    if (!localState.caughtUp) await store.flush();
+    await localState.setCaughtUp();
+    this.#resolve();
   }
 }

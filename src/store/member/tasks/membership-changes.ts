@@ -2,10 +2,9 @@ import type { Clock, Log } from '../../../lib/io/index.js';
 import type { Requester } from '../../../proto/generated/member.js';
 import type { AuthState } from '../../auth/index.js';
 import { formatId, type Member, type RaftCluster } from '../../cluster/index.js';
-import type { Transport } from '../../transport/index.js';
+import type { Peer, Transport } from '../../transport/index.js';
 import type { BackgroundTask, MemberEvent } from '../consensus/events.js';
 import type { RaftLoop } from '../consensus/raft-loop.js';
-import { removedError } from '../directory/errors.js';
 import type { PeerListener } from '../peers/peer-listener.js';
 
 // The background tasks that react to a change of the cluster's membership.
@@ -75,57 +74,60 @@ export class MembershipLogger implements BackgroundTask {
 
 export interface PeerUpdaterDeps {
   readonly self: bigint;
+  readonly requestTimeoutMs: number;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly cluster: Pick<RaftCluster, 'members'>;
-  readonly transport: Pick<Transport, 'setPeers'>;
-  readonly loop: Pick<RaftLoop, 'membersChanged'>;
+  readonly transport: Pick<Transport, 'activeSince' | 'setPeers'>;
+  readonly loop: Pick<RaftLoop, 'membersChanged' | 'withRaft'>;
 }
 
-/** Keeps the transport's peers equal to the other members of the cluster. */
+/**
+ * Keeps the transport's peers equal to the other members of the cluster. A removed member remains a peer until it
+ * disconnects, at most for the time that a request may take, so that it can finish the requests of its clients.
+ */
 export class PeerUpdater implements BackgroundTask {
   readonly #deps: PeerUpdaterDeps;
+  #others: readonly Peer[] = [];
+  #departing: readonly { readonly peer: Peer; readonly deadlineMs: number }[] = [];
 
   constructor(deps: PeerUpdaterDeps) {
     this.#deps = deps;
   }
 
   onEvent(event: MemberEvent): void {
-    if (event.type !== 'members') return;
-    const { self, transport, loop } = this.#deps;
-    const members = this.#deps.cluster.members();
+    if (event.type === 'members') this.#membersChanged();
+    else if (event.type === 'tick' && this.#dropDeparted(event.nowMs)) this.#update();
+  }
+
+  #membersChanged(): void {
+    const { self, requestTimeoutMs, clock, cluster } = this.#deps;
+    const members = cluster.members();
     // The table of a joining member is empty until it has applied its first entries.
     if (members.length === 0) return;
-    loop.membersChanged(new Set(members.map(({ id }) => id)));
-    const others = members.filter(({ id }) => id !== self);
-    transport.setPeers(others.map(({ id, peerUrls }) => ({ id, peerUrls })));
-  }
-}
-
-export interface RemovalMonitorDeps {
-  readonly self: bigint;
-  readonly options: { readonly electionMs: number };
-  readonly clock: Clock;
-  readonly cluster: Pick<RaftCluster, 'isRemoved'>;
-  readonly loop: Pick<RaftLoop, 'isStopped'>;
-  /** Halts the member. */
-  readonly onFatalError: (error: unknown) => void;
-}
-
-/** Halts a member that has applied its own removal from the cluster. */
-export class RemovalMonitor implements BackgroundTask {
-  readonly #deps: RemovalMonitorDeps;
-  #removed = false;
-
-  constructor(deps: RemovalMonitorDeps) {
-    this.#deps = deps;
+    const nowMs = clock.monotonicMs();
+    const removed = this.#others.filter((peer) => !members.some(({ id }) => id === peer.id));
+    const deadlineMs = nowMs + requestTimeoutMs;
+    this.#departing = [...this.#departing, ...removed.map((peer) => ({ peer, deadlineMs }))];
+    this.#others = members.filter(({ id }) => id !== self).map(({ id, peerUrls }) => ({ id, peerUrls }));
+    this.#dropDeparted(nowMs);
+    this.#update();
   }
 
-  onEvent(event: MemberEvent): void {
-    const { self, options, clock, cluster, onFatalError, loop } = this.#deps;
-    if (event.type !== 'members' || this.#removed || !cluster.isRemoved(self)) return;
-    this.#removed = true;
-    // Wait for an election timeout, so that the others can learn from their leader that the removal is committed.
-    clock.schedule(options.electionMs, () => {
-      if (!loop.isStopped) onFatalError(removedError(self));
-    });
+  /** Returns whether there were any. */
+  #dropDeparted(nowMs: number): boolean {
+    const before = this.#departing.length;
+    this.#departing = this.#departing.filter(
+      ({ peer, deadlineMs }) => nowMs < deadlineMs && this.#deps.transport.activeSince(peer.id) !== undefined,
+    );
+    return this.#departing.length < before;
+  }
+
+  #update(): void {
+    const { self, transport, loop } = this.#deps;
+    const departing = this.#departing.map(({ peer }) => peer);
+    const peers = [...this.#others, ...departing];
+    loop.membersChanged(new Set([self, ...peers.map(({ id }) => id)]));
+    loop.withRaft((raft) => raft.setDeparting(new Set(departing.map(({ id }) => id))));
+    transport.setPeers(peers);
   }
 }

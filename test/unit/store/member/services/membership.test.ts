@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
+import { ConfetdError } from '../../../../../src/lib/errors.js';
 import {
   MemberAddRequest,
   MemberPromoteRequest,
@@ -31,6 +32,9 @@ class FakeCluster {
   readonly proposed: MemberChange[] = [];
   readonly forwarded: PeerRequest['kind'][] = [];
   leaderResponse: PeerResponse | undefined;
+  /** What happens while a call to the leader is in flight. If it throws, the call fails. */
+  duringCall = (_change: MemberChange): void => {};
+  duringRead = (): void => {};
   gate: Promise<void> = Promise.resolve();
 
   constructor(...members: Member[]) {
@@ -68,6 +72,7 @@ class FakeCluster {
 
   async callLeader(request: PeerRequest['kind']): Promise<PeerResponse | undefined> {
     this.forwarded.push(request);
+    if (request?.$case === 'changeMembers') this.duringCall(request.value);
     return this.leaderResponse;
   }
 }
@@ -91,7 +96,11 @@ function createDeps(fake: FakeCluster): MembershipDeps {
     raft,
     cluster: { members: () => fake.table, isRemoved: (id: bigint) => fake.removed.has(id) },
     transport: { activeSince: (id: bigint) => fake.active.get(id) },
-    loop: { readIndex: async () => {} },
+    loop: {
+      readIndex: async () => fake.duringRead(),
+      withRaft: (action: (node: unknown) => void) =>
+        action({ transferLeadership: (to: bigint) => (fake.leader = to) }),
+    },
     proposer: { changeMembers: async (change: MemberChange) => ({ members: await fake.propose(change) }) },
     peerClient: { callLeader: (request: PeerRequest['kind']) => fake.callLeader(request) },
   } as unknown as MembershipDeps & LeadershipDeps;
@@ -167,20 +176,30 @@ describe('adding', () => {
     expect(fake.proposed).toEqual([]);
   });
 
-  test('unless all voters have been connected for five seconds the cluster is unhealthy', async () => {
+  test('a member counts as connected after five seconds', async () => {
     fake.active.set(3n, fake.clock.monotonicMs() - 4_999);
     expect(await errorMessage(membership.add(adding()))).toBe(UNHEALTHY);
     await fake.clock.advance(1);
     expect(await errorMessage(membership.add(adding()))).toBe('');
-    fake.active.delete(2n);
-    expect(await errorMessage(membership.add(adding('http://10.0.0.8:2380')))).toBe(UNHEALTHY);
   });
 
-  test('a learner can be added while a voter is down', async () => {
-    fake.active.delete(3n);
-    expect(await errorMessage(membership.add(adding()))).toBe(UNHEALTHY);
-    expect(await errorMessage(membership.add(adding(undefined, true)))).toBe('');
-  });
+  test.each([
+    { voters: 1, down: 0, error: '' },
+    { voters: 2, down: 1, error: UNHEALTHY },
+    { voters: 3, down: 1, error: UNHEALTHY },
+    { voters: 4, down: 1, error: '' },
+    { voters: 5, down: 1, error: '' },
+    { voters: 5, down: 2, error: UNHEALTHY },
+  ])(
+    'needs a connected quorum of the larger cluster: $down of $voters down',
+    async ({ voters, down, error }) => {
+      for (const isLearner of [false, true]) {
+        await cluster(...Array.from({ length: voters }, (_, at) => started(BigInt(at + 1))));
+        for (let at = 0; at < down; at++) fake.active.delete(BigInt(voters - at));
+        expect(await errorMessage(membership.add(adding(undefined, isLearner)))).toBe(error);
+      }
+    },
+  );
 
   test('a voter is rejected if too few members have started', async () => {
     await cluster(started(1n), started(2n), unstarted(3n), unstarted(4n));
@@ -333,6 +352,68 @@ describe('forwarding to the leader', () => {
     expect(removed.member).toEqual(started(3n));
     expect(removed.members.map(({ id }) => id)).toEqual([1n, 2n]);
   });
+});
+
+describe('when the leader’s response is lost', () => {
+  const LOST = 'the connection was closed';
+  const moved = { ...started(2n), peerUrls: ['http://10.0.0.7:2380'] };
+
+  function loseResponse(effect: (change: MemberChange) => unknown = () => {}): void {
+    fake.duringCall = (change) => {
+      effect(change);
+      throw new ConfetdError('unavailable', LOST);
+    };
+  }
+
+  beforeEach(async () => {
+    await cluster(started(1n), started(2n), started(3n), learner(4n));
+    fake.leader = 2n;
+  });
+
+  test.each([
+    [
+      'an addition',
+      () => membership.add(adding()),
+      ({ member }: MemberChange) => member && fake.table.push(member),
+    ],
+    ['a removal', () => membership.remove(removing(2n)), () => fake.removed.add(2n)],
+    [
+      'an update',
+      () => membership.update({ ID: 2n, peerURLs: moved.peerUrls }),
+      () => fake.table.splice(1, 1, moved),
+    ],
+    ['a promotion', () => membership.promote(promoting(4n)), () => fake.table.splice(3, 1, started(4n))],
+  ])('%s succeeds if, and only if, it took effect', async (_name, request, effect) => {
+    loseResponse();
+    expect(await errorMessage(request())).toBe(LOST);
+    // This member applies the change only after the call has failed.
+    loseResponse((change) => {
+      fake.duringRead = () => effect(change);
+    });
+    expect(await errorMessage(request())).toBe('');
+    expect(fake.forwarded).toHaveLength(2);
+  });
+
+  test('an earlier removal doesn’t count as success', async () => {
+    fake.removed.add(7n);
+    loseResponse();
+    expect(await errorMessage(membership.remove(removing(7n)))).toBe(LOST);
+  });
+
+  test('the change goes to the next leader, but not to any number of them', async () => {
+    loseResponse(() => fake.leader++);
+    expect(await errorMessage(membership.remove(removing(3n)))).toBe(LOST);
+    expect(fake.forwarded).toHaveLength(3);
+  });
+});
+
+test('a leader has its successor remove it', async () => {
+  await cluster(started(1n), started(2n), started(3n));
+  const value = { member: started(1n), members: [started(2n), started(3n)] };
+  fake.leaderResponse = { handshake: 0, error: undefined, kind: { $case: 'membersChanged', value } };
+  expect((await membership.remove(removing(1n))).members).toHaveLength(2);
+  expect(fake.proposed).toEqual([]);
+  expect(fake.forwarded).toMatchObject([{ value: { kind: Kind.REMOVE, member: { id: 1n } } }]);
 });
 
 test('a member with ID 0 is rejected', async () => {
