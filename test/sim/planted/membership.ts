@@ -6,7 +6,7 @@ import type { PlantedBug } from './planted-bug.js';
 
 export const serveBeforeCatchingUp: PlantedBug = {
   name: 'serve before catching up',
-  profile: 'replacements',
+  profile: 'joins',
   seeds: 3,
   plant: () => wrap(Member.prototype, 'ready', () => () => Promise.resolve()),
 };
