@@ -1,6 +1,9 @@
 import type { Disk } from '../../../lib/io/index.js';
-import { truncatedDatabaseError } from './lmdb-errors.js';
-import { META_BYTES, minFileLength } from './lmdb-file.js';
+import { damagedDatabaseError, truncatedDatabaseError } from './lmdb-errors.js';
+import { areMetaPagesValid, minFileLength } from './lmdb-file.js';
+import { META_BYTES, META_PAGES } from './lmdb-format.js';
+
+export const DATA_FILE = 'data.mdb';
 
 /**
  * LMDB's default of 126 readers needs 8,272 bytes, which is the size LMDB would create; this is rounded up to whole
@@ -26,9 +29,9 @@ export async function allocateLockFile(disk: Disk, directory: string): Promise<v
 }
 
 /**
- * Checks that a database file isn't clearly truncated: LMDB maps the file, and reading past its end would kill the
- * process without a message. A missing or empty file is a new database.
- * @throws `data_dir` if it is too short.
+ * Checks that a database file isn't clearly truncated, and that its meta pages are valid: either fault would make
+ * LMDB kill the process without a message. A missing or empty file is a new database.
+ * @throws `data_dir` if it is damaged.
  */
 export async function checkFileLength(disk: Disk, directory: string, name: string): Promise<void> {
   const path = `${directory}/${name}`;
@@ -41,12 +44,14 @@ export async function checkFileLength(disk: Disk, directory: string, name: strin
     const second = first && minFileLength(await file.read(first.pageBytes, META_BYTES));
     // After a power loss the newer state may be incomplete; LMDB then uses the older one.
     const needed = Math.min(first?.fileBytes ?? 0, second?.fileBytes ?? 0);
-    if (needed === 0 || size < needed) {
+    if (first === undefined || needed === 0 || size < needed) {
       throw truncatedDatabaseError(
         directory,
         `${name} has ${size} bytes but should have ${needed === 0 ? 'more' : `at least ${needed}`}`,
       );
     }
+    if (!areMetaPagesValid(await file.read(0, META_PAGES * first.pageBytes)))
+      throw damagedDatabaseError(directory, 'a meta page is malformed');
   } finally {
     await file.close();
   }

@@ -1,46 +1,49 @@
 import { ConfetdError } from '../../../lib/index.js';
+import {
+  BIG_DATA,
+  BRANCH,
+  FLAGS,
+  FREE_TREE_AT,
+  HEADER_BYTES,
+  isPageSize,
+  LAST_PAGE_AT,
+  LEAF,
+  LOWER,
+  MAGIC,
+  MAGIC_AT,
+  MAIN_TREE_AT,
+  META,
+  META_BYTES,
+  META_PAGES,
+  META_TXN_AT,
+  NO_PAGE,
+  NODE_FLAGS,
+  NODE_HEADER_BYTES,
+  NODE_KEY_BYTES,
+  OVERFLOW,
+  OVERFLOW_REFERENCE_BYTES,
+  PAGE_SIZE_AT,
+  SUB_TREE,
+  TREE_FLAGS,
+  TREE_ROOT,
+  UPPER,
+  uint48At,
+  uint64At,
+  VERSION_AT,
+} from './lmdb-format.js';
 
-/*
- * The part of LMDB's file format (library version 1.0, 64-bit) that is checked here. All numbers are little-endian.
- *
- * Page header, 24 bytes: page number (8), transaction number (8), padding (2), flags (2), the end of the node pointers
- * and the start of the nodes (2 each; like the pointers, relative to the end of the header). In an overflow page the
- * last four bytes are the number of pages it spans.
- *
- * Meta page, after the header: magic (4), version (4), address (8), map size (8), the descriptions of two trees (48
- * each; the first field of the first one is the page size), number of the last page (8). In a copy the second meta page
- * is the current one.
- */
-const HEADER_BYTES = 24;
-const FLAGS = 18;
-const LOWER = 20;
-const UPPER = 22;
-const MAGIC_AT = HEADER_BYTES;
-const MAGIC = 0xbeefc0de;
-const PAGE_SIZE_AT = HEADER_BYTES + 24;
-/** The last field of each tree's description: the page number of the root. */
-const ROOTS_AT = [HEADER_BYTES + 64, HEADER_BYTES + 112];
-/** The root of an empty tree, as {@link uint48At} reads it. */
-const NO_PAGE = 2 ** 48 - 1;
-const LAST_PAGE_AT = HEADER_BYTES + 120;
-export const META_BYTES = LAST_PAGE_AT + 8;
-const META_PAGES = 2;
+const ROOTS_AT = [FREE_TREE_AT + TREE_ROOT, MAIN_TREE_AT + TREE_ROOT];
 /** An upper bound for the pages that a transaction leaves unwritten at the end of the file. */
 const UNWRITTEN_PAGES = 1_024;
-
-const BRANCH = 0x01;
-const LEAF = 0x02;
-const OVERFLOW = 0x04;
-const META = 0x08;
-
-const NODE_HEADER_BYTES = 8;
+/** Far beyond any real database: a terabyte in pages of 4 KiB, and 8,000 transactions a second for a thousand years. */
+const MAX_PAGES = 2 ** 28;
+const MAX_TRANSACTIONS = 2 ** 48;
 /**
- * Flags of a node in a leaf: its value is stored in overflow pages, or it describes a table. No other kinds are used.
+ * The flags of the tree of free pages also hold options of the database. Of those that change how it is read, only the
+ * one for integer keys is set.
  */
-const BIG_DATA = 0x01;
-const SUB_TREE = 0x02;
-/** Size of the reference that a leaf holds instead of a value with overflow pages. */
-const OVERFLOW_REFERENCE_BYTES = 24;
+const FORMAT_FLAGS = 0x20ff;
+const INTEGER_KEYS = 0x08;
 
 /**
  * Checks a compacted copy page by page while it is received. LMDB maps the file and trusts it: a missing or malformed
@@ -86,8 +89,7 @@ export class CopyValidator {
 
   #readPageSize(meta: Buffer): number {
     const pageBytes = meta.readUInt32LE(PAGE_SIZE_AT);
-    const isPowerOfTwo = (pageBytes & (pageBytes - 1)) === 0;
-    if (meta.readUInt32LE(MAGIC_AT) !== MAGIC || !isPowerOfTwo || pageBytes < 512 || pageBytes > 65_536) {
+    if (meta.readUInt32LE(MAGIC_AT) !== MAGIC || !isPageSize(pageBytes)) {
       throw this.#damagedError();
     }
     return pageBytes;
@@ -131,13 +133,13 @@ export class CopyValidator {
     for (let at = 0; at < lower; at += 2) {
       const node = HEADER_BYTES + page.readUInt16LE(HEADER_BYTES + at);
       if (node < HEADER_BYTES + upper || node + NODE_HEADER_BYTES > pageBytes) return false;
-      const keyBytes = page.readUInt16LE(node + 6);
+      const keyBytes = page.readUInt16LE(node + NODE_KEY_BYTES);
       let end = node + NODE_HEADER_BYTES + keyBytes;
       if (flags === BRANCH) {
         const child = uint48At(page, node);
         if (child < META_PAGES || child > this.#lastPage) return false;
       } else {
-        const kind = page.readUInt16LE(node + 4);
+        const kind = page.readUInt16LE(node + NODE_FLAGS);
         if (kind > SUB_TREE) return false;
         end += kind === BIG_DATA ? OVERFLOW_REFERENCE_BYTES : page.readUInt32LE(node);
       }
@@ -164,12 +166,30 @@ export function minFileLength(
 ): { readonly pageBytes: number; readonly fileBytes: number } | undefined {
   if (meta.length < META_BYTES || meta.readUInt32LE(MAGIC_AT) !== MAGIC) return undefined;
   const pageBytes = meta.readUInt32LE(PAGE_SIZE_AT);
+  if (!isPageSize(pageBytes)) return undefined;
   const roots = ROOTS_AT.map((at) => uint48At(meta, at)).filter((page) => page !== NO_PAGE);
   const pages = Math.max(1, uint48At(meta, LAST_PAGE_AT) - UNWRITTEN_PAGES, ...roots) + 1;
   return { pageBytes, fileBytes: pages * pageBytes };
 }
 
-/** Page numbers have 48 bits in nodes and 64 elsewhere, but no file needs more than 48. */
-function uint48At(bytes: Buffer, at: number): number {
-  return bytes.readUInt32LE(at) + bytes.readUInt16LE(at + 4) * 0x1_0000_0000;
+/**
+ * Whether LMDB can open a file that begins with these two pages. lmdb keeps a third version of the meta page, that of
+ * the last synced transaction, in the middle of the first page.
+ */
+export function areMetaPagesValid(pages: Buffer): boolean {
+  const pageBytes = pages.readUInt32LE(PAGE_SIZE_AT);
+  const [synced, second] = [pages.subarray(pageBytes / 2), pages.subarray(pageBytes)];
+  const isValid = (meta: Buffer) =>
+    meta.readUInt32LE(PAGE_SIZE_AT) === pageBytes &&
+    (meta.readUInt16LE(FREE_TREE_AT + TREE_FLAGS) & FORMAT_FLAGS) === INTEGER_KEYS &&
+    meta.readUInt16LE(MAIN_TREE_AT + TREE_FLAGS) === 0 &&
+    uint64At(meta, LAST_PAGE_AT) < MAX_PAGES &&
+    uint64At(meta, META_TXN_AT) < MAX_TRANSACTIONS;
+  return (
+    pages.readUInt16LE(FLAGS) === META &&
+    pages.readUInt32LE(VERSION_AT) === second.readUInt32LE(VERSION_AT) &&
+    isValid(pages) &&
+    isValid(second) &&
+    (uint64At(synced, META_TXN_AT) === 0 || isValid(synced))
+  );
 }

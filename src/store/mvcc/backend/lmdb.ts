@@ -7,7 +7,7 @@ import {
   type Backend,
   type BackendCopy,
   BackendFullError,
-  type DamagedStateError,
+  DamagedStateError,
   HISTORY_TABLES,
   type Row,
   type RowRange,
@@ -17,9 +17,10 @@ import {
   type TableName,
   type Write,
 } from './backend.js';
-import { allocateLockFile, checkFileLength, removeDatabase } from './lmdb-directory.js';
-import { damagedDatabaseError, diskFullMessage, isDiskFullError, openError } from './lmdb-errors.js';
+import { allocateLockFile, checkFileLength, DATA_FILE, removeDatabase } from './lmdb-directory.js';
+import { diskFullMessage, isDiskFullError, openError } from './lmdb-errors.js';
 import { CopyValidator } from './lmdb-file.js';
+import { Integrity, type IntegrityOptions } from './lmdb-integrity.js';
 import {
   closeAfterFailedWrite,
   loadLmdb,
@@ -36,7 +37,6 @@ import { TableReader } from './lmdb-rows.js';
 import { CHECKSUM_BYTES, writeStoredValue } from './row-codec.js';
 
 const GIBIBYTE = 2 ** 30;
-const DATA_FILE = 'data.mdb';
 /** Nothing is written with less free space, because LMDB notices a full disk only in the middle of a batch. */
 const MIN_FREE_BYTES = 4 * 1024 * 1024;
 
@@ -51,15 +51,13 @@ const REMOVAL_DELAY_MS = 3_000;
 /** Pause between the steps of removing a copy: 45 steps without a pause delayed the log's syncs by 20 ms and more. */
 const REMOVAL_PAUSE_MS = 40;
 
-export interface LmdbOptions {
+export interface LmdbOptions extends IntegrityOptions {
   /** Directory of the database; created if missing. */
   readonly directory: string;
   /** The member's quota in bytes; the reserved address space is four times as large, and at least 16 GiB. */
   readonly quotaBytes: number;
   /** The disk on which copies are read and removed. */
   readonly disk: Disk;
-  /** Called once, when the open database turns out to be damaged. */
-  readonly onDamage?: ((error: DamagedStateError) => void) | undefined;
 }
 
 /** The backend on LMDB. Its options were chosen by simulating power losses: see docs/decisions/0002. */
@@ -73,7 +71,7 @@ export class LmdbBackend implements Backend {
   readonly #queueMemory = new QueueMemory();
   readonly #options: LmdbOptions;
   readonly #gate: WriterGate;
-  #damage: DamagedStateError | undefined;
+  readonly #integrity: Integrity;
   #copies = 0;
   /** Settles when no copy is in progress. */
   #backups: Promise<unknown> = Promise.resolve();
@@ -81,8 +79,9 @@ export class LmdbBackend implements Backend {
   /** The state of the last write; `unsynced` means that it is visible but its sync failed. */
   #state: 'ok' | 'writing' | 'failed' | 'unsynced' = 'ok';
 
-  private constructor(root: RootDatabase<Buffer, Buffer>, options: LmdbOptions) {
+  private constructor(root: RootDatabase<Buffer, Buffer>, integrity: Integrity, options: LmdbOptions) {
     this.#root = root;
+    this.#integrity = integrity;
     this.#options = options;
     this.#gate = new WriterGate(root);
     this.#tables = perTable((name) => openTable(root, name));
@@ -100,7 +99,15 @@ export class LmdbBackend implements Backend {
       await checkFileLength(options.disk, options.directory, DATA_FILE);
       // LMDB opens its data file without O_CLOEXEC.
       const root = openCloseOnExec(() => lmdb.open<Buffer, Buffer>(openOptions(options)));
-      return new LmdbBackend(root, options);
+      const integrity = new Integrity(options);
+      try {
+        await integrity.open(() => root.useReadTransaction());
+        return new LmdbBackend(root, integrity, options);
+      } catch (error) {
+        await integrity.close();
+        await root.close();
+        throw error;
+      }
     } catch (error) {
       throw error instanceof ConfetdError ? error : openError(options.directory, error);
     }
@@ -108,10 +115,13 @@ export class LmdbBackend implements Backend {
 
   get(table: TableName, key: ByteString): Buffer | undefined {
     this.#assertOpen();
+    const reader = this.#readers[table];
+    if (table === 'latest' && this.#integrity.isAbsent(reader.checksumOf(key))) return undefined;
     try {
-      return this.#readers[table].get(key);
+      return reader.get(key);
     } catch (error) {
-      throw this.#reportDamage(error);
+      // LMDB reads from mapped memory, so whatever makes a read fail is in the file.
+      throw this.#integrity.report(error);
     }
   }
 
@@ -120,26 +130,13 @@ export class LmdbBackend implements Backend {
     try {
       return this.#readers[table].range(range);
     } catch (error) {
-      throw this.#reportDamage(error);
+      throw this.#integrity.report(error);
     }
-  }
-
-  /** LMDB reads from mapped memory, so whatever makes a read fail is in the file. */
-  #reportDamage(cause: unknown): DamagedStateError {
-    if (this.#damage === undefined) {
-      this.#damage = damagedDatabaseError(this.#options.directory, messageOf(cause), cause);
-      this.#options.onDamage?.(this.#damage);
-    }
-    return this.#damage;
-  }
-
-  #assertIntact(): void {
-    if (this.#damage !== undefined) throw this.#damage;
   }
 
   async write(writes: Iterable<Write>): Promise<void> {
     const { directory } = this.#options;
-    this.#assertIntact();
+    this.#integrity.assertIntact();
     const { bavail, bsize } = await statfs(directory);
     if (bavail * bsize < MIN_FREE_BYTES) throw new BackendFullError(`No space left on device: ${directory}`);
     const source = writes[Symbol.iterator]();
@@ -190,7 +187,9 @@ export class LmdbBackend implements Backend {
 
   #encode(table: TableName, key: ByteString, value: Buffer): Buffer {
     const slab = this.#slabs.reserve(value.length + CHECKSUM_BYTES);
-    writeStoredValue(slab, slab.start, this.#readers[table].checksumOf(key), value);
+    const ofKey = this.#readers[table].checksumOf(key);
+    if (table === 'latest') this.#integrity.addKey(ofKey);
+    writeStoredValue(slab, slab.start, ofKey, value);
     return slab;
   }
 
@@ -248,7 +247,7 @@ export class LmdbBackend implements Backend {
   async copy(): Promise<BackendCopy> {
     const { disk, directory } = this.#options;
     this.#assertOpen();
-    this.#assertIntact();
+    this.#integrity.assertIntact();
     const target = `${directory}.copy-${++this.#copies}`;
     await LmdbBackend.remove(target, disk);
     try {
@@ -258,9 +257,11 @@ export class LmdbBackend implements Backend {
       const backup = this.#root.backup(target, true);
       this.#backups = Promise.allSettled([this.#backups, backup]);
       await backup;
+      await this.#integrity.verifyCopy(target);
       return await openCopy(disk, target);
     } catch (error) {
       await LmdbBackend.remove(target, disk);
+      if (error instanceof DamagedStateError) throw error;
       throw new ConfetdError(
         'disk',
         `can't copy the state to ${target}: ${messageOf(error)}; a copy needs about as much disk space as the state`,
@@ -285,6 +286,7 @@ export class LmdbBackend implements Backend {
   }
 
   async #close(): Promise<void> {
+    await this.#integrity.close();
     await this.#backups;
     // Closing would sync again and report success for data that the first sync may have lost.
     if (this.#state === 'unsynced' || this.#state === 'writing') return;
@@ -301,15 +303,11 @@ export class LmdbBackend implements Backend {
     await disk.makeDirectory(directory);
     await writeFile(disk, `${directory}/${DATA_FILE}`, validateCopy(chunks));
     await disk.syncDirectory(directory);
-    const backend = await LmdbBackend.open(options);
     try {
-      for (const table of TABLES) backend.range(table, { start: '', end: undefined, limit: 1 });
-      return backend;
-    } catch (error) {
-      await backend.close();
-      throw new ConfetdError('data_loss', `the snapshot can't be read: ${messageOf(error)}; send it again`, {
-        cause: error,
-      });
+      return await LmdbBackend.open(options);
+    } catch (cause) {
+      if (!(cause instanceof DamagedStateError)) throw cause;
+      throw new ConfetdError('data_loss', 'the snapshot is damaged; send it again', { cause });
     }
   }
 }

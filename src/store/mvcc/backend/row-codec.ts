@@ -11,7 +11,7 @@ export const CHECKSUM_BYTES = 8;
 /** From this length on, zlib's CRC-32 is used: it is several times as fast as JavaScript, but a call costs 150 ns. */
 const NATIVE_BYTES = 192;
 
-/** Longer than any key that LMDB stores. */
+/** Longer than any key that LMDB stores. Of a longer one, which a client may ask for, only this much counts. */
 const keyBytes = Buffer.alloc(2_048);
 
 /** The initial value of a table's checksums, so that a row that appears in another table is invalid. */

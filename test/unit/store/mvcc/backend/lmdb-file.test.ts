@@ -91,6 +91,13 @@ describe('CopyValidator', () => {
 
   it('a damaged copy is either rejected or readable, and never crashes the process', async () => {
     const random = new Prng(7);
+    const options = (name: string) => ({
+      directory: join(tempDir.directory, name),
+      quotaBytes: 2 ** 30,
+      disk: new NodeDisk(),
+    });
+    // Nearly every change is rejected, but not every copy.
+    await (await LmdbBackend.import(inChunks(copy), options('intact'))).close();
     let rejected = 0;
     for (let round = 0; round < repeats(120); round++) {
       let bytes = Buffer.from(copy);
@@ -102,11 +109,7 @@ describe('CopyValidator', () => {
         for (let at = from; at < until; at++) bytes[at] = random.below(256);
       }
       try {
-        const backend = await LmdbBackend.import(inChunks(bytes), {
-          directory: join(tempDir.directory, `import-${round}`),
-          quotaBytes: 2 ** 30,
-          disk: new NodeDisk(),
-        });
+        const backend = await LmdbBackend.import(inChunks(bytes), options(`import-${round}`));
         for (const table of TABLES) backend.range(table, { start: '', end: undefined, limit: 10_000 });
         await backend.close();
       } catch (error) {
@@ -115,6 +118,5 @@ describe('CopyValidator', () => {
       }
     }
     expect(rejected).toBeGreaterThan(repeats(40));
-    expect(rejected).toBeLessThan(repeats(120));
   });
 });
