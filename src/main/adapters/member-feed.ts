@@ -9,6 +9,7 @@ export type FeedMember = Pick<
   | 'identity'
   | 'term'
   | 'leader'
+  | 'isCorrupt'
   | 'nameOf'
   | 'grantedTtl'
   | 'caughtUp'
@@ -28,6 +29,9 @@ export function memberFeed(member: FeedMember): EmbeddedFeed {
     },
     get leaderKnown() {
       return member.leader !== 0n;
+    },
+    get isCorrupt() {
+      return member.isCorrupt;
     },
     nameOf: (id) => member.nameOf(id),
     grantedTtl: (lease) => member.grantedTtl(lease),

@@ -22,6 +22,7 @@ import { formatId } from '../../store/cluster/index.js';
 import type { Member, MemberOptions } from '../../store/index.js';
 import { prepareDirectory, setRootPassword, startMember } from '../../store/index.js';
 
+import { DamagedStateError } from '../../store/mvcc/index.js';
 import { ScheduledSnapshots, type ScheduledSnapshotsDeps, Snapshots } from '../../store/snapshot/index.js';
 import { lmdbStateDeps } from '../adapters/lmdb-state.js';
 
@@ -107,7 +108,11 @@ export async function startMemberServer(
           passwords: new Passwords({ bcrypt: new BcryptClient(), cost: flags['bcrypt-cost'], random, clock }),
           acceptsCertificates: flags['client-cert-auth'],
         },
-        halted: lifecycle.fail,
+        halted: (reason) => {
+          // A read of damaged data also throws in its caller, which may be any timer. That must not replace this exit.
+          if (reason instanceof DamagedStateError) process.on('uncaughtException', () => {});
+          lifecycle.fail(reason);
+        },
         drainClients: async () => await clients?.close(),
         walSynced: (durationMs) => meters?.walFsync(durationMs / 1000),
         stateWritten: (durationMs) => meters?.backendCommit(durationMs / 1000),

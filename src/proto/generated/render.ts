@@ -101,6 +101,7 @@ export enum Reason_Code {
   GROUP_BLOCKED = 36,
   ROLLOUT_HALTED = 37,
   NOT_PRUNED = 38,
+  SOURCE_CORRUPT = 39,
   /** CONFIG_INVALID - Failed. */
   CONFIG_INVALID = 50,
   TEMPLATE_FAILED = 51,

@@ -36,6 +36,8 @@ export class Mirror {
   #layers: readonly LayerKeys[] | undefined;
   /** The store's newest revision at some time since the last snapshot; undefined if the source hasn't reported it. */
   newest: number | undefined;
+  /** Whether the source has reported that its keys can't be trusted. */
+  isCorrupt = false;
 
   constructor(snapshot?: Snapshot) {
     if (snapshot !== undefined) this.load(snapshot);
@@ -186,6 +188,7 @@ export class Mirror {
     copy.#layers = this.#layers;
     copy.#epoch = this.#epoch;
     copy.newest = this.newest;
+    copy.isCorrupt = this.isCorrupt;
     return copy;
   }
 

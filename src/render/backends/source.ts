@@ -105,9 +105,10 @@ export interface SourceListener {
   /**
    * The connection is lost; the source keeps retrying with backoff. Called once per outage. `sinceMs` is Clock.wallMs()
    * at its beginning, if that wasn't just now. `authError` is set if the store has denied access: the store's own fixed
-   * message, which unlike `reason` names no user and no key.
+   * message, which unlike `reason` names no user and no key. `isCorrupt` says that the keys that were delivered, or
+   * still will be, can't be trusted until the source is connected again; an outage that turns into this is reported again.
    */
-  disconnected(reason: string, sinceMs?: number, authError?: string): void;
+  disconnected(reason: string, sinceMs?: number, authError?: string, isCorrupt?: boolean): void;
 }
 
 export interface SourceSubscription {

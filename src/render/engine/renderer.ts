@@ -357,6 +357,9 @@ export class Renderer {
       const { revision } = this.#mirror;
       log.info({ source, where: event.where, revision }, 'the source is back');
       reporter.emit({ type: 'source back', source, revision });
+    } else if (event.type === 'corruption') {
+      this.#snapshot = undefined;
+      this.#controller.markDirty([...this.#controller.files], { trigger: 'resume', request: 'resume' });
     } else if (event.type === 'newest') {
       this.#snapshot = undefined;
       this.#controller.markDirty(

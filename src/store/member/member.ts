@@ -8,7 +8,7 @@ import {
 } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import type * as rpc from '../../proto/generated/etcd_rpc.js';
-import { AlarmRequest_AlarmAction } from '../../proto/generated/etcd_rpc.js';
+import { AlarmRequest_AlarmAction, AlarmType } from '../../proto/generated/etcd_rpc.js';
 import type { ChangesRequest, ChangesResponse } from '../../proto/generated/history.js';
 import {
   Accesses,
@@ -70,7 +70,7 @@ export interface MemberDeps {
   readonly localState: Pick<LocalState, 'caughtUp'>;
   readonly catchUp: Pick<CatchUp, 'done'>;
   readonly store: Store;
-  readonly alarms: Pick<Alarms, 'matching' | 'raised' | 'rejectIfCorrupt'>;
+  readonly alarms: Pick<Alarms, 'isRaised' | 'matching' | 'raised' | 'rejectIfCorrupt'>;
   readonly auth: AuthRules;
   readonly raft: Pick<RawNode, 'isLearner' | 'status' | 'term'>;
   readonly loop: Pick<RaftLoop, 'appliedIndex' | 'failedReads' | 'readIndex' | 'slowApplies'>;
@@ -129,6 +129,11 @@ export class Member implements MemberService {
 
   get appliedIndex(): number {
     return this.#deps.loop.appliedIndex;
+  }
+
+  /** Whether the CORRUPT alarm is raised, for any member. */
+  get isCorrupt(): boolean {
+    return this.#deps.alarms.isRaised(AlarmType.Corrupt);
   }
 
   get isLearner(): boolean {

@@ -11,8 +11,16 @@ export const RESERVED_RANGE = prefixRange(toBytes(RESERVED_DIRECTORY));
 
 /** Reads the last status report of every host. */
 export async function readHosts(client: Pick<Client, 'range'>): Promise<readonly FleetHost[]> {
-  const { kvs } = await client.range(RESERVED_RANGE).catch(explainDenial);
+  const { kvs } = await client.range(RESERVED_RANGE).catch(explainCorruption).catch(explainDenial);
   return parseHostReports(kvs);
+}
+
+/** Under the CORRUPT alarm, reports can be neither written nor read. Rethrows any other error. */
+function explainCorruption(error: unknown): never {
+  if (!(error instanceof ConfetdError && error.code === 'data_loss')) throw error;
+  throw failure(
+    'the CORRUPT alarm is raised, so the files of all members are blocked, and no host can report: replace the member that confetctl alarm list names, then run confetctl alarm disarm',
+  );
 }
 
 /** Extracts the hosts from the keys of {@link RESERVED_RANGE}. */

@@ -38,6 +38,7 @@ const PAIR_OVERHEAD_BYTES = 64;
 /** Any read returns the applied revision. */
 const ANY_KEY = { key: '\0', end: '' };
 const PARTITIONED_REASON = 'cut off from the leader';
+const CORRUPT_REASON = 'the CORRUPT alarm is raised';
 const SNAPSHOT_BACKOFF: Backoff = { initialMs: 100, maxMs: 5_000 };
 const NEWEST_REVISION_RETRY_MS = 5_000;
 
@@ -57,6 +58,7 @@ export class FeedServer {
     this.#leader = new LeaderMonitor({
       clock: options.clock,
       leaderKnown: () => feed.leaderKnown,
+      isCorrupt: () => feed.isCorrupt,
       onChange: () => {
         for (const subscription of this.#subscriptions.values()) subscription.report();
       },
@@ -127,7 +129,7 @@ class Subscription implements FeedSink {
   /** Why the snapshot failed; empty if it hasn't. */
   #failure = '';
   #loaded = false;
-  #reported: 'connected' | 'disconnected' | undefined;
+  #reported: 'connected' | 'disconnected' | 'corrupt' | undefined;
   #closed = false;
 
   constructor(
@@ -152,11 +154,13 @@ class Subscription implements FeedSink {
     const id = this.#id;
     if (this.#closed) return;
     const { state, sinceMs = clock.wallMs() } = this.#leader;
-    const reason = state === 'partitioned' ? PARTITIONED_REASON : this.#failure;
+    const isCorrupt = state === 'corrupt';
+    const reason = isCorrupt ? CORRUPT_REASON : state === 'partitioned' ? PARTITIONED_REASON : this.#failure;
     if (reason !== '') {
-      if (this.#reported === 'disconnected') return;
-      this.#reported = 'disconnected';
-      post({ type: 'disconnected', id, reason, sinceMs });
+      const outage = isCorrupt ? 'corrupt' : 'disconnected';
+      if (this.#reported === outage) return;
+      this.#reported = outage;
+      post({ type: 'disconnected', id, reason, sinceMs, isCorrupt });
     } else if (this.#loaded && state === 'known' && this.#reported !== 'connected') {
       this.#reported = 'connected';
       post({ type: 'connected', id });
@@ -255,6 +259,8 @@ class Subscription implements FeedSink {
     }
     if (this.#closed) return;
     this.#failures = 0;
+    // The renderer must know this before it has any keys.
+    if (this.#leader.state === 'corrupt') this.report();
     post({ type: 'snapshot', id: this.#id, origin: this.#feed.origin, revision, currentRevision });
     if (this.#revision > 0) return;
     this.#loaded = true;

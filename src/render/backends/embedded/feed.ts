@@ -60,6 +60,8 @@ export interface EmbeddedFeed {
    * existing state can still be read.
    */
   readonly leaderKnown: boolean;
+  /** Whether the CORRUPT alarm is raised. It is uncertain which member's keys are right, so none are trusted. */
+  readonly isCorrupt: boolean;
   /** The name of a member of the cluster; its ID in hex if it has none. */
   nameOf(member: bigint): string;
   /** The TTL in seconds with which a lease was granted; undefined if it has ended. */
@@ -115,5 +117,11 @@ export type FeedMessage =
   | { readonly type: 'changes'; readonly id: number; readonly batch: ChangeBatch }
   /** The member is connected to its cluster, again or for the first time. */
   | { readonly type: 'connected'; readonly id: number }
-  /** The member has no leader, or can't be read. `sinceMs` is a Clock.wallMs(). */
-  | { readonly type: 'disconnected'; readonly id: number; readonly reason: string; readonly sinceMs: number };
+  /** The member has no leader, can't be read, or is corrupt. `sinceMs` is a Clock.wallMs(). */
+  | {
+      readonly type: 'disconnected';
+      readonly id: number;
+      readonly reason: string;
+      readonly sinceMs: number;
+      readonly isCorrupt: boolean;
+    };

@@ -2,9 +2,9 @@ import type { Clock, Timer } from '../../../lib/io/index.js';
 
 /**
  * Whether a member knows its leader: `unknown` during an election or just after the start, `partitioned` when that
- * lasts longer.
+ * lasts longer. `corrupt`, while the CORRUPT alarm is raised, takes precedence.
  */
-type LeaderState = 'known' | 'unknown' | 'partitioned';
+type LeaderState = 'known' | 'unknown' | 'partitioned' | 'corrupt';
 
 export const LEADER_POLL_INTERVAL_MS = 250;
 /** Time without a leader after which a member counts as partitioned; an election among connected members takes less. */
@@ -13,6 +13,7 @@ export const PARTITIONED_AFTER_MS = 3_000;
 interface LeaderMonitorOptions {
   readonly clock: Clock;
   readonly leaderKnown: () => boolean;
+  readonly isCorrupt: () => boolean;
   /** Called when the state changes. */
   readonly onChange: () => void;
 }
@@ -48,7 +49,7 @@ export class LeaderMonitor {
   }
 
   #poll(): void {
-    const { clock, leaderKnown, onChange } = this.#options;
+    const { clock, leaderKnown, isCorrupt, onChange } = this.#options;
     this.#timer = clock.schedule(LEADER_POLL_INTERVAL_MS, () => this.#poll());
     const before = this.#state;
     if (leaderKnown()) {
@@ -59,6 +60,7 @@ export class LeaderMonitor {
       this.#unknownSince ??= { monotonicMs: now, wallMs: clock.wallMs() };
       this.#state = now - this.#unknownSince.monotonicMs >= PARTITIONED_AFTER_MS ? 'partitioned' : 'unknown';
     }
+    if (isCorrupt()) this.#state = 'corrupt';
     if (this.#state !== before) onChange();
   }
 }

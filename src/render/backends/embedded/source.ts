@@ -121,7 +121,7 @@ export class EmbeddedSource implements Source {
         subscriber.listener.connected('the member of this process');
         return;
       case 'disconnected':
-        subscriber.listener.disconnected(message.reason, message.sinceMs);
+        subscriber.listener.disconnected(message.reason, message.sinceMs, undefined, message.isCorrupt);
     }
   }
 

@@ -65,6 +65,8 @@ export type GuardReason =
       readonly now: string;
     }
   | { readonly code: 'SourceChanged'; readonly kind: 'lostRevision' }
+  /** The members of the cluster disagree about the keys. This ends when the CORRUPT alarm is disarmed. */
+  | { readonly code: 'SourceCorrupt' }
   /** Its `for_each` item is gone, but the file isn't removed. Only a preview reports this. */
   | { readonly code: 'NotPruned'; readonly detail: string }
   /** `backend` is undefined for a store with a history. */

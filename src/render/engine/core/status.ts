@@ -30,6 +30,7 @@ const STATES: Readonly<Record<Reason['code'], Exclude<State, 'UpToDate'>>> = {
   Modified: 'Blocked',
   SourceBehind: 'Blocked',
   SourceChanged: 'Blocked',
+  SourceCorrupt: 'Blocked',
   KeysMissing: 'Blocked',
   NotPruned: 'Blocked',
   GroupBlocked: 'Blocked',

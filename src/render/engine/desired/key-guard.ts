@@ -110,6 +110,7 @@ export class KeyGuard {
 
   /** Blocks a file that would otherwise go back to another history, or to an earlier revision. */
   checkSource(keys: Mirror, changedWhileStopped = false): GuardReason | undefined {
+    if (keys.isCorrupt) return { code: 'SourceCorrupt' };
     const { applied: file = { origin: '', revision: 0, madeFromKeys: false }, lostRevision } =
       this.#record.value;
     const input = { file, source: keys, lostRevision, changedWhileStopped };

@@ -213,7 +213,8 @@ export class ManagedFile {
       return;
     }
     this.#hasStaleLookups = false;
-    if (code === 'SourceBehind' || code === 'SourceChanged') this.#dependsOn = 'revision';
+    if (code === 'SourceBehind' || code === 'SourceChanged' || code === 'SourceCorrupt')
+      this.#dependsOn = 'revision';
     else this.#dependsOn = code === 'TooFewKeys' || code === 'KeysMissing' ? 'subtrees' : 'lookups';
   }
 

@@ -18,6 +18,8 @@ export type KeyEvent =
   | KeysChanged
   /** The store's newest revision is known, see {@link Mirror.newest}. */
   | { readonly type: 'newest' }
+  /** {@link Mirror.isCorrupt} has changed. */
+  | { readonly type: 'corruption' }
   | { readonly type: 'lost'; readonly reason: string }
   | { readonly type: 'back'; readonly where: string };
 
@@ -97,10 +99,12 @@ export class KeyFeed {
       },
       connected: (where) => {
         if (this.#isLive(next) && this.state.onConnected(where)) this.#notify({ type: 'back', where });
+        this.#setCorrupt(next, false);
       },
-      disconnected: (reason, sinceMs, authError) => {
+      disconnected: (reason, sinceMs, authError, isCorrupt) => {
         if (this.#isLive(next) && this.state.onDisconnected(reason, sinceMs, authError))
           this.#notify({ type: 'lost', reason });
+        if (isCorrupt === true) this.#setCorrupt(next, true);
       },
     });
     next.following = following;
@@ -120,6 +124,12 @@ export class KeyFeed {
 
   #isLive(one: Subscription): boolean {
     return !this.#closed && (one === this.#current || this.#next === undefined || one === this.#next);
+  }
+
+  #setCorrupt(one: Subscription, isCorrupt: boolean): void {
+    if (!this.#isLive(one) || this.#mirror.isCorrupt === isCorrupt) return;
+    this.#mirror.isCorrupt = isCorrupt;
+    this.#notify({ type: 'corruption' });
   }
 
   #snapshot(one: Subscription, snapshot: Snapshot): void {

@@ -80,6 +80,7 @@ const CODES: Readonly<Record<(Reason | Warning)['code'], api.Reason_Code>> = {
   Modified: api.Reason_Code.MODIFIED,
   SourceBehind: api.Reason_Code.SOURCE_BEHIND,
   SourceChanged: api.Reason_Code.SOURCE_CHANGED,
+  SourceCorrupt: api.Reason_Code.SOURCE_CORRUPT,
   KeysMissing: api.Reason_Code.KEYS_MISSING,
   NotPruned: api.Reason_Code.NOT_PRUNED,
   GroupBlocked: api.Reason_Code.GROUP_BLOCKED,

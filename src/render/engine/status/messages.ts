@@ -39,6 +39,8 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
     case 'SourceBehind':
     case 'SourceChanged':
       return sourceText(reason, dest);
+    case 'SourceCorrupt':
+      return 'the keys may be wrong, because the CORRUPT alarm is raised; replace the member that confetctl alarm list names, then run confetctl alarm disarm';
     case 'KeysMissing':
       return missingKeysText(reason, dest);
     case 'NotPruned':

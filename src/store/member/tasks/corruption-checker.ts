@@ -47,8 +47,8 @@ export interface CorruptionCheckerDeps {
 
 /**
  * Detects corruption, like etcd's initial and periodic corruption checks. It compares the states of the members: each
- * member with the leader when it starts, and the leader with the others at intervals, one after another. Equal
- * revisions and compactions must give equal hashes. If they don't, the data of one member is damaged, and the CORRUPT
+ * member with the leader when it starts, and the leader with the others, one after another, then and at intervals.
+ * Equal revisions and compactions must give equal hashes. If they don't, the data of one member is damaged, and the CORRUPT
  * alarm keeps the cluster from serving or building on it.
  */
 export class CorruptionChecker {
@@ -85,7 +85,7 @@ export class CorruptionChecker {
     return sleep(this.#deps.clock, ms, this.#stop.signal);
   }
 
-  #run(work: () => Promise<void>): void {
+  #run(work: () => Promise<unknown>): void {
     const { clock, log, options } = this.#deps;
     work()
       .catch((error) => {
@@ -93,41 +93,49 @@ export class CorruptionChecker {
       })
       .finally(() => {
         if (this.#stopped) return;
-        this.#timer = clock.schedule(options.hashCheckMs, () => this.#run(() => this.#periodicCheck()));
+        this.#timer = clock.schedule(options.hashCheckMs, () =>
+          this.#run(() => this.#compareWithFollowers()),
+        );
       });
   }
 
-  /** Compares this member's state with the leader's, once after startup. */
+  /** Compares this member's state with another one after startup, and retries until that was possible. */
   async #initialCheck(): Promise<void> {
-    const { self, options, loop, raft } = this.#deps;
-    // Waits until there is a leader, and until this member has caught up with it.
-    const backoff: Backoff = { initialMs: RETRY_BACKOFF.initialMs, maxMs: options.hashCheckMs };
-    for (let retries = 0; !this.#stopped; retries++) {
-      try {
-        await loop.readIndex();
-        break;
-      } catch {
-        await this.#pause(backoffMs(retries, backoff));
-      }
+    const backoff: Backoff = { initialMs: RETRY_BACKOFF.initialMs, maxMs: this.#deps.options.hashCheckMs };
+    for (let retries = 0; !this.#stopped && !(await this.#tryInitialCheck()); retries++)
+      await this.#pause(backoffMs(retries, backoff));
+  }
+
+  /** Returns whether there is nothing left to do. */
+  async #tryInitialCheck(): Promise<boolean> {
+    const { self, loop, raft } = this.#deps;
+    try {
+      // Waits until this member has caught up with a leader.
+      await loop.readIndex();
+    } catch {
+      return false;
     }
     await this.#pause(INITIAL_CHECK_DELAY_MS);
+    if (this.#stopped || this.#isCorrupt) return true;
     const { leader } = raft.status;
-    if (this.#stopped || leader === 0n || leader === self || this.#isCorrupt) return;
-    if ((await this.#compareTwice(leader)) === 'different') await this.#raiseAlarm(self);
+    if (leader === self) return await this.#compareWithFollowers();
+    const comparison = leader === 0n ? undefined : await this.#compareTwice(leader);
+    if (comparison === 'different') await this.#raiseAlarm(self);
+    return comparison !== undefined;
   }
 
   /**
    * On the leader, compares the other members' states with its own. If most of them differ, the leader is the corrupt
-   * one.
+   * one. Returns false if there are others and the round was cut short, or none could be compared.
    */
-  async #periodicCheck(): Promise<void> {
+  async #compareWithFollowers(): Promise<boolean> {
     const { self, raft } = this.#deps;
     const { voters, learners } = raft.status.confState;
     const others = [...voters, ...learners].filter((id) => id !== self);
     const different: bigint[] = [];
     let compared = 1;
     for (const member of others) {
-      if (this.#stopped || raft.status.leader !== self || this.#isCorrupt) return;
+      if (this.#stopped || raft.status.leader !== self || this.#isCorrupt) return false;
       const comparison = await this.#compareTwice(member);
       if (comparison !== undefined) compared++;
       if (comparison === 'different') different.push(member);
@@ -135,6 +143,7 @@ export class CorruptionChecker {
     }
     const corrupt = different.length * 2 > compared ? [self] : different;
     for (const member of corrupt) await this.#raiseAlarm(member);
+    return compared > 1 || others.length === 0;
   }
 
   async #raiseAlarm(member: bigint): Promise<void> {

@@ -24,6 +24,7 @@ function fakeMember(store: Store, more: Partial<FeedMember> = {}): FeedMember {
     identity: IDENTITY,
     leader: 1n,
     term: 2,
+    isCorrupt: false,
     caughtUp: true,
     nameOf: (id) => (id === 1n ? 'm' : formatId(id)),
     grantedTtl: () => undefined,

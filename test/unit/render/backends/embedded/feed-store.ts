@@ -13,6 +13,7 @@ export class FeedStore implements EmbeddedFeed {
   beforePage = (): void => {};
   broken = '';
   leaderKnown = true;
+  isCorrupt = false;
   /** Why the applied state may not be rendered yet. */
   unready = '';
 

@@ -157,12 +157,21 @@ describe('a member that starts', () => {
     expect(fake.raised).toEqual([1n]);
   });
 
-  test('compares the others later if it is the leader', async () => {
+  test('compares itself with the others if it is the leader', async () => {
     const fake = new FakeCluster();
-    await fake.run(HOUR - 1);
-    expect(fake.requests).toEqual([]);
+    fake.state(1n).content = 6;
+    await fake.run(60_000);
+    expect(fake.raised).toEqual([1n]);
+  });
+
+  test('does not skip the comparison if there is an election just then', async () => {
+    const fake = new FakeCluster();
+    fake.leader = 0n;
+    fake.state(1n).content = 6;
+    await fake.run(15_000);
+    fake.leader = 1n;
     await fake.clock.advance(60_000);
-    expect(fake.requests.map(({ member }) => member)).toEqual([2n, 3n]);
+    expect(fake.raised).toEqual([1n]);
   });
 });
 
@@ -170,13 +179,13 @@ describe('a leader', () => {
   test('compares with each of the others, one after the other, once an interval', async () => {
     const fake = new FakeCluster();
     const check = await fake.run(3 * HOUR + 60_000);
-    expect(fake.requests.map(({ member }) => member)).toEqual([2n, 3n, 2n, 3n, 2n, 3n]);
+    expect(fake.requests.map(({ member }) => member)).toEqual([2n, 3n, 2n, 3n, 2n, 3n, 2n, 3n]);
     const [first, second] = fake.requests;
     expect((second?.atMs ?? 0) - (first?.atMs ?? 0)).toBeGreaterThanOrEqual(1_000);
     expect(fake.raised).toEqual([]);
     check.stop();
     await fake.clock.advance(5 * HOUR);
-    expect(fake.requests).toHaveLength(6);
+    expect(fake.requests).toHaveLength(8);
   });
 
   test('raises the alarm for the member that differs', async () => {
@@ -209,7 +218,7 @@ describe('a leader', () => {
     const behind = fake.state(2n);
     behind.revision = 4;
     behind.content = 6;
-    await fake.run(HOUR + 2_000);
+    await fake.run(12_000);
     expect(fake.raised).toEqual([]);
     behind.revision = 12;
     await fake.clock.advance(120_000);
@@ -220,7 +229,7 @@ describe('a leader', () => {
     const fake = new FakeCluster();
     fake.state(2n).compacted = 4;
     fake.state(2n).content = 6;
-    await fake.run(HOUR + 300_000);
+    await fake.run(300_000);
     expect(fake.raised).toEqual([]);
     // It has retried a few times, and then moved on to the next member.
     expect(fake.requests.filter(({ member }) => member === 2n)).toHaveLength(6);
@@ -239,7 +248,7 @@ describe('a leader', () => {
       const response = await remoteHash(member, revision);
       return ++responses === 1 ? { ...response, hash: 1 } : response;
     };
-    await fake.run(HOUR + 60_000);
+    await fake.run(60_000);
     expect(responses).toBe(3);
     expect(fake.raised).toEqual([]);
   });
@@ -259,6 +268,7 @@ describe('a leader', () => {
   test('compares nothing after it has lost leadership, or while the alarm is raised', async () => {
     const fake = new FakeCluster();
     await fake.run(HOUR / 2);
+    fake.requests.length = 0;
     fake.leader = 2n;
     await fake.clock.advance(HOUR);
     fake.leader = 1n;

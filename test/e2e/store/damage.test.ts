@@ -1,0 +1,136 @@
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { Prng } from '../../../src/lib/prng.js';
+import {
+  AlarmRequest,
+  AlarmRequest_AlarmAction,
+  AlarmType,
+  KVService,
+  MaintenanceService,
+} from '../../../src/proto/generated/etcd_rpc.js';
+import { put, Rpc } from '../../compat/etcd/rpc.js';
+import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { NIGHTLY, SEED } from '../../support/nightly.js';
+
+const ADVICE = /the database in .* is damaged .*`confetctl snapshot (restore|save)`/;
+const PAGE_BYTES = 4_096;
+
+const databaseOf = ({ dataDir }: Daemon) => join(dataDir, 'member/snap/db/data.mdb');
+
+/** Changes a bit in every copy of a text, in place, so that a running daemon sees it too. */
+function damageText(daemon: Daemon, text: string): void {
+  const bytes = readFileSync(databaseOf(daemon));
+  expect(bytes.includes(text)).toBe(true);
+  for (let at = bytes.indexOf(text); at !== -1; at = bytes.indexOf(text))
+    bytes.writeUInt8(bytes.readUInt8(at) ^ 2, at);
+  writeFileSync(databaseOf(daemon), bytes, { flag: 'r+' });
+}
+
+/** Starts a daemon that has rendered a file from a key, which is in its database and not only in its log. */
+async function startRendering(): Promise<{ daemon: Daemon; file: string }> {
+  const confdir = scratch();
+  const file = join(confdir, 'servers.conf');
+  writeFiles(confdir, {
+    'conf.d/servers.toml': `[template]\nsrc = "servers.hbs"\ndest = "${file}"\nkeys = ["/servers"]\n`,
+    'templates/servers.hbs': '{{#each (gets "/servers/*")}}{{value}}{{/each}}',
+  });
+  const daemon = await Daemon.start({ args: ['--confdir', confdir] });
+  await daemon.confetctl('put', '/servers/a', '10.0.0.11:80');
+  await waitForFile(file, (text) => text === '10.0.0.11:80');
+  await daemon.stop();
+  await daemon.restart();
+  return { daemon, file };
+}
+
+test.each([
+  ['a read', '10.0.0.11:80', ['get', '/servers/a']],
+  ['a write', '/servers/a', ['put', '/servers/a', '10.0.0.12:80']],
+  ['a snapshot', '10.0.0.11:80', ['snapshot', 'save', 'SNAPSHOT']],
+])('damage that %s meets stops the member with advice, and its files are kept', async (_, text, command) => {
+  const { daemon, file } = await startRendering();
+  await eventually(async () => expect((await fetch(`${daemon.url}/readyz/render`)).status).toBe(200));
+  damageText(daemon, text);
+  const result = await daemon.confetctl(
+    ...command.map((arg) => arg.replace('SNAPSHOT', join(daemon.cwd, 'saved.db'))),
+  );
+  expect(result.code).not.toBe(0);
+  expect(await daemon.process.exited).toMatchObject({ code: 78 });
+  expect(daemon.process.stderr).toMatch(ADVICE);
+
+  await expect(daemon.restart()).rejects.toThrow(ADVICE);
+  expect(await daemon.process.exited).toMatchObject({ code: 78 });
+  expect(readFileSync(file, 'utf8')).toBe('10.0.0.11:80');
+});
+
+test('files are blocked while the CORRUPT alarm is raised, also after a restart', async () => {
+  const { daemon, file } = await startRendering();
+  const readiness = async () => (await fetch(`${daemon.url}/readyz/render`)).text();
+  const rpc = new Rpc(daemon.endpoint);
+  const alarm = { action: AlarmRequest_AlarmAction.Activate, alarm: AlarmType.Corrupt, memberID: 1n };
+  await rpc.outcome(MaintenanceService.alarm, AlarmRequest.fromPartial(alarm));
+  rpc.close();
+  await expect.poll(readiness).toContain(`${file}\tblocked\tSourceCorrupt`);
+  expect((await daemon.confetctl('render', 'status')).stdout).toContain('the CORRUPT alarm is raised');
+  expect((await daemon.confetctl('fleet', 'status')).stderr).toContain(
+    'the files of all members are blocked',
+  );
+
+  await daemon.stop();
+  writeFileSync(file, 'not from the keys');
+  const restarted = daemon.restart();
+  await expect.poll(() => readiness().catch(() => '')).toContain(`${file}\tblocked\tSourceCorrupt`);
+  expect(readFileSync(file, 'utf8')).toBe('not from the keys');
+
+  await daemon.confetctl('alarm', 'disarm');
+  await restarted;
+  await waitForFile(file, (text) => text === '10.0.0.11:80');
+  await expect.poll(readiness).toBe('ok\n');
+});
+
+test(`after a bit of LMDB's own structures has changed, the answers are right or the error is clear (seed ${SEED})`, {
+  timeout: NIGHTLY ? 900_000 : 120_000,
+}, async () => {
+  const daemon = await Daemon.start({ args: ['--no-render'] });
+  const withRpc = async <T>(use: (rpc: Rpc) => Promise<T>): Promise<T> => {
+    const rpc = new Rpc(daemon.endpoint);
+    return await use(rpc).finally(() => rpc.close());
+  };
+  const writeKeys = (prefix: string, count: number) =>
+    withRpc((rpc) =>
+      Promise.all(
+        Array.from({ length: count }, (_, at) =>
+          rpc.outcome(KVService.put, put(`${prefix}${at % 150}`, 'v'.repeat(at % 50 === 0 ? 6_000 : at))),
+        ),
+      ),
+    );
+  const readKeys = async () => (await daemon.confetctl('get', '--prefix', '/old/')).stdout;
+  await writeKeys('/old/', 200);
+  const expected = await readKeys();
+  expect(expected).toContain('/old/149');
+  await daemon.stop();
+  const intact = join(scratch(), 'data');
+  cpSync(daemon.dataDir, intact, { recursive: true });
+
+  const random = new Prng(SEED);
+  for (let round = 0; round < (NIGHTLY ? 200 : 4); round++) {
+    rmSync(daemon.dataDir, { recursive: true });
+    cpSync(intact, daemon.dataDir, { recursive: true });
+    const bytes = readFileSync(databaseOf(daemon));
+    // A page begins with its header and the pointers to its rows. The first two pages describe the whole file.
+    const at =
+      round % 4 === 0
+        ? random.below(2) * PAGE_BYTES + random.below(160)
+        : random.below(bytes.length / PAGE_BYTES) * PAGE_BYTES + random.below(48);
+    bytes.writeUInt8(bytes.readUInt8(at) ^ (1 << random.below(8)), at);
+    writeFileSync(databaseOf(daemon), bytes);
+    const hasStarted = await daemon.restart().then(
+      () => true,
+      () => false,
+    );
+    if (hasStarted) await writeKeys('/new/', 20);
+    if (hasStarted) expect(await readKeys(), `round ${round}`).toBe(expected);
+    else expect(daemon.process.stderr, `round ${round}`).toMatch(ADVICE);
+    expect(await daemon.stop(), `round ${round}`).toMatchObject({ code: hasStarted ? 0 : 78 });
+  }
+});
