@@ -26,7 +26,6 @@ export { decodeEvent, type EventRecord, encodeEvent } from './events.js';
 export {
   checkKey,
   eventKey,
-  eventSubRevision,
   keyFits,
   keyOfPast,
   leaseBytes,

@@ -1,14 +1,13 @@
 import { type ByteString, ConfetdError, toBytes } from '../../lib/index.js';
 import type { DiskFile } from '../../lib/io/index.js';
 import { KeyValue } from '../../proto/generated/etcd_kv.js';
-import { StoredEvent, StoredEvent_Kind } from '../../proto/generated/store.js';
+import { StoredEvent, StoredEvent_Kind, StoredEvent_Previous } from '../../proto/generated/store.js';
 import { formatId, listMembers } from '../cluster/index.js';
 import {
   type Backend,
   decodeEvent,
   decodeRecord,
   eventKey,
-  eventSubRevision,
   keyOfPast,
   modRevisionOf,
   pastKey,
@@ -97,13 +96,19 @@ async function writeKeys(options: ExportOptions, writer: BoltWriter): Promise<vo
   const { state } = options;
   const compacted = readCompacted(state);
   if (compacted > 0) await writeRetainedVersions(options, writer, compacted);
+  let revision = 0;
+  let sub = 0;
+  const write = (isDelete: boolean, row: Buffer) =>
+    writer.put(writeRevision({ revision, sub: sub++, isDelete }), row);
   for await (const rows of scanTable(options, 'events', eventKey(compacted, 0))) {
     for (const { key: rowKey, value } of rows) {
-      const { type, key } = decodeEvent(value);
-      const revision = revisionOfEvent(rowKey);
-      const isDelete = type === 'delete';
-      const row = isDelete ? encodeDeleted(key) : encodeVersion(state, key, revision);
-      await writer.put(writeRevision({ revision, sub: eventSubRevision(rowKey), isDelete }), row);
+      const { type, key, previous } = decodeEvent(value);
+      if (revisionOfEvent(rowKey) !== revision) [revision, sub] = [revisionOfEvent(rowKey), 0];
+      const version = type === 'put' ? readVersion(state, key, revision) : undefined;
+      // A transaction that deletes and puts a key leaves only a put. Without the deletion, etcd would continue the old key.
+      const isRecreated = version?.version === 1 && previous !== StoredEvent_Previous.NONE;
+      if (version === undefined || isRecreated) await write(true, encodeDeleted(key));
+      if (version !== undefined) await write(false, KeyValue.encode(version).finish());
     }
   }
 }
@@ -139,7 +144,7 @@ async function writeRetainedVersions(
         last = entry;
         await writer.put(
           writeRevision({ revision, sub, isDelete: false }),
-          encodeVersion(state, key, revision),
+          KeyValue.encode(readVersion(state, key, revision)).finish(),
         );
       }
       options.check();
@@ -188,12 +193,12 @@ async function* scanTable(
 }
 
 /** The version of a key that was created at a revision. */
-function encodeVersion(state: ExportOptions['state'], key: ByteString, revision: number): Buffer {
+function readVersion(state: ExportOptions['state'], key: ByteString, revision: number): KeyValue {
   const record = recordAt(state, key, revision);
   if (record === undefined) {
     throw new ConfetdError('data_loss', `the state lacks a key’s version of revision ${revision}`);
   }
-  return KeyValue.encode({ ...decodeRecord(key, record), key: toBytes(key) }).finish();
+  return { ...decodeRecord(key, record), key: toBytes(key) };
 }
 
 function encodeDeleted(key: ByteString): Buffer {

@@ -120,8 +120,8 @@ class ChangeImporter {
   readonly #tables: Tables;
   readonly #compacted: number;
   #revision = 0;
-  /** The puts of `#revision` by key. */
-  readonly #puts = new Map<ByteString, Pick<EventRecord, 'previous'> & { readonly row: ByteString }>();
+  /** The events of `#revision` by key. */
+  readonly #events = new Map<ByteString, Pick<EventRecord, 'previous'> & { readonly row: ByteString }>();
 
   constructor(tables: Tables, compacted: number) {
     this.#tables = tables;
@@ -150,15 +150,14 @@ class ChangeImporter {
     if (revision >= this.#compacted) this.#addEvent(change, key, previous);
   }
 
-  /** A version that its own revision ends isn't stored, so the later event takes the place of its put. */
+  /** A key has one event in each revision, so a later one takes the place of the earlier one. */
   #addEvent({ revision, sub, isDelete }: EtcdRevision, key: ByteString, stored: StoredEvent_Previous): void {
-    if (revision !== this.#revision) this.#puts.clear();
+    if (revision !== this.#revision) this.#events.clear();
     this.#revision = revision;
-    const earlier = this.#puts.get(key);
+    const earlier = this.#events.get(key);
     const row = earlier?.row ?? eventKey(revision, sub);
     const previous = Math.max(earlier?.previous ?? stored, stored);
-    if (isDelete) this.#puts.delete(key);
-    else this.#puts.set(key, { row, previous });
+    this.#events.set(key, { row, previous });
     const type = isDelete ? 'delete' : 'put';
     this.#tables.put('events', row, encodeEvent({ type, key, previous, expired: false }));
   }

@@ -7,6 +7,7 @@ import {
   type ServiceError,
 } from '@grpc/grpc-js';
 import {
+  AuthService,
   CompactionRequest,
   DeleteRangeRequest,
   KVService,
@@ -31,6 +32,8 @@ type Fields<Request> = { readonly [Key in keyof Request]?: Request[Key] };
 export class Rpc {
   readonly #client: Client;
   readonly #watchStreams: WatchStream[] = [];
+  /** Sent with each call that is given none. */
+  readonly #metadata = new Metadata();
 
   constructor(endpoint: string) {
     this.#client = new Client(endpoint, credentials.createInsecure(), {
@@ -44,7 +47,7 @@ export class Rpc {
   outcome<Q, R>(
     { path, requestSerialize, responseDeserialize }: MethodDefinition<Q, R>,
     request: Q,
-    metadata = new Metadata(),
+    metadata = this.#metadata,
   ): Promise<Outcome<R>> {
     return new Promise((resolve) => {
       this.#client.makeUnaryRequest(
@@ -74,6 +77,12 @@ export class Rpc {
     const outcome = await this.outcome(method, request);
     if ('response' in outcome) throw new Error(`${method.path} was not rejected`);
     return `${outcome.code} ${outcome.details}`;
+  }
+
+  /** Makes all later calls as this user. */
+  async logIn(name: string, password: string): Promise<void> {
+    const { token } = await this.call(AuthService.authenticate, { name, password });
+    this.#metadata.set('token', token);
   }
 
   put(key: string, value = '', overrides: Fields<PutRequest> = {}) {
@@ -115,7 +124,7 @@ export class Rpc {
         path,
         requestSerialize,
         responseDeserialize,
-        new Metadata(),
+        this.#metadata,
       );
       stream.on('error', reject);
       stream.once('data', (response: LeaseKeepAliveResponse) => {
@@ -131,7 +140,7 @@ export class Rpc {
   }
 
   /** Opens a new watch stream. */
-  watchStream(metadata = new Metadata()): WatchStream {
+  watchStream(metadata = this.#metadata): WatchStream {
     const { path, requestSerialize, responseDeserialize } = WatchService.watch;
     const watchStream = new WatchStream(
       this.#client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize, metadata),

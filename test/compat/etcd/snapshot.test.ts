@@ -5,6 +5,8 @@ import { Child, type Result, run } from '../../support/child.js';
 import { confetctl, Daemon, eventually, scratch } from '../../support/daemon.js';
 import { type RealEtcd, startEtcd } from '../../support/etcd.js';
 import { etcdVersion, type PeerName, peer, peers } from '../../support/peers.js';
+import { Rpc } from './rpc.js';
+import { delOp, putOp } from './txn-ops.js';
 
 const etcdctl = (...args: readonly string[]): Promise<Result> =>
   run(peer('etcdctl') as string, args, { env: { ETCDCTL_API: '3' } });
@@ -104,6 +106,23 @@ describe.skipIf(!peers('etcd', 'etcdctl', tool))('snapshots and stock etcd', () 
     expect(await snapshotTool('restore', file, '--data-dir', dataDir)).toMatchObject({ code: 0 });
     etcd = await startEtcd('--data-dir', dataDir);
     expect(await observableState(etcd.endpoint)).toEqual(await observableState(daemon.endpoint));
+  });
+
+  test('a key that one transaction has deleted and put is a new key in etcd too', async () => {
+    const source = await Daemon.start({ args: ['--no-render'] });
+    const rpc = new Rpc(source.endpoint);
+    await rpc.put('a');
+    await rpc.txn({ success: [delOp('a', '\0'), putOp('a')] });
+    rpc.close();
+    const [saved, dataDir] = [join(scratch(), 'replaced.db'), join(scratch(), 'restored')];
+    await output(source.endpoint, 'snapshot', 'save', saved);
+    await source.stop();
+    expect(await snapshotTool('restore', saved, '--data-dir', dataDir)).toMatchObject({ code: 0 });
+    const restored = await startEtcd('--data-dir', dataDir);
+    await output(restored.endpoint, 'put', 'a', 'again');
+    const { kvs } = JSON.parse(await output(restored.endpoint, 'get', 'a', '-w=json'));
+    await restored.stop();
+    expect(kvs).toMatchObject([{ create_revision: 3, version: 2 }]);
   });
 
   test('saving a snapshot leaves no files in the data directory', async () => {

@@ -1,4 +1,4 @@
-import { etcdError, type Sliced, toByteString } from '../../../lib/index.js';
+import { etcdError, type Interval, type Sliced, toByteString } from '../../../lib/index.js';
 import type * as rpc from '../../../proto/generated/etcd_rpc.js';
 import { checkKey } from '../../mvcc/index.js';
 import type { ApplyContext, ReadContext } from './context.js';
@@ -16,10 +16,12 @@ import {
  * both the key and the lease are missing, this reports the key, whereas a put outside a transaction reports the lease;
  * so does etcd.
  */
-export function checkPut(context: ApplyContext, request: rpc.PutRequest): void {
-  checkKey(toByteString(request.key));
+export function checkPut(context: ApplyContext, request: rpc.PutRequest, deleted: readonly Interval[]): void {
+  const key = toByteString(request.key);
+  checkKey(key);
   if (request.ignoreValue || request.ignoreLease) {
-    if (context.txn.get(toByteString(request.key)) === undefined) throw etcdError('keyNotFound');
+    const isDeleted = deleted.some(({ start, end }) => start <= key && key < end);
+    if (isDeleted || context.txn.get(key) === undefined) throw etcdError('keyNotFound');
   }
   checkLease(context, request);
 }

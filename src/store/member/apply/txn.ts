@@ -1,4 +1,4 @@
-import { type Sliced, toByteString } from '../../../lib/index.js';
+import { type Interval, intervalOf, type Sliced, toByteString } from '../../../lib/index.js';
 import * as rpc from '../../../proto/generated/etcd_rpc.js';
 import { clientLease, type KeyValue, rangeQuery } from '../../mvcc/index.js';
 import type { ApplyContext, ReadContext } from './context.js';
@@ -19,7 +19,7 @@ interface TxnPath {
  */
 export function* applyTxn(context: ApplyContext, request: rpc.TxnRequest): Sliced<rpc.TxnResponse> {
   const path = yield* choosePath(context, request);
-  checkPath(context, path);
+  checkPath(context, path, []);
   const { succeeded, responses } = yield* execute(path, context, context);
   return { header: revisionHeader(context.txn.revision), succeeded, responses };
 }
@@ -35,13 +35,15 @@ function* choosePath(context: ReadContext, request: rpc.TxnRequest): Sliced<TxnP
 
 /**
  * Checks in order, as etcd 3.6 does, so that the client gets the first error. (etcd 3.4 checks all puts before the
- * ranges.)
+ * ranges.) `deleted` collects the ranges that the operations so far will delete.
  */
-function checkPath(context: ApplyContext, { operations, nested }: TxnPath): void {
+function checkPath(context: ApplyContext, { operations, nested }: TxnPath, deleted: Interval[]): void {
   for (const [position, { request }] of operations.entries()) {
     const inner = nested[position];
-    if (inner !== undefined) checkPath(context, inner);
-    if (request?.$case === 'requestPut') checkPut(context, request.value);
+    if (inner !== undefined) checkPath(context, inner, deleted);
+    if (request?.$case === 'requestPut') checkPut(context, request.value, deleted);
+    if (request?.$case === 'requestDeleteRange')
+      deleted.push(intervalOf(request.value.key, request.value.rangeEnd));
     // Ranges check their revision when they run, but a put may have taken effect by then.
     if (request?.$case === 'requestRange') context.store.checkRevision(request.value.revision);
   }
