@@ -19,6 +19,8 @@ const POLL_INTERVAL_MS = 5_000;
 const HIDDEN_POLL_INTERVAL_MS = 60_000;
 /** Minimum time between two redraws while many hosts report. */
 const MIN_REDRAW_INTERVAL_MS = 250;
+/** Without TLS, browsers use HTTP/1.1, and all tabs share six connections. So only visible tabs keep one for a watch. */
+const SHARES_CONNECTIONS = location.protocol === 'http:';
 const RECONNECT_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 30_000 };
 
 let abortAttempt = () => {};
@@ -120,7 +122,7 @@ class LiveConnection {
     connection.value = { state: 'live', since: 0, retryAt: 0 };
     onConnected();
     try {
-      await Promise.race([this.#watch(access, revision + 1), this.#poll(recent)]);
+      await Promise.race([this.#follow(access, revision), this.#poll(recent)]);
     } finally {
       this.#closed.abort();
       clearTimeout(this.#redrawTimer);
@@ -140,10 +142,31 @@ class LiveConnection {
     return revision;
   }
 
-  async #watch({ readable }: Access, revision: number): Promise<void> {
+  /** Applies the changes after a revision: from a watch, or by reading again while this tab must do without one. */
+  async #follow(access: Access, loadedRevision: number): Promise<void> {
+    for (let revision = loadedRevision; ; ) {
+      const toggled = new AbortController();
+      const signal = AbortSignal.any([this.#signal, toggled.signal]);
+      if (SHARES_CONNECTIONS)
+        document.addEventListener('visibilitychange', () => toggled.abort(), { signal });
+      try {
+        if (SHARES_CONNECTIONS && document.hidden) await sleep(HIDDEN_POLL_INTERVAL_MS, signal);
+        else await this.#watch(access, revision + 1, signal);
+      } catch (error) {
+        if (!toggled.signal.aborted) throw error;
+      }
+      toggled.abort();
+      if (this.#signal.aborted) return;
+      revision = await this.#load(access);
+      this.#eventCount = Number.POSITIVE_INFINITY;
+      this.#wakeUp.abort();
+    }
+  }
+
+  async #watch({ readable }: Access, revision: number, signal: AbortSignal): Promise<void> {
     // A user without read permissions has nothing to watch.
     if (readable.length === 0) await new Promise(() => {});
-    for await (const events of watch(readable, revision, this.#signal))
+    for await (const events of watch(readable, revision, signal))
       for (const event of events) this.#onEvent(event);
   }
 
@@ -188,7 +211,8 @@ class LiveConnection {
       fetchMemberStatus(),
       call<MemberListResponse>('/cluster/member/list'),
       fetchRenderStatus().catch((error: unknown) => {
-        if (error instanceof RpcError && error.code === GRPC_CODE.unimplemented) return undefined;
+        // A member with --no-render doesn't have this path.
+        if (error instanceof RpcError && error.code === GRPC_CODE.notFound) return undefined;
         throw error;
       }),
       eventCount > 0 ? recent.read(eventCount) : undefined,

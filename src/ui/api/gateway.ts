@@ -1,5 +1,5 @@
 /** The gRPC status codes that the page handles specially. */
-export const GRPC_CODE = { cancelled: 1, permissionDenied: 7, unimplemented: 12, unavailable: 14 } as const;
+export const GRPC_CODE = { cancelled: 1, notFound: 5, permissionDenied: 7, unavailable: 14 } as const;
 
 /** A request that was rejected or got no response. `code` is a gRPC status code. */
 export class RpcError extends Error {
@@ -47,7 +47,9 @@ export async function post(path: string, body: string, signal: AbortSignal): Pro
   if (Math.abs(date - serverTime()) > 2_000) clockOffsetMs = date - Date.now();
   if (response.ok) return response;
   const error = (await response.json().catch(() => ({}))) as { code?: number; message?: string };
-  throw new RpcError(error.code ?? GRPC_CODE.unavailable, error.message ?? `HTTP status ${response.status}`);
+  // A member that reports an older version of etcd responds to an unknown path with plain text.
+  const code = error.code ?? (response.status === 404 ? GRPC_CODE.notFound : GRPC_CODE.unavailable);
+  throw new RpcError(code, error.message ?? `HTTP status ${response.status}`);
 }
 
 /**

@@ -13,7 +13,7 @@ import {
 } from '../../proto/generated/render.js';
 import { type State, stateName } from '../../proto/index.js';
 import { toBase64 } from '../model/bytes.js';
-import { call, type GatewayJson, toEnum, toNumber } from './gateway.js';
+import { call, type GatewayJson, GRPC_CODE, RpcError, toEnum, toNumber } from './gateway.js';
 import type { KeyWrite } from './kv.js';
 
 /** The status of the renderer on the host that serves this page. */
@@ -155,5 +155,13 @@ const PREVIEW_TIMEOUT_MS = 35_000;
  */
 export function fetchPreview(writes: readonly Omit<KeyWrite, 'base'>[], revision = 0): Promise<Preview> {
   const keys = writes.map(({ key, value }) => ({ key: toBase64(key), value: value && toBase64(value) }));
-  return call<RenderPreviewResponse>('/render/preview', { keys, revision }, PREVIEW_TIMEOUT_MS);
+  return call<RenderPreviewResponse>('/render/preview', { keys, revision }, PREVIEW_TIMEOUT_MS).catch(
+    (error: unknown) => {
+      if (!(error instanceof RpcError) || error.code !== GRPC_CODE.notFound) throw error;
+      throw new RpcError(
+        error.code,
+        'This member has no templates to preview, because it runs with --no-render.',
+      );
+    },
+  );
 }

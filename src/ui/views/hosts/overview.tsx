@@ -1,6 +1,6 @@
 import { ALL_KEYS, isInRange, type KeyRange, RESERVED } from '../../../lib/index.js';
 import { withoutHaltedRollouts } from '../../model/problems.js';
-import { changes, cluster, heading, hosts, problems, session } from '../../state.js';
+import { changes, cluster, heading, hosts, localStatus, problems, session } from '../../state.js';
 import { Changes } from '../changes.js';
 import { Grid } from './grid.js';
 import { Problems } from './problems.js';
@@ -11,7 +11,8 @@ export function OverviewPage() {
   const hasFiles = views.some(({ host }) => (host.report?.total ?? 0) > 0);
   const canRead = (keys: KeyRange) =>
     session.value?.access.readable.some((range) => isInRange(keys, range)) === true;
-  if (!hasFiles && problems.value.length === 0 && canRead(ALL_KEYS)) return <GettingStarted />;
+  if (!hasFiles && problems.value.length === 0 && canRead(ALL_KEYS))
+    return localStatus.value === undefined ? <StoreOnly /> : <GettingStarted />;
   return (
     <>
       <section>
@@ -32,6 +33,18 @@ export function OverviewPage() {
       {hasFiles && <Grid hosts={views} />}
       {changes.value !== undefined && changes.value.length > 0 && <Changes list={changes.value} />}
     </>
+  );
+}
+
+function StoreOnly() {
+  return (
+    <section>
+      <h1>No files yet</h1>
+      <p class="muted">
+        This member only stores <a href="#keys">keys</a>, because it runs with <code>--no-render</code>. The
+        files of other daemons appear here when those report them.
+      </p>
+    </section>
   );
 }
 
