@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { checkServerIdentity } from 'node:tls';
 import type { ClientDuplexStream, Client as GrpcClient, Metadata, ServiceError } from '@grpc/grpc-js';
-import { ConfetdError, codeOf } from '../lib/index.js';
+import { ConfetdError, codeOf, parseUnixUrl } from '../lib/index.js';
 import type { Clock } from '../lib/io/index.js';
 import { AuthService, MaintenanceService } from '../proto/generated/etcd_rpc.js';
 import type { Endpoint } from './endpoint.js';
@@ -298,7 +298,7 @@ function usesTls(endpoint: Endpoint, tls: TlsOptions | undefined): boolean {
 
 function channelCredentials(grpc: Grpc, endpoint: Endpoint, tls: TlsOptions | undefined) {
   if (!usesTls(endpoint, tls)) return grpc.credentials.createInsecure();
-  const address = ipAddress(endpoint);
+  const address = ipAddress(endpoint) ?? parseUnixUrl(endpoint.text)?.host;
   return grpc.credentials.createSsl(tls?.ca ?? null, tls?.key ?? null, tls?.cert ?? null, {
     ...(tls?.skipVerify === true ? { rejectUnauthorized: false } : {}),
     ...(address === undefined

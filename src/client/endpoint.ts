@@ -16,15 +16,18 @@ export interface Endpoint {
 }
 
 /**
- * Parses `host:port`, `http://host:port`, `https://host:port`, `unix://path` or `unixs://path`.
+ * Parses `host:port`, `http://host:port`, `https://host:port`, `unix://path` or `unixs://path`; the last two also
+ * without their slashes.
  * @throws `usage` if the text is none of these.
  */
 export function parseEndpoint(input: string): Endpoint {
   const text = input.trim();
+  const [, unixScheme, path] = /^(unixs?):(?:\/\/)?(.+)$/i.exec(text) ?? [];
+  // `unix:2379` is a host with a port.
+  if (unixScheme !== undefined && !/^unixs?:\d+$/i.test(text))
+    return { text, target: `unix:${path}`, tls: unixScheme.toLowerCase() === 'unixs', isHostName: false };
   const [, rawScheme, rest = text] = /^([a-z]+):\/\/(.*)$/i.exec(text) ?? [];
   const scheme = rawScheme?.toLowerCase();
-  if (scheme === 'unix' || scheme === 'unixs')
-    return { text, target: `unix:${rest}`, tls: scheme === 'unixs', isHostName: false };
   if (rest.includes('@')) {
     throw new ConfetdError(
       'usage',

@@ -65,3 +65,4 @@ export {
   storeOrigin,
 } from './store-history.js';
 export type { Thenable } from './thenable.js';
+export { isTlsUrl, parseUnixUrl } from './unix-url.js';

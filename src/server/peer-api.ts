@@ -68,6 +68,8 @@ export class PeerApi extends Listener {
       clock,
       log,
       tls,
+      // A member that rejects this one's certificate just closes the connection.
+      warnsOfAborts: true,
       limits,
     });
     this.#attached = attached;

@@ -5,16 +5,17 @@ import { getSystemErrorName } from 'node:util';
 import koffi from 'koffi';
 import { systemCode, systemError } from '../errors.js';
 
-/** Where a TCP connection comes from. `unknown` may be this host, so it must not be treated like `remote`. */
+/** Where a connection comes from. `unknown` may be this host, so it must not be treated like `remote`. */
 export type ConnectionOwner =
   | { readonly kind: 'local'; readonly uid: number }
   | { readonly kind: 'remote' }
   | { readonly kind: 'unknown'; readonly reason: string };
 
 // socket(2), socket(7), netlink(7)
-const [AF_INET, AF_INET6, AF_NETLINK] = [2, 10, 16];
+const [AF_UNIX, AF_INET, AF_INET6, AF_NETLINK] = [1, 2, 10, 16];
 const [SOCK_DGRAM, SOCK_CLOEXEC, MSG_DONTWAIT] = [2, 0o2000000, 0x40];
 const [SOL_SOCKET, SO_BINDTOIFINDEX, IPPROTO_TCP] = [1, 62, 6];
+const SO_PEERCRED = process.arch === 'ppc64' ? 21 : 17;
 const [NLMSG_HEADER_BYTES, NLMSG_ERROR, NLM_F_REQUEST] = [16, 2, 1];
 // sock_diag(7), linux/inet_diag.h
 const [NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY] = [4, 20];
@@ -44,15 +45,16 @@ interface Endpoint {
 }
 
 /**
- * Asks Linux who owns the other end of an accepted TCP or TLS connection. The time doesn't depend on the number of
- * connections, and nothing is cached, so an address that the host got a moment ago counts as its own. Another network
- * namespace, such as a container's, is `remote`. Never throws.
+ * Asks Linux who owns the other end of an accepted connection, with or without TLS. The time doesn't depend on the
+ * number of connections, and nothing is cached, so an address that the host got a moment ago counts as its own. Over TCP,
+ * another network namespace, such as a container's, is `remote`. Never throws.
  */
 export function socketOwner(connection: Socket): ConnectionOwner {
   if (process.platform !== 'linux') return { kind: 'unknown', reason: 'this system is not Linux' };
   // Node has no public API for the descriptor, and it caches the addresses of a connection that has been reset since.
   const fd = (connection as Socket & { _handle?: { fd?: number } | null })._handle?.fd ?? -1;
   try {
+    if (isUnixSocket(fd)) return localOwner(peerUid(fd));
     const [local, peer] = [endpoint(getsockname, fd), endpoint(getpeername, fd)];
     const device = boundDevice(fd);
     const uid = uidOf(peer, local, device);
@@ -61,12 +63,30 @@ export function socketOwner(connection: Socket): ConnectionOwner {
     endpoint(getpeername, fd);
     if (!isLocal) return { kind: 'remote' };
     if (uid === undefined) return { kind: 'unknown', reason: 'no open socket of this host belongs to it' };
-    if (uid === OVERFLOW_UID && !mapsAllAccounts())
-      return { kind: 'unknown', reason: "the account doesn't exist in confetd's user namespace" };
-    return { kind: 'local', uid };
+    return localOwner(uid);
   } catch (error) {
     return { kind: 'unknown', reason: systemCode(error) ?? String(error) };
   }
+}
+
+function localOwner(uid: number): ConnectionOwner {
+  if (uid === OVERFLOW_UID && !mapsAllAccounts())
+    return { kind: 'unknown', reason: "the account doesn't exist in confetd's user namespace" };
+  return { kind: 'local', uid };
+}
+
+function isUnixSocket(fd: number): boolean {
+  const family = Uint16Array.of(0);
+  checked(getsockname(fd, family, Uint32Array.of(family.byteLength)));
+  return family[0] === AF_UNIX;
+}
+
+/** The effective user ID with which the client of a Unix socket has connected. */
+function peerUid(fd: number): number {
+  // struct ucred
+  const credentials = Buffer.alloc(12);
+  checked(getsockopt(fd, SOL_SOCKET, SO_PEERCRED, credentials, Uint32Array.of(credentials.length)));
+  return viewOf(credentials).getUint32(4, IS_LITTLE_ENDIAN);
 }
 
 function endpoint(getName: typeof getsockname, fd: number): Endpoint {

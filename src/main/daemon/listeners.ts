@@ -1,6 +1,6 @@
 // The addresses on which the daemon listens, and who may connect to them.
 
-import { ConfetdError } from '../../lib/index.js';
+import { ConfetdError, isTlsUrl } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import type { BrowserPolicy, ConfiguredAddress } from '../../server/index.js';
 import {
@@ -97,7 +97,7 @@ export function metricsUrls(flags: DaemonFlags): readonly string[] {
 /** The client URL for programs on this host; preferably one without TLS. */
 export function localClientUrl(flags: DaemonFlags): string {
   const urls = flags['listen-client-urls'];
-  return urls.find((url) => url.startsWith('http://')) ?? urls[0] ?? '';
+  return urls.find((url) => !isTlsUrl(url)) ?? urls[0] ?? '';
 }
 
 export function createExposure(flags: DaemonFlags, isAuthEnabled = () => false): Exposure {

@@ -1,6 +1,8 @@
 // Warnings about setups in which a local account could gain the privileges of a daemon that runs as root.
 
+import { constants, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { isTlsUrl, parseUnixUrl } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { untrustedDirectoryWarning } from '../../lib/node/index.js';
 import type { RenderEvent } from '../../render/index.js';
@@ -21,17 +23,24 @@ export function localAccessWarningListener(
   }: { readonly uid: number | undefined; readonly isAuthEnabled: () => boolean; readonly log: Log },
 ): (event: Pick<RenderEvent, 'type'>) => void {
   const acceptsWrites = usesBackend(flags, 'embedded') && flags.proxy !== 'readonly';
-  const needsCertificate = (url: string) => url.startsWith('https://') && flags['trusted-ca-file'] !== '';
-  const isOpen = flags['admin-group'] === '' && !flags['listen-client-urls'].every(needsCertificate);
-  let shouldWarn = uid === 0 && acceptsWrites && isOpen;
+  const needsCertificate = (url: string) => isTlsUrl(url) && flags['trusted-ca-file'] !== '';
+  let shouldWarn = uid === 0 && acceptsWrites && flags['admin-group'] === '';
   return ({ type }) => {
     if (!shouldWarn || (type !== 'written' && type !== 'unchanged') || isAuthEnabled()) return;
     shouldWarn = false;
+    if (flags['listen-client-urls'].every((url) => needsCertificate(url) || isPrivateSocket(url))) return;
     log.warn(
       {},
       'confetd renders files as root, and every account of this host can change their keys: set --admin-group, or enable authentication',
     );
   };
+}
+
+/** Whether this is the URL of a Unix socket whose mode keeps other accounts out. */
+function isPrivateSocket(url: string): boolean {
+  const path = parseUnixUrl(url)?.path;
+  const stats = path === undefined ? undefined : statSync(path, { throwIfNoEntry: false });
+  return stats !== undefined && (stats.mode & constants.S_IWOTH) === 0;
 }
 
 /**

@@ -170,7 +170,9 @@ const LOOPBACK_BY_WILDCARD = new Map([
 /** Returns flags that make the renderer of a proxy read its keys like any client, from the proxy's own client port. */
 export function flagsForRenderer(flags: DaemonFlags): DaemonFlags {
   // Use the bound address: `localhost` may resolve to another one, where any account could listen.
-  const { host, port, tls: isSecure } = parseListenUrl(localClientUrl(flags));
+  const url = localClientUrl(flags);
+  const { host, port, path, tls: isSecure } = parseListenUrl(url);
+  const address = hostPort({ host: LOOPBACK_BY_WILDCARD.get(host) ?? host, port });
   const { certFile = '', keyFile = '' } = clientCertificate(flags) ?? {};
   // As in etcd, the certificate isn't verified: it needn't be valid for the loopback address.
   const tls = {
@@ -181,8 +183,6 @@ export function flagsForRenderer(flags: DaemonFlags): DaemonFlags {
   };
   return withMemberAsEtcd(flags, {
     ...(isSecure ? tls : {}),
-    node: [
-      `${isSecure ? 'https' : 'http'}://${hostPort({ host: LOOPBACK_BY_WILDCARD.get(host) ?? host, port })}`,
-    ],
+    node: [path === undefined ? `${isSecure ? 'https' : 'http'}://${address}` : url],
   });
 }

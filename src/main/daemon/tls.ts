@@ -1,4 +1,5 @@
 // Turns the TLS flags into the certificates of listeners and of outgoing connections.
+import { isTlsUrl, parseUnixUrl } from '../../lib/index.js';
 import { nodeTlsOptions, openTls } from '../../render/backends/index.js';
 import {
   checkPeerIdentity,
@@ -22,7 +23,7 @@ export async function loadClientTls(
   directory: string,
   deps: TlsDeps,
 ): Promise<(() => Promise<ListenerTls>) | undefined> {
-  if (![...flags['listen-client-urls'], ...flags['listen-metrics-urls']].some(isSecure)) return undefined;
+  if (![...flags['listen-client-urls'], ...flags['listen-metrics-urls']].some(isTlsUrl)) return undefined;
   const trustedCaFile = flags['trusted-ca-file'];
   const keyPair =
     flags['cert-file'] === ''
@@ -49,16 +50,12 @@ export async function loadClientTls(
   return await renewableTls(files, '', deps);
 }
 
-function isSecure(url: string): boolean {
-  return url.startsWith('https://');
-}
-
 /** The names that clients may use for this daemon. */
 function clientHosts(flags: DaemonFlags): readonly string[] {
   const listening = flags['listen-client-urls'].map((url) => parseListenUrl(url).host);
   const advertised = flags['advertise-client-urls']
     .filter((url) => URL.canParse(url))
-    .map((url) => new URL(url).hostname.replace(/^\[|\]$/g, ''));
+    .map((url) => parseUnixUrl(url)?.host ?? new URL(url).hostname.replace(/^\[|\]$/g, ''));
   return [...listening, ...advertised, 'localhost', '127.0.0.1'];
 }
 

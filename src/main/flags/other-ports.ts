@@ -1,3 +1,4 @@
+import { parseUnixUrl } from '../../lib/index.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
 
 /** Offset of the suggested ports: 2379 → 12379. */
@@ -28,6 +29,7 @@ function namesAndAliases(flag: (typeof URL_FLAGS)[number]): readonly (string | u
 }
 
 function otherPort(url: string): string {
+  if (parseUnixUrl(url) !== undefined) return url;
   const other = new URL(url);
   const port = Number(other.port || 80) + PORT_OFFSET;
   other.port = String(port > 65_535 ? port - 2 * PORT_OFFSET : port);

@@ -1,6 +1,6 @@
 // Checks the TLS flags, and converts etcd's names of versions and cipher suites to those of Node.js.
 import type { Origin } from '../../lib/flags/index.js';
-import { ConfetdError } from '../../lib/index.js';
+import { ConfetdError, isTlsUrl } from '../../lib/index.js';
 import type { TlsProtocol } from '../../server/index.js';
 import type { DAEMON_FLAGS, DaemonFlags } from './flags.js';
 
@@ -35,7 +35,7 @@ export function checkTlsFlags(
   tlsProtocol(flags);
   const urls = flags['listen-client-urls'];
   for (const name of ['listen-client-urls', 'listen-metrics-urls'] as const) {
-    const secure = flags[name].find((url) => url.startsWith('https://'));
+    const secure = flags[name].find(isTlsUrl);
     if (secure === undefined) continue;
     if (flags['cert-file'] !== '' || flags['auto-tls']) return [];
     throw new ConfetdError(

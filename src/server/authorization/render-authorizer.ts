@@ -2,6 +2,7 @@ import { ConfetdError, etcdError, FROM_KEY_END, isLoopback, utf8ToByteString } f
 import type { Caller } from '../../store/auth/index.js';
 import { ANONYMOUS, type KeyAccess, type Principal } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
+import { UNIX_CLIENT } from '../listener/unix-socket.js';
 import { type MemberGate, type Method, method, type UnarySpec } from '../methods/method.js';
 import { denyIfRestricted } from './restricted-callers.js';
 
@@ -78,7 +79,7 @@ export function localRenderAuthorizer(hasStoreCredentials: boolean): RenderAutho
   const identify = async (caller: Caller): Promise<Principal> => {
     // A proxy admits callers outside --admin-group if its cluster has users, but the renderer doesn't know those users.
     denyIfRestricted(caller);
-    if (!isLoopback(caller.address)) return ANONYMOUS;
+    if (!isLoopback(caller.address) && caller.address !== UNIX_CLIENT) return ANONYMOUS;
     if (!hasStoreCredentials) return LOCAL_OPERATOR;
     return (await isRootOrOwnAccount(caller)) ? LOCAL_OPERATOR : ANONYMOUS;
   };

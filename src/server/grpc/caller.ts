@@ -3,6 +3,7 @@ import type { Caller, Credentials } from '../../store/auth/index.js';
 import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.js';
 import { peerCommonName } from '../http/caller.js';
 import type { Http2Stream } from '../http2/stream.js';
+import { clientAddress } from '../listener/unix-socket.js';
 
 /** Added by confetd's proxy, by etcd's JSON gateway and by the usual reverse proxies. */
 const FORWARDING_HEADERS = ['via', 'grpcgateway-accept', 'forwarded', 'x-forwarded-for'];
@@ -22,7 +23,7 @@ export class GrpcCaller implements Caller {
 
   get address(): string {
     const { socket } = this.#stream;
-    return socket instanceof Socket ? (socket.remoteAddress ?? '') : '';
+    return socket instanceof Socket ? clientAddress(socket) : '';
   }
 
   /**

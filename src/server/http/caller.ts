@@ -2,6 +2,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import type { Caller, Credentials } from '../../store/auth/index.js';
 import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.js';
+import { clientAddress } from '../listener/unix-socket.js';
 import type { HttpRequest } from './router.js';
 
 /** The client of an HTTP request. */
@@ -17,7 +18,7 @@ export class HttpCaller implements Caller {
   }
 
   get address(): string {
-    return this.request.response.req.socket.remoteAddress ?? '';
+    return clientAddress(this.request.response.req.socket);
   }
 
   /** The denial message for a local account outside --admin-group; undefined for other callers. */

@@ -1,5 +1,5 @@
-import { isLoopback } from '../../lib/index.js';
-import { hostPort } from './listen-url.js';
+import { isLoopback, isTlsUrl } from '../../lib/index.js';
+import { type BoundAddress, hostPort } from './listen-url.js';
 
 /** For each service, what anyone who can connect without authentication is able to do. */
 const RISKS = {
@@ -42,9 +42,9 @@ export class Exposure {
   }
 
   /** Records a port. `url` is the configured URL, and `bound` is the address that it was bound to. */
-  add(service: Service, url: string, bound: { host: string; port: number }): void {
-    if (isLoopback(bound.host)) return;
-    this.#ports.push({ service, address: hostPort(bound), encrypted: url.startsWith('https://') });
+  add(service: Service, url: string, bound: BoundAddress): void {
+    if (bound.path !== undefined || isLoopback(bound.host)) return;
+    this.#ports.push({ service, address: hostPort(bound), encrypted: isTlsUrl(url) });
   }
 
   /** Returns a warning, with a remedy, for each group of unprotected ports; none with --insecure-listen. */

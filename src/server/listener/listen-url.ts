@@ -1,17 +1,20 @@
-import { ConfetdError } from '../../lib/index.js';
+import { ConfetdError, parseUnixUrl } from '../../lib/index.js';
 
-export interface ListenAddress {
+export interface BoundAddress {
   /** As Node's `listen` expects it: no brackets around IPv6. */
   readonly host: string;
   readonly port: number;
+  /** The file of a Unix socket. `host` is then only a name for its certificate, and `port` is 0. */
+  readonly path?: string;
+}
+
+export interface ListenAddress extends BoundAddress {
   readonly tls: boolean;
 }
 
 /** An address to listen on, and the flag that configures it. */
-export interface ConfiguredAddress {
+export interface ConfiguredAddress extends BoundAddress {
   readonly flag: string;
-  readonly host: string;
-  readonly port: number;
 }
 
 /** The default for a URL without a port: etcd's client port. */
@@ -19,16 +22,18 @@ const CLIENT_PORT = 2379;
 
 /**
  * Parses an entry of --listen-client-urls.
- * @throws `usage` if it isn't an http:// or https:// URL with only a host and a port.
+ * @throws `usage` unless it is an http:// or https:// URL with only a host and a port, or that of a Unix socket.
  */
 export function parseListenUrl(text: string): ListenAddress {
+  const unix = parseUnixUrl(text);
+  if (unix !== undefined) return { ...unix, port: 0 };
   const match = /^(https?):\/\/(\[[0-9a-fA-F:.]+\]|[^:/?#@[\]\s]+)(?::(\d{1,5}))?\/?$/.exec(text);
   const [, scheme, hostname, portText] = match ?? [];
   const port = portText === undefined ? CLIENT_PORT : Number(portText);
   if (scheme === undefined || hostname === undefined || port > 65535) {
     throw new ConfetdError(
       'usage',
-      `${text} is not a URL to listen on: expected http://ADDRESS:PORT, such as http://127.0.0.1:2379`,
+      `${text} is not a URL to listen on: expected http://ADDRESS:PORT, such as http://127.0.0.1:2379, or unix://PATH`,
     );
   }
   // Resolvers may return ::1 first, but clients connect to 127.0.0.1 by default.

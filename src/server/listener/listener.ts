@@ -1,25 +1,26 @@
 import http, { type IncomingMessage, type RequestListener } from 'node:http';
-import https from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { TLSSocket } from 'node:tls';
+import { TLSSocket, type Server as TlsServer } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
-import { ConfetdError, codeOf, messageOf, systemCode } from '../../lib/index.js';
+import { assert, ConfetdError, codeOf, messageOf, systemCode } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
 import type { HttpHandler } from '../http/messages.js';
 import type { InterceptStream } from '../http2/server.js';
 import { httpOverHttp2 } from './http-over-http2.js';
 import { lingerIfIncomplete, serializePipelined } from './http1.js';
 import {
+  type BoundAddress,
   hostPort,
   isLocalhostUrl,
   type ListenAddress,
   parseListenUrl,
   unavailableAddressReason,
 } from './listen-url.js';
-import { sniff } from './sniff.js';
+import { sniff, sniffTls } from './sniff.js';
 import type { ListenerTls } from './tls-files.js';
-import { HandshakeErrorLog, manageCertificates, tlsServerOptions } from './tls-server.js';
+import { createHandshaker, HandshakeErrorLog } from './tls-server.js';
+import { markAsUnix, prepareSocketFile } from './unix-socket.js';
 
 /** Timeouts and size limits for clients. */
 export interface ListenerLimits {
@@ -71,8 +72,21 @@ export interface ListenerDeps {
   readonly clock: Clock;
   readonly log: Log;
   readonly limits?: Partial<ListenerLimits>;
-  /** For https:// URLs. */
+  /** For https:// and unixs:// URLs. */
   readonly tls?: (() => Promise<ListenerTls>) | undefined;
+  /** Whether to warn about clients that leave during the TLS handshake; see {@link HandshakeErrorLog}. */
+  readonly warnsOfAborts?: boolean;
+}
+
+/** A TCP port or a Unix socket. If it has URLs with and without TLS, it accepts both kinds of connections. */
+interface Port {
+  readonly server: http.Server;
+  /** The address as its URL names it, and as the system does. */
+  readonly requested: BoundAddress;
+  readonly bound: BoundAddress;
+  readonly serveHttp1: (socket: Socket) => void;
+  allowsPlaintext: boolean;
+  handshaker: TlsServer | undefined;
 }
 
 /**
@@ -87,8 +101,7 @@ export class Listener {
   readonly #handshakeErrors: HandshakeErrorLog;
   /** The traffic over HTTP/2: gRPC, and with TLS also the HTTP API. */
   readonly grpcBytes = new SocketByteCounter();
-  readonly #servers: (http.Server | https.Server)[] = [];
-  readonly #addresses: ListenAddress[] = [];
+  readonly #ports: Port[] = [];
   readonly #sockets = new Set<Socket>();
   /** Connections whose protocol hasn't been detected yet. */
   readonly #sniffing = new Set<Socket>();
@@ -99,7 +112,7 @@ export class Listener {
     this.#limits = { ...DEFAULT_LISTENER_LIMITS, ...deps.limits };
     this.#http = serializePipelined(deps.http, () => this.#closing !== undefined);
     this.#httpOverHttp2 = httpOverHttp2(deps.http, this.#limits, deps.clock);
-    this.#handshakeErrors = new HandshakeErrorLog(deps.clock, deps.log);
+    this.#handshakeErrors = new HandshakeErrorLog(deps.clock, deps.log, deps.warnsOfAborts);
   }
 
   /** Number of open connections. */
@@ -114,7 +127,7 @@ export class Listener {
    * @throws `usage` for a bad URL, `unavailable` if this host lacks the address, or `port_in_use`, whose message ends
    * with `suggestion`, a command line to try.
    */
-  async listen(url: string, suggestion: string): Promise<{ host: string; port: number }> {
+  async listen(url: string, suggestion: string): Promise<BoundAddress> {
     const address = parseListenUrl(url);
     if (address.tls && this.#deps.tls === undefined) {
       throw new ConfetdError(
@@ -122,9 +135,9 @@ export class Listener {
         `${url}: TLS needs a certificate and its key: --cert-file and --key-file, for peer URLs --peer-cert-file and --peer-key-file`,
       );
     }
-    const bound = await this.#listen(address, suggestion);
+    const bound = await this.listenOn(address, suggestion);
     if (isLocalhostUrl(url)) {
-      await this.#listen({ ...address, host: '::1', port: bound.port }, suggestion).catch(
+      await this.listenOn({ ...address, host: '::1', port: bound.port }, suggestion).catch(
         (error: unknown) => {
           if (codeOf(error) === 'port_in_use') throw error;
         },
@@ -133,18 +146,48 @@ export class Listener {
     return bound;
   }
 
-  async #listen(address: ListenAddress, suggestion: string): Promise<{ host: string; port: number }> {
-    const { host, port } = address;
-    // The URLs may name both localhost and ::1.
-    if (host === '::1' && this.#addresses.some((other) => isDeepStrictEqual(other, address)))
-      return { host, port };
-    const { tls } = this.#deps;
-    const server = address.tls && tls !== undefined ? await this.#createTlsServer(tls) : this.#createServer();
+  /** Like {@link listen}, for exactly one address. An empty host stands for all interfaces. */
+  async listenOn(address: ListenAddress, suggestion: string): Promise<BoundAddress> {
+    const { tls, ...wanted } = address;
+    const latest = tls ? this.#deps.tls : undefined;
+    assert(latest !== undefined || !tls, 'an address with TLS has certificates');
+    const serve = (socket: Socket): void => this.#serve(socket, port);
+    // Before the port is opened, so that it never accepts a connection that it can't serve.
+    const handshaker =
+      latest && (await createHandshaker(latest, this.#limits.firstBytesMs, this.#handshakeErrors, serve));
+    // URLs may share an address: http:// and https://, or localhost and ::1.
+    const port =
+      this.#ports.find(({ requested }) => isDeepStrictEqual(requested, wanted)) ??
+      (await this.#openPort(wanted, suggestion));
+    if (handshaker === undefined) port.allowsPlaintext = true;
+    else port.handshaker = handshaker;
+    return port.bound;
+  }
+
+  /**
+   * An HTTP/1 server owns the port, so that Node's limits on slow and large requests apply; its own connection handler
+   * runs only after the first bytes have been checked.
+   */
+  async #openPort(address: BoundAddress, suggestion: string): Promise<Port> {
+    const server = this.#createServer();
+    const http1Listeners = server.listeners('connection') as ((socket: Socket) => void)[];
+    server.removeAllListeners('connection');
     await bind(server, address, suggestion);
-    this.#servers.push(server);
-    const bound = server.address() as AddressInfo;
-    this.#addresses.push({ ...address, port: bound.port });
-    return { host: bound.address, port: bound.port };
+    const info = server.address() as AddressInfo | string;
+    const bound = typeof info === 'string' ? address : { host: info.address, port: info.port };
+    const port: Port = {
+      server,
+      requested: { ...address, port: bound.port },
+      bound,
+      serveHttp1: (socket) => {
+        for (const listener of http1Listeners) listener.call(server, socket);
+      },
+      allowsPlaintext: false,
+      handshaker: undefined,
+    };
+    server.on('connection', (socket: Socket) => this.#accept(socket, port));
+    this.#ports.push(port);
+    return port;
   }
 
   /**
@@ -156,10 +199,17 @@ export class Listener {
     return this.#closing;
   }
 
+  /** Like {@link close}, but doesn't wait for active calls. */
+  destroy(): Promise<void> {
+    const closed = this.close();
+    for (const socket of this.#sockets) socket.destroy();
+    return closed;
+  }
+
   async #close(): Promise<void> {
     const { clock, log } = this.#deps;
-    const closed = this.#servers.map(
-      (server) => new Promise<void>((resolve) => server.close(() => resolve())),
+    const closed = this.#ports.map(
+      ({ server }) => new Promise<void>((resolve) => server.close(() => resolve())),
     );
     // Clients may open connections before they need them; no call is active on those.
     for (const socket of this.#sniffing) socket.destroy();
@@ -173,24 +223,24 @@ export class Listener {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  /**
-   * An HTTP/1 server owns the port, so that Node's limits on slow and large requests apply; its own connection handler
-   * runs only after the first bytes have been checked.
-   */
   #createServer(): http.Server {
     const server = http.createServer(this.#httpOptions(), this.#http);
-    this.#interceptConnections(server, 'connection');
-    server.on('connection', (socket: Socket) => this.#track(socket));
-    return server;
-  }
-
-  async #createTlsServer(latest: () => Promise<ListenerTls>): Promise<https.Server> {
-    const tls = await latest();
-    const options = { ...this.#httpOptions(), ...tlsServerOptions(tls, this.#limits.firstBytesMs) };
-    const server = https.createServer(options, this.#http);
-    this.#interceptConnections(server, 'secureConnection');
-    manageCertificates(server, tls, latest, this.#handshakeErrors);
-    server.prependListener('connection', (socket: Socket) => this.#track(socket));
+    server.maxConnections = this.#limits.maxConnections;
+    // Node would silently drop the headers after the thousandth, such as those that a proxy appends. Their size is limited.
+    server.maxHeadersCount = 0;
+    server.on('request', (request, response) => {
+      lingerIfIncomplete(request, response, this.#deps.clock);
+      // During a shutdown, a connection must not stay open for its keep-alive time after its last response.
+      response.on('close', () => {
+        if (this.#closing !== undefined) setImmediate(() => server.closeIdleConnections());
+      });
+    });
+    const { upgrade } = this.#deps;
+    if (upgrade !== undefined) {
+      server.on('upgrade', (request, socket: Socket, head) => {
+        if (!upgrade(request, socket, head)) serveWithoutUpgrade(server, request, socket);
+      });
+    }
     return server;
   }
 
@@ -209,56 +259,54 @@ export class Listener {
     };
   }
 
-  /** Replaces the server's handler for `event`, so that it receives only HTTP/1 connections. */
-  #interceptConnections(server: http.Server | https.Server, event: 'connection' | 'secureConnection'): void {
-    server.maxConnections = this.#limits.maxConnections;
-    // Node would silently drop the headers after the thousandth, such as those that a proxy appends. Their size is limited.
-    server.maxHeadersCount = 0;
-    server.on('request', (request, response) => {
-      lingerIfIncomplete(request, response, this.#deps.clock);
-      // During a shutdown, a connection must not stay open for its keep-alive time after its last response.
-      response.on('close', () => {
-        if (this.#closing !== undefined) setImmediate(() => server.closeIdleConnections());
-      });
-    });
-    const { upgrade, admit } = this.#deps;
-    if (upgrade !== undefined) {
-      server.on('upgrade', (request, socket: Socket, head) => {
-        if (!upgrade(request, socket, head)) serveWithoutUpgrade(server, request, socket);
-      });
+  /** Takes a new connection through its TLS handshake, if it has one. */
+  #accept(socket: Socket, port: Port): void {
+    this.#sockets.add(socket);
+    socket.on('close', () => this.#sockets.delete(socket));
+    const { handshaker, allowsPlaintext } = port;
+    const proceed = (isTls: boolean): void => {
+      this.#sniffing.delete(socket);
+      // With TLS, a client that leaves during the handshake must not keep its connection.
+      socket.allowHalfOpen = !isTls;
+      if (isTls) handshaker?.emit('connection', socket);
+      else this.#serve(socket, port);
+    };
+    if (handshaker === undefined || !allowsPlaintext) proceed(!allowsPlaintext);
+    else {
+      this.#awaitFirstBytes(socket);
+      sniffTls(socket, this.#deps.clock, this.#limits.firstBytesMs, proceed);
     }
-    const http1Listeners = server.listeners(event) as ((socket: Socket) => void)[];
-    server.removeAllListeners(event);
-    const serve = (socket: Socket) =>
-      sniff(socket, this.#deps.clock, this.#limits.firstBytesMs, (protocol) => {
+  }
+
+  /** Admits a connection, and passes it to the server for its protocol. */
+  #serve(socket: Socket, port: Port): void {
+    const { admit, clock, grpc } = this.#deps;
+    if (port.bound.path !== undefined) markAsUnix(socket);
+    this.#awaitFirstBytes(socket);
+    const serve = () =>
+      sniff(socket, clock, this.#limits.firstBytesMs, (protocol) => {
         this.#sniffing.delete(socket);
         if (this.#closing !== undefined) {
           socket.destroy();
         } else if (protocol === 'http2') {
           this.grpcBytes.add(socket);
-          this.#deps.grpc.accept(socket, socket instanceof TLSSocket ? this.#httpOverHttp2 : undefined);
+          grpc.accept(socket, socket instanceof TLSSocket ? this.#httpOverHttp2 : undefined);
         } else {
-          for (const listener of http1Listeners) listener.call(server, socket);
+          port.serveHttp1(socket);
         }
       });
-    server.on(event, (socket: Socket) => {
-      // A connection reset by the peer must never be an uncaught error, whoever owns the socket at that time.
-      socket.on('error', (error) => {
-        this.#deps.log.debug({ err: error, peer: socket.remoteAddress }, 'a client connection failed');
-      });
-      this.#sniffing.add(socket);
-      socket.on('close', () => this.#sniffing.delete(socket));
-      if (admit === undefined) serve(socket);
-      else
-        void admit(socket).then((isAdmitted) =>
-          isAdmitted && !socket.destroyed ? serve(socket) : socket.destroy(),
-        );
-    });
+    if (admit === undefined) serve();
+    else
+      void admit(socket).then((isAdmitted) => (isAdmitted && !socket.destroyed ? serve() : socket.destroy()));
   }
 
-  #track(socket: Socket): void {
-    this.#sockets.add(socket);
-    socket.on('close', () => this.#sockets.delete(socket));
+  #awaitFirstBytes(socket: Socket): void {
+    // A connection reset by the peer must never be an uncaught error, whoever owns the socket at that time.
+    socket.on('error', (error) => {
+      this.#deps.log.debug({ err: error, peer: socket.remoteAddress }, 'a client connection failed');
+    });
+    this.#sniffing.add(socket);
+    socket.on('close', () => this.#sniffing.delete(socket));
   }
 }
 
@@ -274,11 +322,13 @@ function serveWithoutUpgrade(server: http.Server, request: IncomingMessage, sock
   server.emit('request', request, response);
 }
 
-async function bind(server: http.Server, address: ListenAddress, suggestion: string): Promise<void> {
+async function bind(server: http.Server, address: BoundAddress, suggestion: string): Promise<void> {
+  const { host, port, path } = address;
+  if (path !== undefined) await prepareSocketFile(path);
   await new Promise<void>((resolve, reject) => {
     const onError = (error: Error) => reject(listenError(error, address, suggestion));
     server.once('error', onError);
-    server.listen(address.port, address.host, () => {
+    server.listen(path === undefined ? { host, port } : { path }, () => {
       server.off('error', onError);
       resolve();
     });
@@ -287,10 +337,15 @@ async function bind(server: http.Server, address: ListenAddress, suggestion: str
   server.on('error', () => {});
 }
 
-function listenError(error: Error, address: ListenAddress, suggestion: string): ConfetdError {
+function listenError(error: Error, address: BoundAddress, suggestion: string): ConfetdError {
   const at = hostPort(address);
   const cause = { cause: error };
   const code = systemCode(error);
+  if (address.path !== undefined) {
+    // Node.js reports a missing directory as EACCES.
+    const reason = code === 'EACCES' ? 'its directory must exist and be writable' : messageOf(error);
+    return new ConfetdError('usage', `can't listen on ${address.path}: ${reason}`, cause);
+  }
   if (code === 'EADDRINUSE') {
     const message = `${at} is in use by another process: stop that process, or use another port: ${suggestion}`;
     return new ConfetdError('port_in_use', message, cause);

@@ -35,6 +35,34 @@ export function sniff(
   timeoutMs: number,
   onDetected: (protocol: Protocol) => void,
 ): void {
+  const detect = (head: Buffer) => {
+    const protocol = detectProtocol(head);
+    return protocol === 'http2' && !hasSettings(head) ? undefined : protocol;
+  };
+  peek(socket, clock, timeoutMs, detect, onDetected);
+}
+
+/** The type of the record with which TLS begins. No HTTP request starts with this byte. */
+const TLS_HANDSHAKE = 0x16;
+
+/** Like {@link sniff}, but detects whether the client uses TLS. */
+export function sniffTls(
+  socket: Socket,
+  clock: Clock,
+  timeoutMs: number,
+  onDetected: (isTls: boolean) => void,
+): void {
+  peek(socket, clock, timeoutMs, (head) => head[0] === TLS_HANDSHAKE, onDetected);
+}
+
+/** Reads until `detect` returns a result, and then puts the bytes back. */
+function peek<Result>(
+  socket: Socket,
+  clock: Clock,
+  timeoutMs: number,
+  detect: (head: Buffer) => Result | undefined,
+  onDetected: (result: Result) => void,
+): void {
   let head: Buffer = Buffer.alloc(0);
   const stop = () => {
     timer.cancel();
@@ -50,12 +78,12 @@ export function sniff(
   const onReadable = () => {
     for (let chunk: unknown = socket.read(); Buffer.isBuffer(chunk); chunk = socket.read()) {
       head = head.length === 0 ? chunk : Buffer.concat([head, chunk]);
-      const protocol = detectProtocol(head);
-      if (protocol === undefined || (protocol === 'http2' && !hasSettings(head))) continue;
+      const result = detect(head);
+      if (result === undefined) continue;
       stop();
       if (socket.destroyed) return;
       socket.unshift(head);
-      onDetected(protocol);
+      onDetected(result);
       return;
     }
   };

@@ -1,6 +1,13 @@
-import type https from 'node:https';
 import type { Socket } from 'node:net';
-import type { DetailedPeerCertificate, PeerCertificate, SecureContextOptions, TLSSocket } from 'node:tls';
+import {
+  createServer,
+  type DetailedPeerCertificate,
+  type PeerCertificate,
+  type SecureContextOptions,
+  type Server,
+  type TLSSocket,
+  type TlsOptions,
+} from 'node:tls';
 import { messageOf, systemCode } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
 import { certificateRejection } from './certificate-policy.js';
@@ -8,8 +15,24 @@ import type { ListenerTls } from './tls-files.js';
 
 type SocketListener = (socket: Socket) => void;
 
-/** Options for an HTTPS server whose certificates {@link manageCertificates} keeps up to date. */
-export function tlsServerOptions(tls: ListenerTls, handshakeMs: number): https.ServerOptions {
+/**
+ * Returns a server that doesn't listen: it takes connections by the event `connection`, and passes those
+ * whose handshake and certificate are accepted to `onAccepted`.
+ */
+export async function createHandshaker(
+  latest: () => Promise<ListenerTls>,
+  handshakeMs: number,
+  handshakeErrors: HandshakeErrorLog,
+  onAccepted: SocketListener,
+): Promise<Server> {
+  const tls = await latest();
+  const server = createServer(tlsServerOptions(tls, handshakeMs), onAccepted);
+  manageCertificates(server, tls, latest, handshakeErrors);
+  return server;
+}
+
+/** Options for a TLS server whose certificates {@link manageCertificates} keeps up to date. */
+function tlsServerOptions(tls: ListenerTls, handshakeMs: number): TlsOptions {
   return {
     ...secureContextOptions(tls),
     // Reverse proxies offer both, and can forward gRPC only if h2 is chosen.
@@ -24,8 +47,8 @@ export function tlsServerOptions(tls: ListenerTls, handshakeMs: number): https.S
  * Makes a server use the latest certificates in each handshake, and serve only clients whose certificates are accepted.
  * `tls` is what the server was created with.
  */
-export function manageCertificates(
-  server: https.Server,
+function manageCertificates(
+  server: Server,
   tls: ListenerTls,
   latest: () => Promise<ListenerTls>,
   handshakeErrors: HandshakeErrorLog,
@@ -78,19 +101,29 @@ function secureContextOptions({ cert, key, ca, protocol }: ListenerTls): SecureC
 /** Minimum interval between log lines about failed handshakes, so that clients can't fill the log. */
 const LOG_INTERVAL_MS = 1_000;
 
-/** Logs why TLS handshakes fail, at most once a second. */
+/**
+ * Logs why TLS handshakes fail, at most once a second. A client that just leaves is a warning only with `warnsOfAborts`:
+ * gRPC clients cancel connection attempts all the time, and so do checks of whether a port is open.
+ */
 export class HandshakeErrorLog {
   readonly #clock: Clock;
   readonly #log: Log;
+  readonly #warnsOfAborts: boolean;
   #lastLoggedMs = Number.NEGATIVE_INFINITY;
   #suppressed = 0;
 
-  constructor(clock: Clock, log: Log) {
+  constructor(clock: Clock, log: Log, warnsOfAborts = false) {
+    this.#warnsOfAborts = warnsOfAborts;
     this.#clock = clock;
     this.#log = log;
   }
 
   report(error: Error, socket: TLSSocket): void {
+    // Node.js also reports ECONNRESET after it has rejected the client's certificate itself.
+    if (!this.#warnsOfAborts && systemCode(error) === 'ECONNRESET' && !socket.authorizationError) {
+      this.#log.debug({ address: remoteAddress(socket) }, 'a client has left during the TLS handshake');
+      return;
+    }
     const now = this.#clock.monotonicMs();
     if (now - this.#lastLoggedMs < LOG_INTERVAL_MS) {
       this.#suppressed++;

@@ -29,8 +29,8 @@ export async function waitForAddresses(
 ): Promise<void> {
   const deadlineMs = clock.monotonicMs() + MAX_WAIT_MS;
   for (const configured of addresses) {
-    // All interfaces, or the default: these need no network.
-    if (['', '0.0.0.0', '127.0.0.1'].includes(configured.host)) continue;
+    // A Unix socket, all interfaces, or the default: these need no network.
+    if (configured.path !== undefined || ['', '0.0.0.0', '127.0.0.1'].includes(configured.host)) continue;
     const address = hostPort(configured);
     for (let attempt = 0; !signal.aborted; attempt++) {
       const reason = unavailableAddressReason(await probe(configured.host));

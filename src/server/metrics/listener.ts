@@ -1,20 +1,25 @@
-import { once } from 'node:events';
-import http from 'node:http';
-import https from 'node:https';
-import type { AddressInfo } from 'node:net';
 import { collectDefaultMetrics, Registry } from 'prom-client';
-import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
+import { ConfetdError, isTlsUrl, messageOf, parseUnixUrl, systemCode } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { type Clock, withTimeout } from '../../lib/io/index.js';
 import type { RenderStatusResponse } from '../../proto/generated/render.js';
 import type { MemberService } from '../../store/index.js';
+import { grpcServer } from '../grpc/server.js';
 import { PATH_FORMATTERS, type PathFormatters, pathRoutes } from '../http/path-routes.js';
 import { json, text } from '../http/response.js';
 import type { Route } from '../http/router.js';
 import { httpRouter } from '../http/router.js';
-import { type ConfiguredAddress, hostPort, unavailableAddressReason } from '../listener/listen-url.js';
+import { DEFAULT_HTTP2_LIMITS } from '../http2/limits.js';
+import { Http2Server } from '../http2/server.js';
+import {
+  type ConfiguredAddress,
+  hostPort,
+  type ListenAddress,
+  parseListenUrl,
+  unavailableAddressReason,
+} from '../listener/listen-url.js';
+import { Listener } from '../listener/listener.js';
 import type { ListenerTls } from '../listener/tls-files.js';
-import { HandshakeErrorLog, manageCertificates, tlsServerOptions } from '../listener/tls-server.js';
 import { checkPaths, memberHealth } from '../methods/health.js';
 import {
   livez,
@@ -46,8 +51,8 @@ export interface MetricsListenerOptions {
 /** A renderer that is busy with a template responds late; after this time it is reported as not ready. */
 const STATUS_TIMEOUT_MS = 5_000;
 const MAX_BODY_BYTES = 64 * 1024;
-const MAX_CONNECTIONS = 256;
-const LIMITS = { headersTimeout: 10_000, requestTimeout: 30_000, maxHeaderSize: 16 * 1024 } as const;
+const LIMITS = { requestMs: 30_000, idleMs: 5_000, maxConnections: 256 } as const;
+const HTTP2_LIMITS = { ...DEFAULT_HTTP2_LIMITS, maxConcurrentStreams: 16 } as const;
 
 /**
  * `--metrics-addr`, as in the active fork of confd: `/metrics`, `/health` (this process responds), `/ready` (the
@@ -73,10 +78,8 @@ export async function openMetricsListeners(
   const opened: MetricsListener[] = [];
   try {
     if (address !== '') opened.push(await openMetricsListener(address, options));
-    for (const url of urls) {
-      const secure = url.startsWith('https://') ? tls : undefined;
-      opened.push(await openMetricsListener(urlAddress(url), options, '--listen-metrics-urls', secure));
-    }
+    for (const url of urls)
+      opened.push(await openMetricsListener(url, options, '--listen-metrics-urls', tls));
     return opened;
   } catch (error) {
     await Promise.all(opened.map((listener) => listener.close()));
@@ -88,7 +91,7 @@ export async function openMetricsListeners(
 export function metricsAddresses(address: string, urls: readonly string[]): ConfiguredAddress[] {
   return [
     ...(address === '' ? [] : [{ flag: '--metrics-addr', ...parseMetricsAddress(address) }]),
-    ...urls.map((url) => ({ flag: '--listen-metrics-urls', ...parseMetricsAddress(urlAddress(url)) })),
+    ...urls.map((url) => ({ flag: '--listen-metrics-urls', ...parseMetricsUrl(url) })),
   ];
 }
 
@@ -99,44 +102,28 @@ export async function openMetricsListener(
   flag = '--metrics-addr',
   tls?: () => Promise<ListenerTls>,
 ): Promise<MetricsListener> {
-  const { host, port } = parseMetricsAddress(configured);
   const { clock, log } = options;
-  const router = httpRouter(createRoutes(options, flag), { maxBodyBytes: MAX_BODY_BYTES, log });
-  const server =
-    tls === undefined
-      ? http.createServer(LIMITS, router)
-      : await secureServer(tls, router, new HandshakeErrorLog(clock, log));
-  server.maxConnections = MAX_CONNECTIONS;
-  server.listen({ port, ...(host === '' ? {} : { host }) });
-  await once(server, 'listening').catch((error) => {
-    throw listenError(`${flag} ${configured}`, error);
+  const wanted: ListenAddress =
+    flag === '--metrics-addr'
+      ? { ...parseMetricsAddress(configured), tls: false }
+      : parseMetricsUrl(configured);
+  const serve = grpcServer([], { clock, log, maxReceiveBytes: MAX_BODY_BYTES });
+  const listener = new Listener({
+    grpc: new Http2Server({ serve, limits: HTTP2_LIMITS, clock, log }),
+    http: httpRouter(createRoutes(options, flag), { maxBodyBytes: MAX_BODY_BYTES, log }),
+    limits: LIMITS,
+    clock,
+    log,
+    tls,
   });
-  server.on('error', (error) => log.error({ error: messageOf(error) }, 'the metrics listener failed'));
-  const bound = server.address() as AddressInfo;
-  const address = hostPort({ host: bound.address, port: bound.port });
+  const bound = await listener.listenOn(wanted, '').catch((error: Error) => {
+    throw wanted.path === undefined
+      ? listenError(`${flag} ${hostPort(wanted)}`, error.cause ?? error)
+      : error;
+  });
+  const address = bound.path ?? hostPort(bound);
   log.info({ address }, `Starting metrics server on ${address}`);
-  const close = () =>
-    new Promise<void>((resolve) => {
-      server.close(() => resolve());
-      server.closeAllConnections();
-    });
-  return { address, close };
-}
-
-async function secureServer(
-  latest: () => Promise<ListenerTls>,
-  router: http.RequestListener,
-  handshakeErrors: HandshakeErrorLog,
-): Promise<https.Server> {
-  const tls = await latest();
-  const serverOptions = {
-    ...LIMITS,
-    ...tlsServerOptions(tls, LIMITS.headersTimeout),
-    ALPNProtocols: ['http/1.1'],
-  };
-  const server = https.createServer(serverOptions, router);
-  manageCertificates(server, tls, latest, handshakeErrors);
-  return server;
+  return { address, close: () => listener.destroy() };
 }
 
 /**
@@ -156,18 +143,19 @@ export function parseMetricsAddress(text: string): { readonly host: string; read
   return { host: bracketed ?? plain, port };
 }
 
-/** HOST:PORT of a URL. Fails with `usage`. */
-function urlAddress(url: string): string {
+/** Parses an entry of --listen-metrics-urls. Fails with `usage`. */
+function parseMetricsUrl(url: string): ListenAddress {
+  if (parseUnixUrl(url) !== undefined) return parseListenUrl(url);
   const [, address] = /^https?:\/\/([^/]+:\d{1,5})\/?$/.exec(url) ?? [];
-  if (address !== undefined) return address;
+  if (address !== undefined) return { ...parseMetricsAddress(address), tls: isTlsUrl(url) };
   throw new ConfetdError(
     'usage',
-    `--listen-metrics-urls ${url}: expected http://HOST:PORT or https://HOST:PORT`,
+    `--listen-metrics-urls ${url}: expected http://HOST:PORT or https://HOST:PORT, or unix://PATH`,
   );
 }
 
 /** Explains a failure to listen. `setting` is the flag with its value. */
-function listenError(setting: string, error: Error): ConfetdError {
+function listenError(setting: string, error: unknown): ConfetdError {
   const missing = unavailableAddressReason(systemCode(error));
   if (missing !== undefined)
     return new ConfetdError('unavailable', `${setting}: ${missing}`, { cause: error });

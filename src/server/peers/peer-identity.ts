@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
+import { isTlsUrl } from '../../lib/index.js';
 import type { MemberOptions } from '../../store/index.js';
 import { certificateRejection } from '../listener/certificate-policy.js';
 import type { ListenerTls } from '../listener/tls-files.js';
@@ -11,7 +12,7 @@ export function peerListenerAccess(
   clients: ListenerTls | undefined,
 ): MemberOptions['peerListener'] {
   if (urls.length === 0) return 'none';
-  if (peers?.ca === undefined || urls.some((url) => !url.startsWith('https://'))) return 'open';
+  if (peers?.ca === undefined || !urls.every(isTlsUrl)) return 'open';
   const { commonNames = [], hosts = [] } = peers.allowed ?? {};
   // With one CA for both ports, only the names in the certificates tell members from clients.
   const admitsClients = clients?.ca?.equals(peers.ca) === true && commonNames.length + hosts.length === 0;

@@ -1,6 +1,7 @@
 import type { Random } from '../../lib/io/index.js';
 import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.js';
 import type { IncomingRequest } from '../http/messages.js';
+import { clientAddress } from '../listener/unix-socket.js';
 
 /** Headers that apply to one connection only (RFC 9110, section 7.6.1), and those that Node handles itself. */
 const HOP_BY_HOP = new Set([
@@ -35,7 +36,7 @@ export function requestHeaders(
   const { headers, socket } = request;
   // The proxy has checked Host and Origin, and the member doesn't know the proxy's names.
   const list = ['Host', authority, ...endToEnd(request, /^(?:host|origin|via|x-forwarded-for)$/)];
-  const from = [headers['x-forwarded-for'] ?? [], socket.remoteAddress ?? []].flat().join(', ');
+  const from = [headers['x-forwarded-for'] ?? [], clientAddress(socket) || []].flat().join(', ');
   list.push('X-Forwarded-For', from, 'Via', loopDetector.next(headers.via, '1.1'));
   if (restrictionMessage(socket) !== undefined) list.push(REQUIRE_AUTHENTICATION, 'true');
   // The length of the body is unknown, and without this header a member would take it for the next request.

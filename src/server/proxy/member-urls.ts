@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { ConfetdError, messageOf } from '../../lib/index.js';
+import { ConfetdError, messageOf, parseUnixUrl } from '../../lib/index.js';
 import type { SendHttp } from '../../lib/io/index.js';
 import { parseJson } from '../../lib/text/index.js';
 import { connectError } from '../../store/transport/index.js';
@@ -27,7 +27,12 @@ const TIMEOUT_MS = 5_000;
 const CLUSTER_ID_TIMEOUT_MS = 1_000;
 const CLUSTER_ID_HEADER = 'x-etcd-cluster-id';
 
-const MemberUrlList = v.array(v.pipe(v.string(), v.check(isHttpUrl)));
+/** Unix sockets are left out: their paths mean something only on the member's host. */
+const MemberUrlList = v.pipe(
+  v.array(v.string()),
+  v.filterItems((url) => parseUnixUrl(url) === undefined),
+  v.everyItem(isHttpUrl),
+);
 /** The response of `/members`. Client URLs are validated only where they are used, which excludes learners. */
 const MemberList = v.array(
   v.object({

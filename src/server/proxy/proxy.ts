@@ -4,6 +4,7 @@ import { rateLimitedLog } from '../../lib/io/index.js';
 import type { PeerTls } from '../../store/transport/index.js';
 import type { AdminGroup } from '../authorization/admin-group.js';
 import type { BrowserPolicy } from '../http/browser-policy.js';
+import type { BoundAddress } from '../listener/listen-url.js';
 import type { ListenerTls } from '../listener/tls-files.js';
 import type { RenderControl } from '../methods/render-control.js';
 import { registerRenderMetrics } from '../metrics/render.js';
@@ -103,7 +104,7 @@ export class ClusterProxy {
     urls: readonly string[],
     suggestion: string,
     render: RenderControl | undefined,
-  ): Promise<{ host: string; port: number }[]> {
+  ): Promise<BoundAddress[]> {
     const { clock, log, listenerTls: tls } = this.#deps;
     if (render !== undefined) registerRenderMetrics(this.registry, render, clock);
     const api = new ProxyApi({

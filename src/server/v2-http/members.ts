@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { ConfetdError, codeOf } from '../../lib/index.js';
+import { ConfetdError, codeOf, parseUnixUrl } from '../../lib/index.js';
 import type { GoJson } from '../../lib/text/index.js';
 import { findJsonSyntaxError, isRecord, jsonKind, parseJson } from '../../lib/text/index.js';
 import type { Member } from '../../proto/generated/etcd_rpc.js';
@@ -146,6 +146,7 @@ function parsePeerUrlsJson(json: string): string[] {
 
 /** Returns etcd's message if the URL is invalid. */
 function checkPeerUrl(url: string): string | undefined {
+  if (parseUnixUrl(url) !== undefined) return undefined;
   const [, scheme, host, rest] = /^([a-z]+):\/\/([^/?#]*)(.*)$/i.exec(url) ?? [];
   if (scheme === undefined || !/^https?$/i.test(scheme))
     return 'URL scheme must be http, https, unix, or unixs';

@@ -1,9 +1,11 @@
-/** etcd's rules for peer URLs, without Unix sockets: a scheme, a host, a port, and nothing after it. */
+import { parseUnixUrl } from '../../lib/index.js';
+
+/** etcd's rules for peer URLs, other than those of Unix sockets: a scheme, a host, a port, and nothing after it. */
 const PEER_URL = /^https?:\/\/[^/?#@\s]+:\d{1,5}$/;
 
 /** Whether the text is a valid peer URL. */
 export function isPeerUrl(text: string): boolean {
-  return PEER_URL.test(text) && URL.canParse(text);
+  return (PEER_URL.test(text) || parseUnixUrl(text) !== undefined) && URL.canParse(text);
 }
 
 /** Whether both lists contain the same URLs, in any order. */

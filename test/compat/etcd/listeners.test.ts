@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { Child, run } from '../../support/child.js';
-import { claimPort, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
+import { claimPort, confetctl, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
 import { peer, peers } from '../../support/peers.js';
 import { KINDS, type Kind, output, spawnEtcdctl } from './servers.js';
 
@@ -147,4 +147,86 @@ describe.skipIf(!peers('etcdctl')).each(KINDS)('the TLS ports of %s', (kind) => 
       expect(await proxy.end('SIGTERM')).toMatchObject({ code: 0 });
     },
   );
+});
+
+describe.skipIf(!peers('etcdctl')).each(KINDS)('the listen URLs of %s', (kind) => {
+  /** Runs etcdctl and confetctl in `cwd`, and returns what both print. */
+  async function put(cwd: string, endpoint: string): Promise<readonly string[]> {
+    const tls = /^(https|unixs):/.test(endpoint) ? ['--insecure-skip-tls-verify'] : [];
+    const args = [
+      '--endpoints',
+      endpoint,
+      '--command-timeout',
+      '30s',
+      '--dial-timeout',
+      '30s',
+      ...tls,
+      'put',
+      'a',
+      'b',
+    ];
+    const results = [await run(peer('etcdctl') ?? '', args, { cwd }), await confetctl(args, { cwd })];
+    return results.map(({ stdout, stderr }) => stdout + stderr);
+  }
+
+  test('may have http:// and https:// on one port, and Unix sockets', async () => {
+    const cwd = scratch();
+    const [address, metrics] = [`127.0.0.1:${await claimPort()}`, `https://127.0.0.1:${await claimPort()}`];
+    const urls = [`http://${address}`, `https://${address}`, 'unix://localhost:2379', `unixs://${cwd}/tls`];
+    const server = spawnServer(
+      kind,
+      cwd,
+      ...[
+        '--auto-tls',
+        '--listen-client-urls',
+        urls.join(),
+        '--advertise-client-urls',
+        'unix://localhost:2379',
+      ],
+      ...[
+        '--listen-peer-urls',
+        'unix://localhost:2380',
+        '--listen-metrics-urls',
+        `${metrics},unix://localhost:2381`,
+      ],
+    );
+    await healthy(server, '--unix-socket', join(cwd, 'tls'), 'https://localhost/health');
+    for (const url of [...urls, 'unix:localhost:2379'])
+      expect(await put(cwd, url), url).toEqual(['OK\n', 'OK\n']);
+    expect(await curl(`http://${address}/version`)).toMatch(/ 200 HTTP\/1\.1$/);
+    for (const version of ['1.1', '2'])
+      expect(await curl(`--http${version}`, `https://${address}/version`)).toContain(` 200 HTTP/${version}`);
+    await healthy(server, '--unix-socket', join(cwd, 'localhost:2381'), 'http://localhost/health');
+    expect(await curl('--http2', `${metrics}/metrics`)).toMatch(/ 200 HTTP\/2$/);
+    expect(server.output).not.toContain('open to the network');
+    await server.end('SIGTERM');
+  });
+
+  test('may be Unix sockets between members, also after one was killed', async () => {
+    const cwd = scratch();
+    const peerUrls = { a: 'unix://localhost:1', b: 'unixs://localhost:2' };
+    const start = (name: 'a' | 'b') =>
+      spawnServer(
+        kind,
+        cwd,
+        ...['--name', name, '--data-dir', name, '--initial-cluster', `a=${peerUrls.a},b=${peerUrls.b}`],
+        ...['--listen-client-urls', `unix://${name}:1`, '--advertise-client-urls', `unix://${name}:1`],
+        ...[
+          '--peer-auto-tls',
+          '--listen-peer-urls',
+          peerUrls[name],
+          '--initial-advertise-peer-urls',
+          peerUrls[name],
+        ],
+      );
+    const isHealthy = (server: Child) =>
+      healthy(server, '--unix-socket', join(cwd, 'b:1'), 'http://localhost/health');
+    const [a, b] = [start('a'), start('b')];
+    await isHealthy(b);
+    await b.end('SIGKILL');
+    const restarted = start('b');
+    await isHealthy(restarted);
+    expect(await put(cwd, 'unix://a:1')).toEqual(['OK\n', 'OK\n']);
+    await Promise.all([a.end('SIGKILL'), restarted.end('SIGKILL')]);
+  });
 });

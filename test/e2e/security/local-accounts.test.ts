@@ -229,6 +229,33 @@ describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-gro
     expect(await curl(EVE, `${url}/readyz/render`)).not.toContain(SECRET);
   });
 
+  test('a Unix socket is no way around the group, whatever its mode is', async () => {
+    const directory = scratch();
+    chmodSync(directory, 0o755);
+    const url = 'http://127.0.0.1:7379';
+    const [plain = '', secure = '', peers = ''] = ['plain', 'secure', 'peers'].map((name) =>
+      join(directory, name),
+    );
+    await startOther(
+      url,
+      ...['--listen-client-urls', `unix://${plain},unixs://${secure},${url}`, '--advertise-client-urls', url],
+      ...['--listen-peer-urls', `unix://${peers}`, '--auto-tls'],
+    );
+    for (const path of [plain, secure, peers]) chmodSync(path, 0o777);
+    for (const [uid, http, grpc] of [
+      [EVE, DENIAL, DENIAL],
+      [SUPPLEMENTARY, 'Key not found', 'OK'],
+    ] as const) {
+      expect(await curl(uid, '--unix-socket', plain, 'http://localhost/v2/keys/none')).toContain(http);
+      expect(await curl(uid, '-k', '--unix-socket', secure, 'https://localhost/v2/keys/none')).toContain(
+        http,
+      );
+      expect(await etcdctl(uid, '--endpoints', `unix://${plain}`, 'put', 'a', 'b')).toContain(grpc);
+    }
+    expect(await curl(EVE, '--unix-socket', peers, 'http://localhost/version')).toBe(' 000');
+    expect(await curl(ROOT, '--unix-socket', peers, 'http://localhost/version')).not.toBe(' 000');
+  });
+
   test('a verified client certificate counts as a credential, but TLS alone does not', async () => {
     const certs = join(writable(), 'certs');
     expect(await confetctl(['certs', 'init', 'a=127.0.0.1'], { cwd: join(certs, '..') })).toMatchObject({

@@ -14,6 +14,7 @@ function describeFailure(error: unknown): string {
 
 const REASONS: readonly (readonly [RegExp, string])[] = [
   [/^ECONNREFUSED$/, 'connection refused: nothing is listening there'],
+  [/^ENOENT$/, 'there is no such socket: nothing is listening there'],
   [/^(ENOTFOUND|EAI_AGAIN)$/, "the host name can't be resolved"],
   [/^(EHOSTUNREACH|ENETUNREACH|ETIMEDOUT)$/, 'the host is unreachable'],
   [/^(ECONNRESET|EPIPE)$/, 'the peer closed the connection'],

@@ -115,7 +115,7 @@ export async function connectHttp2(
   });
 }
 
-/** Like {@link dial}, for any protocol over TCP or TLS. */
+/** Like {@link dial}, for any protocol with or without TLS. */
 export async function connectSocket(
   url: string,
   { clock, tls: loadTls }: ConnectDeps,
@@ -124,19 +124,19 @@ export async function connectSocket(
   signal: AbortSignal | undefined,
 ): Promise<Socket> {
   const address = parsePeerUrl(url);
-  const { host, port } = address;
+  const { host, port, path } = address;
+  const target = path === undefined ? { host, port } : { host, path };
   const files = address.tls ? await loadTls?.() : undefined;
   return await new Promise((resolve, reject) => {
     const socket = address.tls
       ? connectTls({
-          host,
-          port,
+          ...target,
           servername: serverName(host),
           ALPNProtocols: [protocol],
           minVersion: 'TLSv1.2',
           ...files,
         })
-      : connect(port, host);
+      : connect(target);
     socket.setNoDelay(true);
     const stop = (): void => {
       timer.cancel();

@@ -1,10 +1,12 @@
-import { ConfetdError } from '../../../lib/index.js';
+import { ConfetdError, parseUnixUrl } from '../../../lib/index.js';
 
 /** The address in a peer URL. */
 export interface PeerAddress {
   /** As Node's `connect` expects it: no brackets around IPv6. */
   readonly host: string;
   readonly port: number;
+  /** The file of a Unix socket. `host` is then only the name in its certificate, and `port` is 0. */
+  readonly path?: string;
   readonly tls: boolean;
   /** The :authority of the HTTP/2 requests. */
   readonly authority: string;
@@ -19,6 +21,8 @@ const MAX_URL_LENGTH = 1024;
  * @throws `unavailable` if it is invalid, because to callers that means that the member can't be reached.
  */
 export function parsePeerUrl(url: string): PeerAddress {
+  const unix = url.length > MAX_URL_LENGTH ? undefined : parseUnixUrl(url);
+  if (unix !== undefined) return { ...unix, port: 0, authority: unix.host };
   const match = /^(https?):\/\/(\[[0-9a-fA-F:.]+\]|[^:/?#@[\]\s]+)(?::(\d{1,5}))?\/?$/.exec(url);
   const [, scheme, hostname, portText] = match ?? [];
   const port = portText === undefined ? PEER_PORT : Number(portText);

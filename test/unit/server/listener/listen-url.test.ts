@@ -9,6 +9,8 @@ describe('listen URLs', () => {
     ['http://localhost:4001', { host: '127.0.0.1', port: 4001, tls: false }],
     ['http://[::1]:0', { host: '::1', port: 0, tls: false }],
     ['https://10.0.0.1', { host: '10.0.0.1', port: 2379, tls: true }],
+    ['unix://db:2379', { path: './db:2379', host: 'db', port: 0, tls: false }],
+    ['unixs:///run/confetd.sock', { path: '/run/confetd.sock', host: 'localhost', port: 0, tls: true }],
   ])('%s', (url, expected) => {
     expect(parseListenUrl(url)).toEqual(expected);
   });

@@ -105,8 +105,10 @@ describe('the client port', () => {
 
   it('reports host, port and a suggested command line if the port is in use', async () => {
     const url = `http://127.0.0.1:${harness.port}`;
+    const other = await Harness.start();
+    onTestFinished(() => other.stop());
     await expect(
-      harness.api.listen(url, 'confetd --listen-client-urls http://127.0.0.1:12379'),
+      other.api.listen(url, 'confetd --listen-client-urls http://127.0.0.1:12379'),
     ).rejects.toMatchObject({
       code: 'port_in_use',
       message: `127.0.0.1:${harness.port} is in use by another process: stop that process, or use another port: confetd --listen-client-urls http://127.0.0.1:12379`,
