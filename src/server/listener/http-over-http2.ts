@@ -7,7 +7,13 @@ import { Http2Request, Http2Response } from '../http2/http-messages.js';
 import type { RequestHeaders } from '../http2/request-headers.js';
 import type { InterceptStream } from '../http2/server.js';
 import type { Http2Stream } from '../http2/stream.js';
-import type { ListenerLimits } from './listener.js';
+
+interface HttpLimits {
+  /** Time for the complete request. */
+  readonly requestMs: number;
+  readonly maxHeaderBytes: number;
+  readonly maxConnections: number;
+}
 
 /** What Node.js accepts over HTTP/1.1. A proxy must not receive requests that it couldn't forward unchanged. */
 const VALID_METHODS = new Set(METHODS.filter((method) => method !== 'CONNECT'));
@@ -17,7 +23,7 @@ const VALID_TARGET = /^\/[\x21-\x7e\x80-\xff]*$/;
  * Takes the requests that aren't gRPC calls from HTTP/2 connections, and passes them to the handler of HTTP/1.1, with the
  * limits that Node.js enforces there.
  */
-export function httpOverHttp2(serve: HttpHandler, limits: ListenerLimits, clock: Clock): InterceptStream {
+export function httpOverHttp2(serve: HttpHandler, limits: HttpLimits, clock: Clock): InterceptStream {
   let active = 0;
   return (stream) => {
     if (isGrpc(stream.headers)) return false;
@@ -43,7 +49,7 @@ function isGrpc(headers: RequestHeaders): boolean {
 function serveStream(
   stream: Http2Stream,
   serve: HttpHandler,
-  limits: ListenerLimits,
+  limits: HttpLimits,
   clock: Clock,
 ): Http2Response {
   const request = new Http2Request(stream);

@@ -219,7 +219,7 @@ test(
     let hosts = 0;
     const login = (authorization: string) => {
       // After a wrong password, the next one from the same address would have to wait.
-      const response = { socket: { remoteAddress: `host-${hosts++}` } };
+      const response = { req: { socket: { remoteAddress: `host-${hosts++}` } } };
       const request = { headers: { authorization }, response } as unknown as HttpRequest;
       return identify(new HttpCaller(request).credentials);
     };

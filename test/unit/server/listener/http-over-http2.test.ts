@@ -191,10 +191,14 @@ describe('a request over HTTP/2', () => {
   it('gets its response only as fast as the client reads', async () => {
     const chunk = Buffer.alloc(32 * 1024, 'abc');
     let written = 0;
-    const session = await startHandler(async (_request, response) => {
+    const session = await startHandler((_request, response) => {
       response.writeHead(200, []);
-      while (++written < 100) if (!response.write(chunk)) await once(response, 'drain');
-      response.end(chunk);
+      const writeMore = (): void => {
+        while (++written < 100) if (!response.write(chunk)) return;
+        response.end(chunk);
+      };
+      response.on('drain', writeMore);
+      writeMore();
     });
     const stream = session.request();
     await once(stream, 'response');
