@@ -29,8 +29,11 @@ export interface ApplyQueueDeps {
   /** Returns a promise while the store's disk writes lag behind. Nothing more is applied until it resolves. */
   backpressure(): Promise<void> | undefined;
   onApplied(entry: Entry, result: ApplyResult): void;
-  /** The leader never pauses, because clients of the whole cluster wait for what it applies. */
-  isLeader(): boolean;
+  /**
+   * Whether clients wait for what this member applies, so that it must not pause. Under load, a backlog may be no more
+   * than the requests of a thousand clients.
+   */
+  isAwaited(): boolean;
   /** Schedules another batch, because there may be entries to apply again. */
   wake(): void;
   /**
@@ -148,7 +151,7 @@ export class ApplyQueue {
 
   #continueLater(elapsedMs: number): void {
     const pauseMs = Math.min(PAUSE_FACTOR * elapsedMs, MAX_PAUSE_MS, this.#pauseBudgetMs);
-    if (this.length <= CATCH_UP_BACKLOG || pauseMs === 0 || this.#deps.isLeader()) {
+    if (this.length <= CATCH_UP_BACKLOG || pauseMs === 0 || this.#deps.isAwaited()) {
       this.#deps.wake();
     } else {
       this.#pauseBudgetMs -= pauseMs;

@@ -77,7 +77,7 @@ export class RaftLoop {
         apply: (entry) => applier.apply(entry),
         backpressure: () => store.backpressure(),
         onApplied: (entry, result) => this.#onApplied(entry, result),
-        isLeader: () => this.#isLeader,
+        isAwaited: () => this.#isLeader || proposals.size > 0,
         wake: () => this.wake(),
         resume: () => {
           raft.applied(this.#applyQueue.appliedIndex);
@@ -249,8 +249,8 @@ export class RaftLoop {
       if (ready.messages.length > 0) this.#send(ready.messages);
       for (const { context, index } of ready.readStates) this.#reads.confirm(context, index);
       if (ready.append !== undefined) {
-        // A fast disk is written synchronously on this thread. Flush first, so that the followers write in parallel.
-        if (ready.messages.length > 0) this.#deps.transport.flush();
+        // A fast disk is written synchronously on this thread. Flush first, so that the others work in parallel.
+        this.#deps.transport.flush();
         this.#write(ready.append);
       }
       if (ready.committed.length > 0) this.#applyQueue.add(ready.committed);
@@ -350,6 +350,8 @@ export class RaftLoop {
    * another one.
    */
   #applyBatch(startMs: number): void {
+    // Applying can take milliseconds, during which the other members can already act on these messages.
+    if (this.#applyQueue.length > 0) this.#deps.transport.flush();
     if (this.#applyQueue.applyBatch(startMs)) this.#deps.raft.applied(this.#applyQueue.appliedIndex);
   }
 }

@@ -21,7 +21,7 @@ describe('ApplyQueue', () => {
   let clock: VirtualClock;
   let nowMs: number;
   let costMs: number;
-  let isLeader: boolean;
+  let isAwaited: boolean;
   let wakes: number;
   let applied: number[];
   let drained: Promise<void> | undefined;
@@ -33,7 +33,7 @@ describe('ApplyQueue', () => {
     clock = new VirtualClock();
     nowMs = 0;
     costMs = 0;
-    isLeader = false;
+    isAwaited = false;
     wakes = 0;
     applied = [];
     drained = undefined;
@@ -51,7 +51,7 @@ describe('ApplyQueue', () => {
         },
         backpressure: () => drained,
         onApplied: ({ index }) => applied.push(index),
-        isLeader: () => isLeader,
+        isAwaited: () => isAwaited,
         wake: () => wakes++,
         resume: () => queue.applyBatch(nowMs),
         guard: (work) => work(),
@@ -94,7 +94,7 @@ describe('ApplyQueue', () => {
     expect(queue.appliedIndex).toBe(42);
   });
 
-  it('a follower that is catching up pauses between batches; the leader never does', async () => {
+  it('a member that is catching up pauses between batches, unless clients wait for it', async () => {
     costMs = 0.5;
     queue.add(entries(11, 1000));
     queue.applyBatch(0);
@@ -107,7 +107,7 @@ describe('ApplyQueue', () => {
     expect(wakes).toBe(0);
     await clock.advance(1);
     expect(wakes).toBe(1);
-    isLeader = true;
+    isAwaited = true;
     queue.applyBatch(nowMs);
     expect([queue.appliedIndex, wakes]).toEqual([42, 2]);
   });
@@ -205,7 +205,7 @@ describe('ApplyQueue', () => {
 
   it('releases applied entries even if it never runs empty', async () => {
     costMs = 1;
-    isLeader = true;
+    isAwaited = true;
     const add = (added: Entry[]) => {
       queue.add(added);
       return new WeakRef(added[0] as Entry);
