@@ -2,6 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { accessSync, constants, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
+import { NIGHTLY } from './nightly.js';
 
 /** Programs that tests compare confetd with, and how to install each one. */
 const INSTALL = {
@@ -134,6 +135,17 @@ export function etcdWithV2(): string | undefined {
 export function hashicorp(name: 'consul' | 'vault'): string | undefined {
   const path = findIn([join(peersDirectory(), 'hashicorp')], name) ?? installed(name);
   return path ?? missing(`${name} is not installed (test/support/peers/hashicorp.sh)`);
+}
+
+/** The directory of a client that only the nightly run tests; undefined in other runs, or with a printed reason. */
+export function nightlyClient(name: 'etcd3gw' | 'grpcurl' | 'jetcd' | 'kube-apiserver'): string | undefined {
+  if (!NIGHTLY) return undefined;
+  const versions = readFileSync('test/support/peers/clients.txt', 'utf8');
+  const [, version = 'none'] = new RegExp(`^${name} (\\S+)`, 'm').exec(versions) ?? [];
+  const directory = join(peersDirectory(), `${name}-${version}`);
+  return existsSync(directory)
+    ? directory
+    : missing(`${name} ${version} is not installed (test/support/peers/clients.sh)`);
 }
 
 /** confd's release 0.16.0, named by CONFD or installed; undefined, with a printed reason, where there is none. */
