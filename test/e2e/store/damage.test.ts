@@ -63,6 +63,26 @@ test.each([
   expect(readFileSync(file, 'utf8')).toBe('10.0.0.11:80');
 });
 
+test('if a damaged page of a large database ends the process in any way, the next start gives advice', async () => {
+  const daemon = await Daemon.start({ args: ['--no-render'] });
+  const rpc = new Rpc(daemon.endpoint);
+  for (let at = 0; at < 5; at++) await rpc.outcome(KVService.put, put(`/large/${at}`, 'v'.repeat(1_000_000)));
+  rpc.close();
+  await daemon.stop();
+  const bytes = readFileSync(databaseOf(daemon));
+  const random = new Prng(SEED);
+  // A row that every start reads at once. Everything after the header of its page is replaced.
+  for (let at = bytes.indexOf('identity'); at !== -1; at = bytes.indexOf('identity')) {
+    const page = at - (at % PAGE_BYTES);
+    for (let byte = 24; byte < PAGE_BYTES; byte++) bytes[page + byte] = random.below(256);
+  }
+  writeFileSync(databaseOf(daemon), bytes);
+
+  await expect(daemon.restart()).rejects.toThrow('confetd ended');
+  await expect(daemon.restart()).rejects.toThrow(ADVICE);
+  expect(await daemon.process.exited).toMatchObject({ code: 78 });
+});
+
 test('files are blocked while the CORRUPT alarm is raised, also after a restart', async () => {
   const { daemon, file } = await startRendering();
   const readiness = async () => (await fetch(`${daemon.url}/readyz/render`)).text();

@@ -9,9 +9,9 @@ import { type VerifierOptions, verifyCatalog, verifyDatabase } from './lmdb-veri
 /** A file up to this size is verified before it is used, which takes tens of milliseconds. */
 const SMALL_FILE_BYTES = 4 * 1024 * 1024;
 /**
- * An empty file that makes the next start verify the database before using it. It exists while the verification in the
- * background is incomplete, and after damage was found. So a process that LMDB aborts at a damaged page leaves it behind,
- * and one that is killed later doesn't.
+ * An empty file that makes the next start verify the database before using it. It exists while the database is in use
+ * without being verified, and after damage was found. So a process that LMDB aborts at a damaged page leaves it behind,
+ * and one that is killed after the verification doesn't.
  */
 const MARKER = 'unverified';
 
@@ -50,12 +50,13 @@ export class Integrity {
         return;
       }
       await verifyCatalog(file);
-      if (onDamage === undefined) return;
       await this.#mark();
+      if (onDamage === undefined) return;
       isInUse = true;
       this.#background = this.#verifyInBackground(file, pin);
     } catch (error) {
-      throw damagedDatabaseError(directory, messageOf(error), error);
+      this.#state = damagedDatabaseError(directory, messageOf(error), error);
+      throw this.#state;
     } finally {
       if (!isInUse) await file.close();
     }
@@ -102,6 +103,7 @@ export class Integrity {
   async close(): Promise<void> {
     this.#closing.abort(new Error('the backend was closed'));
     await this.#background;
+    if (this.#state === 'unverified') await this.#unmark();
   }
 
   async #verify(file: DiskFile, pin?: VerifierOptions['pin']): Promise<void> {
@@ -117,7 +119,7 @@ export class Integrity {
   /** Never rejects. */
   async #verifyInBackground(file: DiskFile, pin: VerifierOptions['pin']): Promise<void> {
     await this.#verify(file, pin).catch((error) => this.#closing.signal.aborted || this.report(error));
-    if (typeof this.#state === 'string') await this.#unmark();
+    if (this.#state === 'verified') await this.#unmark();
     await file.close().catch(() => {});
   }
 

@@ -81,6 +81,23 @@ export function copyValue(shared: Uint8Array, length: number): Buffer {
   return copy;
 }
 
+/**
+ * Returns a function for iterating over a table from a key on. One iteration must end before the next begins. Creating
+ * a range costs lmdb more than a search, so one is reused: it reads its options anew for each iteration.
+ */
+export function createCursor(
+  table: Table,
+): (start: ByteString, reverse: boolean) => Iterable<{ key: ByteString; value: Buffer }> {
+  // Without the property `end`, lmdb would use a buffer as the default.
+  const options = { start: '', end: undefined, reverse: false };
+  const rows = table.getRange(options as object);
+  return (start, reverse) => {
+    options.start = start;
+    options.reverse = reverse;
+    return rows;
+  };
+}
+
 const SLAB_BYTES = 64 * 1024;
 
 /** If a buffer has `start` and `end`, lmdb's `put` writes only that part. It reads both before it returns. */

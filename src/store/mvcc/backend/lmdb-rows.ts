@@ -1,7 +1,7 @@
 import type { ByteString } from '../../../lib/index.js';
 import { EMPTY_VALUE } from '../record.js';
 import type { Row, RowRange, TableName } from './backend.js';
-import { copyValue, type Table } from './lmdb-internals.js';
+import { copyValue, createCursor, type Table } from './lmdb-internals.js';
 import {
   CHECKSUM_BYTES,
   keyChecksum,
@@ -31,11 +31,13 @@ export class TableReader {
   readonly #name: TableName;
   readonly #table: Table;
   readonly #seed: number;
+  readonly #rowsFrom: ReturnType<typeof createCursor>;
 
   constructor(name: TableName, table: Table) {
     this.#name = name;
     this.#table = table;
     this.#seed = tableSeed(name);
+    this.#rowsFrom = createCursor(table);
   }
 
   checksumOf(key: ByteString): number {
@@ -78,12 +80,6 @@ export class TableReader {
     if (!isComplete && this.#nearestKey(reverse ? BEFORE_ALL : AFTER_ALL, !reverse) !== (last ?? before))
       throw this.#orderError();
     return rows;
-  }
-
-  #rowsFrom(start: ByteString, reverse: boolean): Iterable<Row> {
-    // Without the property `end`, lmdb would use a buffer as the default.
-    const options: object = { start, end: undefined, reverse };
-    return this.#table.getRange(options);
   }
 
   /** The first key from `start` on, in one direction. */

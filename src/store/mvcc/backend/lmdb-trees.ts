@@ -32,7 +32,7 @@ const MAX_DEPTH = 32;
 /** What a walk expects of a tree, and what it does with its rows. */
 export interface TreeVisitor {
   /** Converts a key to a string that sorts as LMDB sorts the keys of this tree. */
-  keyOf(page: Buffer, start: number, end: number): ByteString;
+  readonly keyOf: (page: Buffer, start: number, end: number) => ByteString;
   /** The flags of a node whose value is in its leaf. */
   readonly nodeFlags: number;
   /** Receives a row whose value is `bytes[start, end)`, and returns whether it is valid. */

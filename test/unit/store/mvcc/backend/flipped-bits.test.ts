@@ -89,7 +89,7 @@ function flipEach(
         isNoticed = true;
         continue;
       }
-      if (answer !== expected[index]) expect.fail(`bit ${bit} of byte ${at} changes the answer to ${read}`);
+      if (answer !== expected[index]) expect.fail(`bit ${bit} of byte ${at} changes answer ${index}`);
     }
     flip(at, bit);
     return isNoticed;

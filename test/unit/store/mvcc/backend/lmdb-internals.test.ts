@@ -3,6 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import {
   closeAfterFailedWrite,
   copyValue,
+  createCursor,
   loadLmdb,
   openTable,
   QueueMemory,
@@ -99,6 +100,20 @@ test('decoder: values have their exact length, and later reads do not overwrite 
   const values = rows.map(({ key }) => copy(table.getBinaryFast(key)));
   expect(ranged).toEqual(rows);
   expect(values).toEqual(rows.map(({ value }) => value));
+  await root.close();
+});
+
+test('getRange: each iteration uses the current options and the current rows', async () => {
+  const { root, table } = await open();
+  const rowsFrom = createCursor(table);
+  const keys = (start: string, reverse: boolean) => Array.from(rowsFrom(start, reverse), ({ key }) => key);
+  expect(keys('a', false)).toEqual([]);
+  await Promise.all(['a', 'b', 'c'].map((key) => table.put(key, VALUE)));
+  root.resetReadTxn();
+  expect([keys('b', false), keys('b', true)]).toEqual([
+    ['b', 'c'],
+    ['b', 'a'],
+  ]);
   await root.close();
 });
 
