@@ -32,8 +32,11 @@ export type OpenMode = 'read' | 'write' | 'create' | 'durable';
 export interface DiskFile {
   /** Size in bytes. */
   size(): Promise<number>;
-  /** Reads up to `length` bytes from `position`; returns fewer only at the end of the file. */
-  read(position: number, length: number): Promise<Buffer>;
+  /**
+   * Reads up to `length` bytes from `position`; returns fewer only at the end of the file. The result may be a part of
+   * `reusable`, which must have at least this length.
+   */
+  read(position: number, length: number, reusable?: Buffer): Promise<Buffer>;
   /** Writes all of `data` at `position`. The buffer must not be modified until the promise settles. */
   write(position: number, data: Buffer): Promise<void>;
   /** Like `write`, but on this thread: it blocks the event loop until the data is written. Only for `durable` files. */

@@ -84,8 +84,10 @@ export async function scanFrames(file: DiskFile, range: ScanRange, visit: Record
 /** The offset after the last nonzero byte at or after `from`; `from` if there is none. */
 export async function endOfData(file: DiskFile, from: number, size: number): Promise<number> {
   let end = from;
+  // A buffer for each read would leave the size of a segment as garbage, whose memory the process then keeps.
+  const window = Buffer.allocUnsafe(WINDOW_BYTES);
   for (let base = from; base < size; base += WINDOW_BYTES) {
-    const buffer = await file.read(base, Math.min(WINDOW_BYTES, size - base));
+    const buffer = await file.read(base, Math.min(WINDOW_BYTES, size - base), window);
     if (isZero(buffer)) continue;
     let last = buffer.length;
     while (buffer[last - 1] === 0) last--;
