@@ -74,6 +74,8 @@ export class WatchProgress {
   #respondIfSynced(): void {
     if (!this.#isRequested) return;
     const subscriptions = [...this.#owner.subscriptions()];
+    // A busy watcher could have deferred events at every attempt.
+    for (const subscription of subscriptions) subscription.flush();
     if (subscriptions.length === 0 || !subscriptions.every((each) => this.hasStarted(each))) {
       this.#isRequested = false;
     } else if (subscriptions.every(({ synced }) => synced)) {

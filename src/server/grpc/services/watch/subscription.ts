@@ -1,6 +1,7 @@
 import type { WatchBatch, Watcher, WatchSink, WatchSpec } from '../../../../store/mvcc/index.js';
 import type { StreamCall } from '../../call.js';
 import { type EventCache, encodeWatchId, joinResponse } from './encoding.js';
+import type { PacedWatcher, Pacer, Round } from './pacing.js';
 
 /** Merged events are sent when they reach this size. */
 const MERGE_BYTES = 64 * 1024;
@@ -19,6 +20,7 @@ export interface SubscriptionSpec {
 export interface SubscriptionOwner {
   readonly output: WatchOutput;
   readonly events: EventCache;
+  readonly pacer: Pacer;
   /** Returns the encoded response header for a revision. */
   header(revision: number): Buffer;
   /** The subscription has buffered events, and must be flushed before the event loop continues. */
@@ -30,10 +32,10 @@ export interface SubscriptionOwner {
 
 /**
  * One watch ID of a Watch stream: converts the revisions that the store's watcher delivers to responses. Newly
- * committed (live) revisions are sent immediately; while history is replayed, complete revisions are merged to reduce
- * the number of responses.
+ * committed (live) revisions are sent immediately, unless the {@link Pacer} defers them. Deferred revisions, and those
+ * that are replayed from history, are merged to reduce the number of responses.
  */
-export class WatchSubscription implements WatchSink {
+export class WatchSubscription implements WatchSink, PacedWatcher {
   readonly spec: SubscriptionSpec;
   /** Set by the stream right after the watcher has been created. */
   watcher: Watcher | undefined;
@@ -44,6 +46,9 @@ export class WatchSubscription implements WatchSink {
   #buffered: Buffer[] = [];
   #bufferedBytes = 0;
   #bufferedRevision = 0;
+  /** The round of the last response with live revisions. */
+  #round: Round | undefined;
+  #isDeferred = false;
 
   constructor(spec: SubscriptionSpec, owner: SubscriptionOwner) {
     this.spec = spec;
@@ -60,13 +65,13 @@ export class WatchSubscription implements WatchSink {
     this.isIdle = false;
     const { events, output } = this.#owner;
     const { prevKv, fragmentBytes } = this.spec;
-    const isLive = batch.committedAtMs !== undefined && this.#buffered.length === 0;
-    if (isLive && fragmentBytes === 0) {
+    const isImmediate = this.#pace(batch);
+    if (isImmediate && fragmentBytes === 0) {
       output.send(events.response(batch, this.#owner.header(batch.revision), this.#id, prevKv));
     } else {
       const encoded = batch.events.map((event) => events.encode(event, prevKv));
       const bytes = encoded.reduce((sum, { length }) => sum + length, 0);
-      if (fragmentBytes > 0 && (isLive || bytes >= fragmentBytes)) {
+      if (fragmentBytes > 0 && (isImmediate || bytes >= fragmentBytes)) {
         this.flush();
         this.#sendFragments(batch.revision, encoded);
       } else {
@@ -77,6 +82,20 @@ export class WatchSubscription implements WatchSink {
     this.flush();
     this.#owner.onStalled(this);
     return false;
+  }
+
+  /** Returns whether the revision is sent at once, in a response of its own. */
+  #pace({ revision, committedAtMs }: WatchBatch): boolean {
+    if (committedAtMs === undefined || this.#isDeferred || this.#buffered.length > 0) return false;
+    this.#isDeferred = this.#round?.defer(this, committedAtMs) === true;
+    if (!this.#isDeferred) this.#round = this.#owner.pacer.join(revision, committedAtMs);
+    return !this.#isDeferred;
+  }
+
+  sendDeferred(round: Round): void {
+    this.#round = round;
+    this.#isDeferred = false;
+    this.#owner.scheduleFlush(this);
   }
 
   compacted(compactRevision: number): void {
@@ -103,7 +122,7 @@ export class WatchSubscription implements WatchSink {
     // A merged response must stay below the size at which a client that allows fragments expects them.
     const limit = this.spec.fragmentBytes > 0 ? Math.min(MERGE_BYTES, this.spec.fragmentBytes) : MERGE_BYTES;
     if (this.#bufferedBytes + bytes > limit) this.flush();
-    if (this.#buffered.length === 0) this.#owner.scheduleFlush(this);
+    if (this.#buffered.length === 0 && !this.#isDeferred) this.#owner.scheduleFlush(this);
     for (const event of events) this.#buffered.push(event);
     this.#bufferedBytes += bytes;
     this.#bufferedRevision = revision;
