@@ -16,6 +16,15 @@ export function framed(message: Uint8Array): Buffer {
   return bytes;
 }
 
+/** Returns the parts of a message after a part with its prefix. Copies none of them. */
+export function framedParts(parts: readonly Buffer[]): Buffer[] {
+  let length = 0;
+  for (const part of parts) length += part.length;
+  const prefix = Buffer.allocUnsafe(MESSAGE_PREFIX_BYTES);
+  writeMessagePrefix(prefix, length);
+  return [prefix, ...parts];
+}
+
 /** Encodes text for `grpc-message`. Some clients decode only what must be encoded. */
 export function percentEncoded(text: string): string {
   return Buffer.from(text)

@@ -8,6 +8,7 @@
 
 export {
   framed,
+  framedParts,
   MESSAGE_PREFIX_BYTES,
   MessageReader,
   percentEncoded,

@@ -271,9 +271,10 @@ export class BinaryWriter {
     return this;
   }
 
-  join(): this {
+  /** `omittedBytes` is the length of an end of the message that the caller sends separately, after {@link finish}. */
+  join(omittedBytes = 0): this {
     const start = this.#starts.pop() as number;
-    const length = this.#length - this.#from - start;
+    const length = this.#length - this.#from - start + omittedBytes;
     const more = varintBytes(length) - 1;
     if (more > 0) this.#reserve(more);
     const at = this.#from + start;

@@ -1,7 +1,6 @@
 import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
 import type { Thenable } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
-import { MESSAGE_PREFIX_BYTES, writeMessagePrefix } from '../../proto/index.js';
 import type { Caller } from '../../store/auth/index.js';
 import type { ApiLimits } from '../methods/limits.js';
 import type { ResponseHeaders } from '../methods/response-headers.js';
@@ -53,16 +52,10 @@ export type UnaryHandler<Request, Response> = (request: Request, caller: Caller)
 
 /** A response that is encoded already. Its parts aren't copied, so they must never be modified. */
 export class EncodedMessage {
-  /** The message with gRPC's prefix. */
-  readonly framed: readonly Buffer[];
+  readonly parts: readonly Buffer[];
 
   constructor(parts: readonly Buffer[]) {
-    const prefix = Buffer.allocUnsafe(MESSAGE_PREFIX_BYTES);
-    writeMessagePrefix(
-      prefix,
-      parts.reduce((sum, { length }) => sum + length, 0),
-    );
-    this.framed = [prefix, ...parts];
+    this.parts = parts;
   }
 }
 

@@ -1,7 +1,7 @@
 import { unzip } from 'node:zlib';
 import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
 import type { Clock, Log, Timer } from '../../lib/io/index.js';
-import { framed, MessageReader, tooLarge } from '../../proto/index.js';
+import { framedParts, MessageReader, tooLarge } from '../../proto/index.js';
 import type { Http2Stream, StreamReceiver } from '../http2/stream.js';
 import type { MethodCounts } from '../metrics/grpc-calls.js';
 import {
@@ -113,13 +113,11 @@ export class IncomingCall implements StreamReceiver, StreamCall<unknown> {
 
   send(response: unknown): void {
     if (this.#isEnded) return;
-    const message =
-      response instanceof EncodedMessage
-        ? response.framed
-        : framed(this.#method.definition.responseSerialize(response));
+    const { responseSerialize } = this.#method.definition;
+    const parts = response instanceof EncodedMessage ? response.parts : [responseSerialize(response)];
     this.#method.counts?.sent();
     sendHeaders(this.#stream);
-    this.#stream.write(message);
+    this.#stream.write(framedParts(parts));
   }
 
   end(failure?: GrpcStatus): void {

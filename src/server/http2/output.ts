@@ -118,7 +118,8 @@ export class Output {
   }
 
   #append(bytes: Buffer): void {
-    if (bytes.length < ZERO_COPY_BYTES) {
+    // If nothing precedes it in `#frames`, a copy would be a chunk of its own as well.
+    if (bytes.length < ZERO_COPY_BYTES && this.#frames.length > 0) {
       this.#frames.raw(bytes);
       return;
     }

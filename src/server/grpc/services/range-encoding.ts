@@ -31,17 +31,21 @@ function hasLargeValue({ value }: KeyValue): boolean {
   return value.length >= LARGE_VALUE_BYTES;
 }
 
-/** Relies on two rules of protobuf: fields may have any order, and the elements of a list are fields of their own. */
+/** Fields may have any order in protobuf, so a large value can be the last field of its pair, and a part of its own. */
 function* encodeInParts(response: RangeResponse): Sliced<EncodedMessage> {
   const parts: Buffer[] = [];
   let writer = RangeResponse.encode({ ...response, kvs: [] });
   let pairs = 0;
   for (const kv of response.kvs) {
+    writer.tag(KVS_FIELD, WireType.LengthDelimited).fork();
     if (hasLargeValue(kv)) {
-      parts.push(writer.finish(), ...encodeLargePair(kv));
+      const { value } = kv;
+      KeyValue.encode({ ...kv, value: EMPTY }, writer);
+      writer.tag(VALUE_FIELD, WireType.LengthDelimited).uint32(value.length).join(value.length);
+      parts.push(writer.finish(), value);
       writer = new BinaryWriter();
     } else {
-      KeyValue.encode(kv, writer.tag(KVS_FIELD, WireType.LengthDelimited).fork()).join();
+      KeyValue.encode(kv, writer).join();
     }
     if (++pairs % SLICE_PAIRS === 0) {
       parts.push(writer.finish());
@@ -51,17 +55,4 @@ function* encodeInParts(response: RangeResponse): Sliced<EncodedMessage> {
   }
   parts.push(writer.finish());
   return new EncodedMessage(parts);
-}
-
-/** Encodes an element of `kvs`, with the value as its last field and in a part of its own. */
-function encodeLargePair(kv: KeyValue): Buffer[] {
-  const fields = KeyValue.encode({ ...kv, value: EMPTY })
-    .tag(VALUE_FIELD, WireType.LengthDelimited)
-    .uint32(kv.value.length)
-    .finish();
-  const head = new BinaryWriter()
-    .tag(KVS_FIELD, WireType.LengthDelimited)
-    .uint32(fields.length + kv.value.length)
-    .finish();
-  return [head, fields, kv.value];
 }

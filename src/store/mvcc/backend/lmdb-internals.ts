@@ -72,16 +72,6 @@ export function openTable(root: RootDatabase<Buffer, Buffer>, name: string): Tab
 }
 
 /**
- * Copies the first bytes of a value that a {@link Table} has returned. Copying into Node's pool costs less than half as
- * much as the separate buffer that `getBinary` allocates.
- */
-export function copyValue(shared: Uint8Array, length: number): Buffer {
-  const copy = Buffer.allocUnsafe(length);
-  copy.set(new Uint8Array(shared.buffer, shared.byteOffset, length));
-  return copy;
-}
-
-/**
  * Returns a function for iterating over a table from a key on. One iteration must end before the next begins. Creating
  * a range costs lmdb more than a search, so one is reused: it reads its options anew for each iteration.
  */
@@ -103,11 +93,11 @@ const SLAB_BYTES = 64 * 1024;
 /** If a buffer has `start` and `end`, lmdb's `put` writes only that part. It reads both before it returns. */
 type Slab = Buffer & { start: number; end: number };
 
-/** Memory for the values of writes, without an allocation for each. lmdb keeps a slab until its values are written. */
+/** Memory for values, without an allocation for each. lmdb keeps a slab until the values that it was given are written. */
 export class ValueSlabs {
   #slab = createSlab(0);
 
-  /** Reserves the bytes from the result's `start` on. They must be filled and passed to `put` before the next call. */
+  /** Reserves the bytes from the result's `start` on. The next call changes `start` and `end`. */
   reserve(bytes: number): Slab {
     let slab = this.#slab;
     if (bytes > SLAB_BYTES / 4) slab = createSlab(bytes);
@@ -120,6 +110,21 @@ export class ValueSlabs {
 
 function createSlab(bytes: number): Slab {
   return Object.assign(Buffer.allocUnsafeSlow(bytes), { start: 0, end: 0 });
+}
+
+/** From this size on, few values fit into a buffer of Node's pool, or none. */
+const UNPOOLED_BYTES = 2 * 1024;
+const readSlabs = new ValueSlabs();
+
+/**
+ * Copies the first bytes of a value that a {@link Table} has returned. Copying into a pool costs less than half as much as
+ * the separate buffer that `getBinary` allocates.
+ */
+export function copyValue(shared: Uint8Array, length: number): Buffer {
+  const slab = length < UNPOOLED_BYTES ? undefined : readSlabs.reserve(length);
+  const copy = slab?.subarray(slab.start, slab.end) ?? Buffer.allocUnsafe(length);
+  copy.set(new Uint8Array(shared.buffer, shared.byteOffset, length));
+  return copy;
 }
 
 /** The fields of `getStats()` that confetd reads; lmdb declares none. */

@@ -1,6 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
 import { RangeResponse } from '../../../../../src/proto/generated/etcd_rpc.js';
-import { MessageReader } from '../../../../../src/proto/grpc-framing.js';
 import type { EncodedMessage } from '../../../../../src/server/grpc/call.js';
 import { encodeLongRange } from '../../../../../src/server/grpc/services/range-encoding.js';
 
@@ -28,15 +27,12 @@ describe('the response to a range', () => {
   ])('with %s is encoded in parts and in time slices', async (_name, sizes: number[], yields) => {
     const clock = { yield: vi.fn(async () => {}) };
     const response = responseWith(sizes);
-    const { framed } = (await encodeLongRange(response, clock)) as EncodedMessage;
-    const messages = [...new MessageReader(2 ** 30).read(Buffer.concat(framed))];
+    const { parts } = (await encodeLongRange(response, clock)) as EncodedMessage;
+    const decoded = RangeResponse.decode(Buffer.concat(parts));
     // Encoded again, because comparing megabytes with toEqual takes seconds.
-    const encode = (decoded: RangeResponse) => RangeResponse.encode(decoded).finish();
-    expect(messages.map((bytes) => encode(RangeResponse.decode(bytes)).equals(encode(response)))).toEqual([
-      true,
-    ]);
+    expect(RangeResponse.encode(decoded).finish().equals(RangeResponse.encode(response).finish())).toBe(true);
     expect(clock.yield).toHaveBeenCalledTimes(yields);
-    for (const { value } of response.kvs) expect(framed.includes(value)).toBe(value.length >= 4_096);
+    for (const { value } of response.kvs) expect(parts.includes(value)).toBe(value.length >= 4_096);
   });
 
   it('is left to the generated encoder if it is short', () => {

@@ -87,7 +87,7 @@ test('writeKey and readKey: keys are byte strings, in byte order', async () => {
 
 test('decoder: values have their exact length, and later reads do not overwrite their copies', async () => {
   const { root, table } = await open();
-  const rows = [5, 0, 300, 100_000, 1].map((bytes, at) => ({
+  const rows = [5, 0, 300, 100_000, 1, 3_000, 16_000, 5_000].map((bytes, at) => ({
     key: `k${at}`,
     value: Buffer.alloc(bytes, at + 1),
   }));
