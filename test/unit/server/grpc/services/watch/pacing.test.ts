@@ -34,7 +34,7 @@ describe('the pacing of watch responses', () => {
       clock,
       log: silentLog,
     };
-    open = watchHandler(method as StreamMethods['watch'], context, {});
+    open = watchHandler(method as unknown as StreamMethods['watch'], context, {});
   });
 
   /** Opens a stream with one watcher. `received` has the revisions of the events in each response after `created`. */
