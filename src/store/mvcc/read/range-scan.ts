@@ -13,10 +13,14 @@ import { RevisionScan } from './revision-scan.js';
 export const SLICE_ROWS = 1_000;
 /** Rows read from a table at once; fewer if they are large. */
 const CHUNK_ROWS = 250;
-const INITIAL_CHUNK_ROWS = 32;
-const CHUNK_BYTES = 1024 * 1024;
-/** Bytes after which a slice ends early. */
-const SLICE_BYTES = 4 * 1024 * 1024;
+/** Few, because the size of the rows isn't known yet. */
+const INITIAL_CHUNK_ROWS = 8;
+const CHUNK_BYTES = 256 * 1024;
+/**
+ * Bytes after which a slice ends early. Every active read gets a slice in each iteration of the event loop, and a put needs
+ * several iterations.
+ */
+const SLICE_BYTES = 256 * 1024;
 /** When a sorted read has this many matches beyond the limit, it drops those that can't be in the result. */
 const PRUNE_SLACK = 1_000;
 

@@ -48,6 +48,14 @@ describe('store', () => {
     expect((await result).kvs).toHaveLength(5_000);
   });
 
+  it('reads a few large values in slices too', async () => {
+    const store = openStore();
+    for (let at = 0; at < 20; at++) put(store, name(at), 'v'.repeat(50_000));
+    const result = store.range(query('', '\0'));
+    expect(result).toBeInstanceOf(Promise);
+    expect((await result).kvs).toHaveLength(20);
+  });
+
   it('reads all slices at one revision, whatever is written or compacted meanwhile', async () => {
     const store = filled(5_000);
     put(store, 'x');
