@@ -148,7 +148,7 @@ export class RequestGenerator {
   }
 
   #range(revisions: Revisions): RangeRequest {
-    const bound = (): number => this.#optionalRevision(0.12, revisions);
+    const bound = (): number => (this.#chance(0.03) ? -1 : this.#optionalRevision(0.1, revisions));
     return RangeRequest.fromPartial({
       ...this.#keyRange(0.75),
       limit: this.#chance(0.3) ? this.#pick([1, 2, 3, 100, -1]) : 0,
