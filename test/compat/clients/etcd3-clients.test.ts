@@ -4,7 +4,7 @@ import { Etcd3, EtcdAuthenticationFailedError, EtcdPermissionDeniedError, type I
 import { beforeAll, describe, expect, test } from 'vitest';
 import { Child, run } from '../../support/child.js';
 import { CLUSTER_TEST_TIMEOUT_MS } from '../../support/cluster.js';
-import { scratch } from '../../support/daemon.js';
+import { buildGoProgram } from '../../support/go-program.js';
 import { goCompiler, pythonWith } from '../../support/peers.js';
 import { PASSWORD, SecuredStore, USER } from './secured-store.js';
 
@@ -85,13 +85,7 @@ describe('with a certificate and a password,', () => {
   test.skipIf(go === undefined)(
     'clientv3 for Go works within the permissions of its user, and logs in again',
     async () => {
-      const program = join(scratch(), 'client');
-      const built = await run(go ?? '', ['build', '-trimpath', '-o', program, './clientv3'], {
-        cwd: join(import.meta.dirname, '../../support/peers'),
-        env: { GOTOOLCHAIN: 'auto' },
-        timeoutMs: 4 * CLUSTER_TEST_TIMEOUT_MS,
-      });
-      expect(built.code, built.stderr).toBe(0);
+      const program = await buildGoProgram('clientv3');
       const client = new Child(program, [], { env: store.env, open: true });
       await client.printed('waiting for a restart', CLUSTER_TEST_TIMEOUT_MS);
       await store.restart();

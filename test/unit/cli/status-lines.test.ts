@@ -109,6 +109,17 @@ describe('a daemon', () => {
     expect([line.text, clock.timers]).toEqual(['', 0]);
   });
 
+  test('a new member waits for a leader, and then catches up', () => {
+    const { clock, line, progress } = setup();
+    const member = { leader: 0n };
+    progress.catchingUp(member);
+    clock.advance(1_000);
+    expect(line.text).toBe('waiting for a leader for 1 s');
+    member.leader = 7n;
+    clock.advance(1_000);
+    expect(line.text).toBe('catching up with the cluster for 2 s');
+  });
+
   test('waits for the first render, of its own keys or of a backend', () => {
     const own = setup();
     own.progress.serving({ leader: 7n }, { type: 'embedded' });

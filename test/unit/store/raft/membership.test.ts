@@ -35,6 +35,16 @@ describe('Membership', () => {
     );
   });
 
+  it('a departing member has a progress, but is neither in the configuration nor in a quorum', () => {
+    const membership = createMembership({ voters: [5, 3], learners: [1] });
+    const { confState } = membership;
+    membership.setDeparting(new Set([9n]), 5);
+    expect(membership.progress.get(9n)?.acknowledge(5)).toBe(true);
+    expect([membership.confState, membership.quorumMatch()]).toEqual([confState, 3]);
+    membership.setDeparting(new Set(), 5);
+    expect([membership.confState, membership.progress.has(9n)]).toEqual([confState, false]);
+  });
+
   it('an acknowledgement never lowers the quorum index, and a learner’s never changes it', () => {
     fc.assert(
       fc.property(members, fc.nat(9), fc.nat(40), (sample, position, match) => {
