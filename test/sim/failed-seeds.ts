@@ -45,6 +45,11 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     bug: 'a member read its closed database when a peer called while it was stopping',
   },
   {
+    seed: 105,
+    profile: 'joins',
+    bug: 'a follower passed a removal to the next leader after its client had given up',
+  },
+  {
     seed: 513,
     profile: 'rollouts',
     bug: 'a host that had not received a key joined the rollout of that key, because it was deleted again',

@@ -78,6 +78,8 @@ export class Machine {
   diskFailed = false;
   /** The member was removed from the cluster, or is about to be, so it may halt. */
   removed = false;
+  /** A request to remove the member had no known outcome, so it may still take effect. */
+  mayBeRemoved = false;
   /** The member's ID in the cluster, if it isn't the one derived from its URL. */
   memberId: bigint | undefined;
   /** The members that this one has admitted, with the IDs of their data directories. */

@@ -232,5 +232,5 @@ export class World {
 function mayHalt(machine: Machine, code: string): boolean {
   if (code === 'unavailable' || code === 'deadline_exceeded') return true;
   if (code === 'disk') return machine.diskFailed;
-  return machine.removed || machine.wiped;
+  return machine.removed || machine.mayBeRemoved || machine.wiped;
 }

@@ -182,6 +182,7 @@ export class Operator {
     if (members !== undefined) this.#checkRemovalReply(row, reply, isRemoved);
     if (machine === undefined) return isRemoved;
     if (members !== undefined) machine.removed = isRemoved;
+    if (reply.kind === 'timeout') machine.mayBeRemoved = true;
     // The process may have exited meanwhile, and a member that was to be removed isn't restarted automatically.
     if (!machine.removed && !machine.wiped) machine.start();
     if (isRemoved && !machine.wiped)

@@ -23,8 +23,6 @@ import { learnerNotReadyError, strictReconfigError } from './reconfig-check.js';
 
 /** Maximum number of changes that are queued or in progress; raft accepts one at a time. */
 const MAX_PENDING_CHANGES = 16;
-/** Maximum number of successive leaders to which one change is submitted. */
-const MAX_LEADERS = 3;
 
 export interface MembershipDeps {
   readonly self: bigint;
@@ -33,6 +31,7 @@ export interface MembershipDeps {
     readonly peerListener: PeerListener;
     readonly strictReconfigCheck: boolean;
   };
+  readonly requestTimeoutMs: number;
   readonly clock: Clock;
   readonly cluster: Pick<RaftCluster, 'isRemoved' | 'members'>;
   readonly raft: Pick<RawNode, 'status'>;
@@ -113,12 +112,13 @@ export class Membership {
     member: Member,
     { user, certificate }: Principal,
   ): Promise<MembersChanged> {
-    const { self, raft, loop, cluster } = this.#deps;
+    const { self, requestTimeoutMs, clock, raft, loop, cluster } = this.#deps;
     const requester = { user, certificate, member: self };
     const change: MemberChange = { id: undefined, kind, member, requester };
     const wasInEffect = isInEffect(cluster, kind, member);
     const hasTakenEffect = () => !wasInEffect && isInEffect(cluster, kind, member);
-    for (let attempt = 1; ; attempt++) {
+    const deadlineMs = clock.monotonicMs() + requestTimeoutMs;
+    for (;;) {
       const { leader } = raft.status;
       try {
         return await this.#sendToLeader(change);
@@ -130,7 +130,8 @@ export class Membership {
           const members = cluster.members();
           return { member: members.find(({ id }) => id === member.id), members: [...members] };
         }
-        if (raft.status.leader === leader || attempt === MAX_LEADERS) throw error;
+        // A new leader gets the change, unless the client has probably given up on it.
+        if (raft.status.leader === leader || clock.monotonicMs() >= deadlineMs) throw error;
       }
     }
   }

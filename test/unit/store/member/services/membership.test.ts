@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { ConfetdError } from '../../../../../src/lib/errors.js';
 import {
   MemberAddRequest,
@@ -85,6 +85,7 @@ function createDeps(fake: FakeCluster): MembershipDeps {
   };
   const deps = {
     self: SELF,
+    requestTimeoutMs: 7_000,
     clock: fake.clock,
     options: {
       clusterToken: 'tok',
@@ -400,7 +401,9 @@ describe('when the leader’s response is lost', () => {
     expect(await errorMessage(membership.remove(removing(7n)))).toBe(LOST);
   });
 
-  test('the change goes to the next leader, but not to any number of them', async () => {
+  test('the change goes to the next leader, until the request times out', async () => {
+    const startMs = fake.clock.monotonicMs();
+    vi.spyOn(fake.clock, 'monotonicMs').mockImplementation(() => startMs + 3_000 * fake.forwarded.length);
     loseResponse(() => fake.leader++);
     expect(await errorMessage(membership.remove(removing(3n)))).toBe(LOST);
     expect(fake.forwarded).toHaveLength(3);
