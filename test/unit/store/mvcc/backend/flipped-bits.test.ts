@@ -193,3 +193,24 @@ test('a database that changes while it is verified is found intact, with every k
   expect(transactions).toBeGreaterThan(5);
   expect([...kept].filter((checksum) => !seen.has(checksum))).toEqual([]);
 });
+
+test('writes during the verification in the background are not taken for damage, and hide no key', async () => {
+  const rows = 3_000;
+  const { open, marker } = await createDatabase(rowsOf(rows, 7_000));
+  const onDamage = vi.fn();
+  const backend = await open(onDamage);
+  const random = new Prng(3);
+  // Rows with even numbers exist from the beginning.
+  const existing = new Set(Array.from({ length: rows }, (_, row) => keyOf(2 * row)));
+  const change = (): Write => {
+    const key = keyOf(random.below(2 * rows));
+    const value = random.below(3) === 0 ? undefined : Buffer.alloc(random.below(10_000));
+    if (value === undefined) existing.delete(key);
+    else existing.add(key);
+    return { table: 'latest', key, value };
+  };
+  do await backend.write(Array.from({ length: 100 }, change));
+  while (existsSync(marker));
+  expect(onDamage).not.toHaveBeenCalled();
+  expect([...existing].filter((key) => backend.get('latest', key) === undefined)).toEqual([]);
+});
