@@ -21,7 +21,8 @@ export const GRPC_STATUS = {
   unknown: 2,
   // This process can't continue or can't start.
   internal: 13,
-  data_dir: 13,
+  // A read that meets damage gets this one, and clients retry `Unavailable` at another member.
+  data_dir: 14,
   data_dir_in_use: 13,
   wal_corrupt: 15,
   port_in_use: 13,

@@ -1,6 +1,7 @@
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { GRPC_STATUS } from '../../../src/lib/errors.js';
 import { Prng } from '../../../src/lib/prng.js';
 import {
   AlarmRequest,
@@ -9,7 +10,7 @@ import {
   KVService,
   MaintenanceService,
 } from '../../../src/proto/generated/etcd_rpc.js';
-import { put, Rpc } from '../../compat/etcd/rpc.js';
+import { put, Rpc, range } from '../../compat/etcd/rpc.js';
 import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 import { NIGHTLY, SEED } from '../../support/nightly.js';
 
@@ -61,6 +62,16 @@ test.each([
   await expect(daemon.restart()).rejects.toThrow(ADVICE);
   expect(await daemon.process.exited).toMatchObject({ code: 78 });
   expect(readFileSync(file, 'utf8')).toBe('10.0.0.11:80');
+});
+
+test('a read that meets damage fails as unavailable, so that its client turns to another member', async () => {
+  const { daemon } = await startRendering();
+  await eventually(async () => expect((await fetch(`${daemon.url}/readyz/render`)).status).toBe(200));
+  damageText(daemon, '10.0.0.11:80');
+  const rpc = new Rpc(daemon.endpoint);
+  const outcome = await rpc.outcome(KVService.range, range('/servers/a'));
+  rpc.close();
+  expect(outcome).toEqual({ code: GRPC_STATUS.unavailable, details: expect.stringMatching(ADVICE) });
 });
 
 test('if a damaged page of a large database ends the process in any way, the next start gives advice', async () => {
