@@ -77,9 +77,14 @@ function readSettings(table: Fields | undefined, base: Recipe | undefined): Read
     const unknown = settingsIn(fallback ?? '').find((other) => !settings.has(other));
     if (unknown !== undefined)
       table.error(name, `the default of ${name} contains {{${unknown}}}, which is not a setting above it`);
+    const find = details?.string('find');
+    if (find !== undefined && !/^\/[^*]*\*[^*]*$/.test(find))
+      details?.error('find', 'find needs an absolute path with one * for the version, such as "/opt/app-*"');
     settings.set(name, {
       fallback: fallback ?? inherited?.fallback,
       elsewhere: details?.string('elsewhere') ?? inherited?.elsewhere,
+      // A default that is set on this host is a choice, which the installed versions must not override.
+      find: find ?? (fallback === undefined ? inherited?.find : undefined),
       help: details?.string('help') ?? inherited?.help ?? '',
     });
     details?.rejectUnknown();

@@ -5,6 +5,7 @@ import { mapConcurrently, messageOf, PACKAGE_ROOT, systemCode } from '../../../l
 import { closestMatch } from '../../../lib/text/index.js';
 import { findTomlFiles, MAX_CONCURRENT_READS, readTomlFile } from '../directory.js';
 import { type ConfdFile, fileProblem, NO_DEFINITIONS, type Problem } from '../types.js';
+import { type FindVersions, findVersionsOnDisk, withInstalledVersions } from './installed-versions.js';
 import { type ParsedRecipe, readRecipe } from './read-recipe.js';
 import type { Recipe, RecipeOrError } from './types.js';
 
@@ -19,10 +20,17 @@ const CUSTOM_PREFIX = '../services/';
  */
 export class Recipes {
   readonly #custom: ReadonlyMap<string, Recipe | undefined>;
+  readonly #findVersions: FindVersions;
+  /** All resources of one load see the same versions, even if a package is being installed. */
+  readonly #found = new Map<string, RecipeOrError>();
 
   /** `custom` has undefined for a recipe that has an error and no earlier version. */
-  constructor(custom: ReadonlyMap<string, Recipe | undefined> = new Map()) {
+  constructor(
+    custom: ReadonlyMap<string, Recipe | undefined> = new Map(),
+    findVersions = findVersionsOnDisk,
+  ) {
     this.#custom = custom;
+    this.#findVersions = findVersions;
   }
 
   get names(): readonly string[] {
@@ -31,6 +39,15 @@ export class Recipes {
 
   /** Returns the recipe of a service; any systemd unit has the recipe `systemd`. */
   find(name: string): RecipeOrError {
+    const known = this.#found.get(name);
+    if (known !== undefined) return known;
+    const read = this.#read(name);
+    const recipe = 'error' in read ? read : withInstalledVersions(read, this.#findVersions);
+    this.#found.set(name, recipe);
+    return recipe;
+  }
+
+  #read(name: string): RecipeOrError {
     if (name.endsWith('.service') && !this.#custom.has(name)) return this.#unitRecipe(name);
     const custom = this.#custom.get(name);
     if (custom !== undefined) return custom;

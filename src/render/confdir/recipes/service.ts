@@ -46,6 +46,7 @@ export function readService(fields: Fields, context: ServiceContext): ServiceDec
       );
   }
   table?.rejectUnknown();
+  for (const [setting, version] of olderVersionsInUse(recipe, given, context)) given.set(setting, version);
   const defaultConfig = findDefaultConfig(recipe, given, cwd);
   const assumedMainFile = given.has('config')
     ? undefined
@@ -83,6 +84,29 @@ export function fillService(declaration: ServiceDeclaration, given = declaration
       main &&
       `${main} is assumed to be the main file of ${recipe.name}. If ${defaultConfig} includes it, write service = { name = "${recipe.name}", config = "${defaultConfig}" }`,
   };
+}
+
+/**
+ * Several versions can be installed side by side, as after an upgrade of the distribution. Files in the configuration
+ * directory of an older one belong to that version, not to the highest.
+ */
+function olderVersionsInUse(
+  recipe: Recipe,
+  given: SettingValues,
+  { cwd, dests = [] }: ServiceContext,
+): SettingValues {
+  const config = given.get('config');
+  const paths = config === undefined ? dests : [config];
+  const versions = new Map<string, string>();
+  for (const [setting, { installed = [] }] of recipe.settings) {
+    if (given.has(setting)) continue;
+    const inUse = installed.find((version) => {
+      const main = findDefaultConfig(recipe, new Map([...given, [setting, version]]), cwd);
+      return main !== '' && paths.some((path) => isWithin(dirname(main), path));
+    });
+    if (inUse !== undefined && inUse !== installed[0]) versions.set(setting, inUse);
+  }
+  return versions;
 }
 
 /** The main file that the recipe would use with the other given settings, such as a version; '' if it has none. */

@@ -40,6 +40,10 @@ export interface Setting {
    * directory but in `{{directory}}`.
    */
   readonly elsewhere?: string | undefined;
+  /** An absolute path with `*` in place of a version. The highest version that it finds replaces the default. */
+  readonly find?: string | undefined;
+  /** The versions that `find` has found on this host, highest first. */
+  readonly installed?: readonly string[];
   /** Explains the setting; '' for the settings that all recipes have in common. */
   readonly help: string;
 }

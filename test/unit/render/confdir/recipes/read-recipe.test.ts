@@ -158,6 +158,10 @@ describe('an error in a recipe', () => {
     ],
     [[EXIT, '[settings]', 'port = 80'], /^3:8 port is 80: expected text in quotes/],
     [[EXIT, '[settings]', 'port = { defalt = "80" }'], /^3:10 unknown key defalt: did you mean default\?/],
+    [
+      [EXIT, '[settings]', 'version = { find = "/opt/app" }'],
+      /^3:\d+ find needs an absolute path with one \*/,
+    ],
     [['a = '], /^1:5 not valid TOML/],
     [[''], /^1:1 the file is empty/],
   ])('names its position and what to write: %j', (lines, expected) => {
