@@ -64,7 +64,7 @@ function digest(parts: readonly (string | Buffer)[]): string {
 }
 
 /** The read-only lower layer of all hosts of a release. With an empty machine ID, each host generates its own. */
-function baseTree(suite: Suite): Promise<string> {
+export function baseTree(suite: Suite): Promise<string> {
   const script = `debootstrap --variant=minbase --include=${PACKAGES} ${suite} "$1"; : >"$1/etc/machine-id"`;
   return cached(join(peersDirectory(), 'hosts', `${suite}-${digest([script])}`), script);
 }
