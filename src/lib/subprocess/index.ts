@@ -11,9 +11,11 @@ export {
   commandText,
   commandTitle,
   hasPlaceholder,
+  hasPreviousPlaceholder,
   hasSrcPlaceholder,
   substitute,
   substituteDest,
+  substitutePrevious,
   unsupportedAction,
   withQuotedPaths,
 } from './substitute.js';

@@ -4,6 +4,9 @@ import type { CommandSpec } from './types.js';
 /** Matches `{{.src}}` and `{{.dest}}`, with or without Go's dot, and the form that {@link withQuotedPaths} gives them. */
 const PLACEHOLDER = /\{\{\s*\.?(src|dest)(\|quoted)?\s*\}\}/g;
 
+/** Matches `{{previous}}`, which only the `compare_cmd` of a recipe has. */
+const PREVIOUS = /\{\{\s*\.?previous\s*\}\}/g;
+
 /** Values for `{{.src}}` and `{{.dest}}` (or `{{src}}` and `{{dest}}`) in a command. */
 export interface Placeholders {
   readonly src: string;
@@ -25,6 +28,17 @@ export function substitute(spec: CommandSpec, paths: Placeholders): CommandSpec 
 /** Like {@link substitute}, for a file that is in place: both placeholders stand for its destination. */
 export function substituteDest(spec: CommandSpec, dest: string): CommandSpec {
   return substitute(spec, { src: dest, dest });
+}
+
+/** Inserts a path for `{{previous}}`, as one word. */
+export function substitutePrevious(spec: CommandSpec, path: string): CommandSpec {
+  return typeof spec === 'string'
+    ? spec.replace(PREVIOUS, () => shellQuote(path))
+    : spec.map((word) => word.replace(PREVIOUS, () => path));
+}
+
+export function hasPreviousPlaceholder(spec: CommandSpec): boolean {
+  return commandText(spec).search(PREVIOUS) >= 0;
 }
 
 /** Makes {@link substitute} insert each path into a shell command as one word. The placeholders must be outside of quotes. */

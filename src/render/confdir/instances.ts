@@ -1,6 +1,7 @@
 // An instance of a service, such as one of several nginx on a host, is described by all resources that write its files.
 import type { SettingValues } from './recipes/placeholders.js';
 import { fillService } from './recipes/service.js';
+import { MAIN_ROLE } from './recipes/types.js';
 import type { Resource, ServiceUse } from './types.js';
 
 /**
@@ -9,9 +10,14 @@ import type { Resource, ServiceUse } from './types.js';
  */
 export function withService(resource: Resource, use: ServiceUse, settings?: SettingValues): Resource {
   const { dest, reloadCmd, reloadTimeoutMs } = resource;
-  const { spec, config, checkCmd, verifyCmd, mainFileHint } = fillService(use.declaration, settings);
+  const { spec, config, roles, mainFileHint, ...recipe } = fillService(use.declaration, settings);
+  const role = use.role ?? (dest === config ? MAIN_ROLE : undefined);
+  const main = role === MAIN_ROLE ? roles.find(({ name }) => name === role) : undefined;
+  const checkCmd = main?.checkCmd ?? recipe.checkCmd;
+  const verifyCmd = main?.verifyCmd ?? recipe.verifyCmd;
+  const ownReload = reloadCmd !== undefined && { reload: { command: reloadCmd } };
   // Some services, such as dnsmasq with its hosts, read files that need no main file to be checked.
-  const isSelfContained = config === undefined || dest === config;
+  const isSelfContained = config === undefined || role === MAIN_ROLE;
   // The new main file of a group may need the other new files, so they can only be checked together.
   const canCheckAlone = !use.hasOtherFiles || verifyCmd === undefined;
   const isCheckedBeforeSwap = isSelfContained && canCheckAlone && checkCmd !== undefined;
@@ -19,13 +25,25 @@ export function withService(resource: Resource, use: ServiceUse, settings?: Sett
     ...resource,
     service: {
       ...spec,
-      reload: reloadCmd === undefined ? spec.reload : { command: reloadCmd },
+      ...ownReload,
+      roles: Object.fromEntries(
+        Object.entries(spec.roles ?? {}).map(([name, loading]) => [name, { ...loading, ...ownReload }]),
+      ),
       reloadTimeoutMs,
     },
     checkCmd: use.checkCmd ?? (isCheckedBeforeSwap ? checkCmd : undefined),
     verifyCmd: use.verifyCmd ?? (isCheckedBeforeSwap ? undefined : verifyCmd),
     jointVerifyCmd: isCheckedBeforeSwap && use.checkCmd === undefined ? verifyCmd : undefined,
     mainFileHint,
+    allowsRestart: use.declaration.allowsRestart,
+    role,
+    roles: roles
+      .filter(({ name }) => name !== MAIN_ROLE)
+      .map((other) => ({
+        ...other,
+        checkCmd: use.checkCmd === undefined ? other.checkCmd : undefined,
+        verifyCmd: use.verifyCmd === undefined ? other.verifyCmd : undefined,
+      })),
   };
 }
 

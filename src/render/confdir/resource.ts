@@ -4,6 +4,7 @@ import { type Environment, expandVariables } from './environment.js';
 import { readForEach, watchedSubtrees } from './for-each.js';
 import { withService } from './instances.js';
 import { type KeysContext, readSubtrees } from './keys.js';
+import { FRAGMENT_ROLE, MAIN_ROLE, type Recipe } from './recipes/types.js';
 import { type ReloadConfig, type ReloadContext, readCommandTimeout, readReloadConfig } from './reloading.js';
 import { readDelimiters } from './template-spec.js';
 import { Fields } from './toml/fields.js';
@@ -74,6 +75,7 @@ export function readResource(
       `check_cmd contains ${JSON.stringify(action)}, but only {{.src}} and {{.dest}} are replaced: for a command that needs other braces, write a list of words`,
     );
   }
+  const role = readRole(fields, declaration?.recipe, group !== undefined);
   const resource = {
     name,
     position: fields.position,
@@ -117,8 +119,23 @@ export function readResource(
   const plain: Resource = { ...resource, missingKey, src, srcPath, dest: destPath };
   if (declaration === undefined) return plain;
   const { verifyCmd } = reloading;
-  const serviceUse = { declaration, checkCmd, verifyCmd, hasOtherFiles: group?.hasOtherFiles === true };
+  const serviceUse = { declaration, checkCmd, verifyCmd, role, hasOtherFiles: group?.hasOtherFiles === true };
   return { ...withService(plain, serviceUse), serviceUse };
+}
+
+function readRole(fields: Fields, recipe: Recipe | undefined, isInGroup: boolean): string | undefined {
+  const role = fields.nonEmptyString('role');
+  if (role === undefined) return undefined;
+  if (recipe === undefined)
+    return !isInGroup && fields.has('service')
+      ? undefined
+      : fields.error('role', 'role requires a service, whose recipe defines the roles');
+  const names = new Set([MAIN_ROLE, FRAGMENT_ROLE, ...recipe.roles.map(({ name }) => name)]);
+  if (names.has(role)) return role;
+  return fields.error(
+    'role',
+    `${recipe.name} has no role ${JSON.stringify(role)}: expected one of ${[...names].join(', ')}`,
+  );
 }
 
 /** Reads `sensitive`, which templates and hooks have in common. */

@@ -1,6 +1,6 @@
 import type { CommandSpec } from '../../lib/subprocess/index.js';
 import type { Probe, ServiceSpec } from '../service/index.js';
-import type { ServiceDeclaration } from './recipes/types.js';
+import type { RoleChecks, ServiceDeclaration } from './recipes/types.js';
 
 /**
  * A position in a file. Line and column start at 1; 0 means unknown. In a resource, hook or registration they are
@@ -81,6 +81,14 @@ export interface Resource extends ReloadSettings {
    * change together, this command is run after the swap instead.
    */
   readonly jointVerifyCmd?: CommandSpec | undefined;
+  /** Whether its service may be restarted for a change that a reload doesn't put into force. */
+  readonly allowsRestart?: boolean | undefined;
+  /** The role of the file for its service. Undefined if its name or content decides that: see `inRole`. */
+  readonly role?: string | undefined;
+  /** The roles that the file may have, without the commands that the resource overrides. */
+  readonly roles?: readonly RoleChecks[] | undefined;
+  /** Runs in addition to `verifyCmd`, for a role that the content has selected. */
+  readonly roleVerifyCmd?: CommandSpec | undefined;
   /** Only in a {@link ConfdFile}, whose resources don't have the settings of other files for their service yet. */
   readonly serviceUse?: ServiceUse;
   readonly checkTimeoutMs: number;
@@ -151,6 +159,8 @@ export interface ServiceUse {
   /** The resource's own commands, which override those of the recipe. */
   readonly checkCmd: CommandSpec | undefined;
   readonly verifyCmd: CommandSpec | undefined;
+  /** The role that the resource names. */
+  readonly role: string | undefined;
   /** Whether it is in a `[[group]]` with other files. */
   readonly hasOtherFiles: boolean;
 }

@@ -1,6 +1,6 @@
 import type { CommandResult } from '../../lib/subprocess/index.js';
 import { describeExit } from '../../lib/subprocess/index.js';
-import type { Resource } from '../confdir/index.js';
+import { inRole, type Resource } from '../confdir/index.js';
 import {
   checkFailure,
   describeReason,
@@ -49,7 +49,10 @@ export async function checkFiles(
 ): Promise<ReadonlyMap<string, Verdict>> {
   const { files, isChecked, secret, revision } = request;
   const verdicts = new Map<string, Verdict>();
-  const planned = planCommands(files.filter(isChecked), revision);
+  const planned = planCommands(
+    files.filter(isChecked).map((file) => ({ ...file, resource: inRole(file.resource, [file.content]) })),
+    revision,
+  );
   if (planned.length === 0) return verdicts;
   const results = await sandbox(
     await withOwners(files, accounts),

@@ -21,6 +21,7 @@ export { probe } from './probe.js';
 export { PROBE_ADDRESSES } from './probe-address.js';
 export { findMainProcess, type ProcessLookup } from './process/find.js';
 export { createProofStrategy } from './proof/select.js';
+export { findMatches } from './regex-search.js';
 export { createServices } from './services.js';
 export { type ChildExit, childStarter, type StartChild, shellExitCode } from './supervisor/child.js';
 export { EXEC_DEFAULTS, type ExecSettings } from './supervisor/settings.js';
@@ -28,6 +29,7 @@ export { FORWARDED_SIGNALS, Supervisor } from './supervisor/supervisor.js';
 export type {
   FileChange,
   Health,
+  Loading,
   Probe,
   Proof,
   ProofQuery,

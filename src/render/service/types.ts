@@ -64,7 +64,20 @@ export interface ServiceSpec {
   readonly proofTimeoutMs: number;
   /** How long the service must keep running after it has loaded its files. Some exit a moment later. */
   readonly healthyForMs: number;
+  /**
+   * Asks the running service whether it runs with `{{dest}}`. `{{previous}}` is a copy of the content before. Exits
+   * with 0 if it does, with 1 if it doesn't, and otherwise if that can't be told.
+   */
+  readonly compareCmd?: CommandSpec | undefined;
+  /** By name, the roles whose files aren't loaded as the fields above say. */
+  readonly roles?: Readonly<Record<string, Loading>> | undefined;
 }
+
+/** How a service loads the files of one role, and how that is verified. */
+export type Loading = Pick<
+  ServiceSpec,
+  'reload' | 'restartFor' | 'listen' | 'proof' | 'proofTimeoutMs' | 'compareCmd'
+>;
 
 /** How to verify that a service has loaded its new configuration: the `proof` of a recipe. */
 export type Proof =
@@ -114,6 +127,10 @@ export interface Probe {
 /** A file that was, or is about to be, replaced. Undefined content means that there is no file. */
 export interface FileChange {
   readonly dest: string;
+  /** `main`, `fragment`, or another role of the service's recipe. Undefined without a recipe. */
+  readonly role?: string | undefined;
+  /** Whether the service may be restarted if a reload doesn't put this file into force. */
+  readonly allowsRestart?: boolean | undefined;
   /** Also undefined if it isn't known, as after a restart. */
   readonly before: Buffer | undefined;
   readonly after: Buffer | undefined;

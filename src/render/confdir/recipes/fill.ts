@@ -1,7 +1,7 @@
 import { type CommandSpec, substitute } from '../../../lib/subprocess/index.js';
-import type { Probe, Proof, ProofQuery, ServiceSpec } from '../../service/index.js';
-import { fillCommand, fillPattern, fillText, type SettingValues } from './placeholders.js';
-import type { Recipe } from './types.js';
+import type { Loading, Probe, Proof, ProofQuery, ServiceSpec } from '../../service/index.js';
+import { fillCommand, fillGlob, fillPattern, fillText, type SettingValues } from './placeholders.js';
+import { loadingOf, type Recipe, type RoleChecks } from './types.js';
 
 /** A recipe (the definition of a kind of service) with its placeholders replaced by the values of its settings. */
 export interface FilledRecipe {
@@ -11,6 +11,7 @@ export interface FilledRecipe {
   readonly versionCmd: CommandSpec | undefined;
   readonly checkCmd: CommandSpec | undefined;
   readonly verifyCmd: CommandSpec | undefined;
+  readonly roles: readonly RoleChecks[];
   /** Set if the main file was guessed from its name: advice for the case that it is only included by the real one. */
   readonly mainFileHint?: string | undefined;
 }
@@ -21,7 +22,6 @@ export function fillRecipe(recipe: Recipe, values: SettingValues): FilledRecipe 
   const isCustomized = [...recipe.settings].some(
     ([name, { fallback }]) => values.get(name) !== fillText(fallback ?? '', values),
   );
-  const { reload } = recipe;
   const config = setting('config');
   const checkCmd = command(recipe.checkCmd);
   return {
@@ -31,6 +31,13 @@ export function fillRecipe(recipe: Recipe, values: SettingValues): FilledRecipe 
     verifyCmd:
       command(recipe.verifyCmd) ??
       (checkCmd && config && substitute(checkCmd, { src: config, dest: config })),
+    roles: recipe.roles.map((role) => ({
+      name: role.name,
+      files: role.files.map((glob) => fillGlob(glob, values)),
+      content: role.content && fillPattern(role.content, values),
+      checkCmd: command(role.checkCmd),
+      verifyCmd: command(role.verifyCmd),
+    })),
     spec: {
       name: recipe.name,
       id: instanceId(recipe, values),
@@ -40,16 +47,12 @@ export function fillRecipe(recipe: Recipe, values: SettingValues): FilledRecipe 
       pidFile: setting('pid_file'),
       unit: setting('unit'),
       logFile: setting('log_file'),
-      reload:
-        typeof reload === 'object' && 'command' in reload
-          ? { command: fillCommand(reload.command, values) }
-          : reload,
-      restartFor: recipe.restartFor.map((pattern) => fillPattern(pattern, values)),
+      ...fillLoading(recipe, values),
+      roles: Object.fromEntries(
+        recipe.roles.map((role) => [role.name, fillLoading(loadingOf(recipe, role), values)]),
+      ),
       startCmd: command(recipe.startCmd),
-      listen: recipe.listen.map((pattern) => fillPattern(pattern, values)),
-      proof: fillProof(recipe.proof, values),
       probe: recipe.probe && fillProbe(recipe.probe, values),
-      proofTimeoutMs: recipe.proofTimeoutMs,
       healthyForMs: recipe.healthyForMs,
     },
   };
@@ -63,6 +66,21 @@ export function instanceId(recipe: Recipe, values: SettingValues): string {
   for (const [name, { fallback = '' }] of recipe.settings) defaults.set(name, fillText(fallback, defaults));
   const value = values.get(setting);
   return value === defaults.get(setting) ? recipe.name : `${recipe.name} ${setting}=${value}`;
+}
+
+function fillLoading(loading: Loading, values: SettingValues): Loading {
+  const { reload, restartFor, listen, proof, proofTimeoutMs, compareCmd } = loading;
+  return {
+    reload:
+      typeof reload === 'object' && 'command' in reload
+        ? { command: fillCommand(reload.command, values) }
+        : reload,
+    restartFor: restartFor.map((pattern) => fillPattern(pattern, values)),
+    listen: listen.map((pattern) => fillPattern(pattern, values)),
+    proof: fillProof(proof, values),
+    proofTimeoutMs,
+    compareCmd: compareCmd && fillCommand(compareCmd, values),
+  };
 }
 
 function fillProof(proof: Proof, values: SettingValues): Proof {

@@ -5,10 +5,10 @@ import { shellQuote } from '../../../lib/text/index.js';
 export type SettingValues = ReadonlyMap<string, string>;
 
 /**
- * Matches `{{{setting}}}` with the space before it, and `{{setting}}`, but not `{{src}}` and `{{dest}}`, which are
- * known only when a file is checked.
+ * Matches `{{{setting}}}` with the space before it, and `{{setting}}`, but not `{{src}}`, `{{dest}}` and
+ * `{{previous}}`, which are known only when a file changes.
  */
-const PLACEHOLDER = /( ?)\{\{\{\s*\.?(\w+)\s*\}\}\}|\{\{\s*\.?(?!(?:src|dest)\s*\}\})(\w+)\s*\}\}/g;
+const PLACEHOLDER = /( ?)\{\{\{\s*\.?(\w+)\s*\}\}\}|\{\{\s*\.?(?!(?:src|dest|previous)\s*\}\})(\w+)\s*\}\}/g;
 
 /** Returns the names of the settings that a string's placeholders refer to. */
 export function settingsIn(text: string): readonly string[] {
@@ -32,6 +32,11 @@ export function fillText(text: string, values: SettingValues): string {
 /** In a regular expression, `{{setting}}` matches the value itself, and `{{{setting}}}` is part of the expression. */
 export function fillPattern(pattern: string, values: SettingValues): string {
   return fill(pattern, values, (value) => value.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'));
+}
+
+/** In a glob, a setting matches its value. */
+export function fillGlob(glob: string, values: SettingValues): string {
+  return fill(glob, values, (value) => value.replace(/[\\*?[\]]/g, '\\$&'));
 }
 
 function fill(text: string, values: SettingValues, quote: (value: string) => string): string {

@@ -1,12 +1,12 @@
-import { messageOf } from '../../../lib/index.js';
-import { type CommandSpec, hasPlaceholder } from '../../../lib/subprocess/index.js';
+import { compileGlob, messageOf } from '../../../lib/index.js';
+import { type CommandSpec, hasPlaceholder, hasPreviousPlaceholder } from '../../../lib/subprocess/index.js';
 import { closestMatch } from '../../../lib/text/index.js';
-import type { Proof, ProofQuery } from '../../service/index.js';
+import type { Loading, Proof, ProofQuery } from '../../service/index.js';
 import { type Fields, openDocument } from '../toml/fields.js';
 import type { Problem } from '../types.js';
 import { settingsIn } from './placeholders.js';
 import { readProbe } from './probe.js';
-import type { Recipe, Setting } from './types.js';
+import { FRAGMENT_ROLE, loadingOf, MAIN_ROLE, type Recipe, type Role, type Setting } from './types.js';
 
 const DEFAULT_PROOF_TIMEOUT_MS = 5_000;
 const DEFAULT_HEALTHY_FOR_MS = 500;
@@ -15,8 +15,8 @@ const DEFAULT_HEALTHY_FOR_MS = 500;
 const PROOF_KINDS = ['exit', 'workers', 'sockets', 'log', 'command', 'http', 'socket', 'haproxy'] as const;
 type ProofKind = (typeof PROOF_KINDS)[number];
 
-/** `name` selects the recipe in `service = { name = … }`, and `src` and `dest` are the placeholders for a file. */
-const RESERVED_SETTINGS: readonly string[] = ['name', 'src', 'dest'];
+/** Two are keys of `service = { … }` for all recipes, and the others are the placeholders for a file. */
+const RESERVED_SETTINGS: readonly string[] = ['name', 'allow_restart', 'src', 'dest', 'previous'];
 
 export interface ParsedRecipe {
   readonly problems: readonly Problem[];
@@ -45,24 +45,84 @@ export function readRecipe(bytes: Buffer, file: string, name: string, base?: Rec
     versionCmd: reader.serviceCommand(root, 'version_cmd') ?? base?.versionCmd,
     checkCmd: reader.command(root, 'check_cmd') ?? base?.checkCmd,
     verifyCmd: reader.command(root, 'verify_cmd') ?? base?.verifyCmd,
-    reload: readReload(root, reader) ?? base?.reload,
+    reload: readReload(root, reader.serviceCommand(root, 'reload_cmd')) ?? base?.reload,
     restartFor: reader.patterns(root, 'restart_for') ?? base?.restartFor ?? [],
+    compareCmd: reader.compareCommand(root, 'compare_cmd') ?? base?.compareCmd,
     startCmd: reader.serviceCommand(root, 'start_cmd') ?? base?.startCmd,
     listen: reader.addresses(root, 'listen') ?? base?.listen ?? [],
     healthyForMs: root.duration('healthy_for', 'zero') ?? base?.healthyForMs ?? DEFAULT_HEALTHY_FOR_MS,
     probe: readProbe(root, reader) ?? base?.probe,
     settings,
   };
-  if (proof?.proof.type === 'exit' && typeof recipe.reload === 'object' && 'signal' in recipe.reload)
-    root.error(
-      root.has('proof') ? 'proof' : 'reload_signal',
+  const loading = proof && { ...recipe, proof: proof.proof, proofTimeoutMs: proof.proofTimeoutMs };
+  if (loading !== undefined) requireProvable(root, loading);
+  const roles = readRoles(root, reader, loading, base?.roles ?? []);
+  root.rejectUnknown();
+  const isValid = loading !== undefined && !problems.some(({ severity }) => severity === 'error');
+  return { problems, recipe: isValid ? { ...loading, roles } : undefined };
+}
+
+function requireProvable(fields: Fields, { proof, reload, compareCmd }: Loading): void {
+  if (proof.type === 'exit' && typeof reload === 'object' && 'signal' in reload && compareCmd === undefined)
+    fields.error(
+      fields.has('proof') ? 'proof' : 'reload_signal',
       'a signal has no exit code: use reload_cmd, or another proof',
     );
-  root.rejectUnknown();
-  const isValid = proof !== undefined && !problems.some(({ severity }) => severity === 'error');
+}
+
+/** Reads `[roles]`. A role that is `inherited` keeps the keys that its table doesn't set. */
+function readRoles(
+  root: Fields,
+  reader: RecipeValueReader,
+  recipe: Loading | undefined,
+  inherited: readonly Role[],
+): readonly Role[] {
+  const table = root.table('roles', '{ zone = { files = ["*.zone"] } }');
+  if (table === undefined || recipe === undefined) return inherited;
+  const roles = new Map(inherited.map((role) => [role.name, role]));
+  for (const name of table.keys) {
+    const fields = table.table(name, '{ files = ["*.zone"] }');
+    if (fields === undefined) continue;
+    if (!/^[a-z][\w-]*$/.test(name))
+      table.error(name, `${JSON.stringify(name)} can't be the name of a role: choose one such as "zone"`);
+    const base = roles.get(name);
+    const role: Role = {
+      name,
+      help: fields.string('help') ?? base?.help ?? '',
+      files: reader.globs(fields, 'files') ?? base?.files ?? [],
+      content: reader.pattern(fields, 'content') ?? base?.content,
+      checkCmd: reader.command(fields, 'check_cmd') ?? base?.checkCmd,
+      verifyCmd: reader.command(fields, 'verify_cmd') ?? base?.verifyCmd,
+      loading: { ...base?.loading, ...readLoading(fields, reader, { ...recipe, ...base?.loading }) },
+    };
+    for (const key of name === MAIN_ROLE || name === FRAGMENT_ROLE ? ['files', 'content'] : [])
+      if (fields.has(key))
+        fields.error(key, `the setting config decides which files are ${name}: remove ${key}`);
+    requireProvable(fields, loadingOf(recipe, role));
+    fields.rejectUnknown();
+    roles.set(name, role);
+  }
+  return [...roles.values()];
+}
+
+/** Reads the keys of a role that replace those of `inherited`. */
+function readLoading(fields: Fields, reader: RecipeValueReader, inherited: Loading): Partial<Loading> {
+  const reload = readReload(fields, reader.command(fields, 'reload_cmd'));
+  const restartFor = reader.patterns(fields, 'restart_for');
+  const listen = reader.addresses(fields, 'listen');
+  const compareCmd = reader.compareCommand(fields, 'compare_cmd');
+  const proof = fields.has('proof') ? readProof(fields, reader, inherited) : undefined;
+  const reloads = fields.boolean('reload');
+  if (reloads === true || (reloads === false && reload !== undefined))
+    fields.error('reload', 'write either reload = false, or one of reload_cmd, reload_signal and restart');
+  const needsNoReload =
+    reloads === false || (fields.boolean('restart') === false && inherited.reload === 'restart');
   return {
-    problems,
-    recipe: isValid ? { ...recipe, proof: proof.proof, proofTimeoutMs: proof.proofTimeoutMs } : undefined,
+    ...((reload !== undefined || needsNoReload) && { reload }),
+    ...(restartFor && { restartFor }),
+    ...(listen && { listen }),
+    ...(compareCmd !== undefined && { compareCmd }),
+    ...(proof && { proof: proof.proof, proofTimeoutMs: proof.proofTimeoutMs }),
   };
 }
 
@@ -97,8 +157,7 @@ function readSettings(table: Fields | undefined, base: Recipe | undefined): Read
   return settings;
 }
 
-function readReload(root: Fields, reader: RecipeValueReader): Recipe['reload'] {
-  const command = reader.serviceCommand(root, 'reload_cmd');
+function readReload(root: Fields, command: CommandSpec | undefined): Recipe['reload'] {
   const signal = root.signal('reload_signal');
   const restart = root.boolean('restart') === true;
   const [first, second] = ['reload_cmd', 'reload_signal', ...(restart ? ['restart'] : [])].filter((key) =>
@@ -115,7 +174,7 @@ function readReload(root: Fields, reader: RecipeValueReader): Recipe['reload'] {
 function readProof(
   root: Fields,
   reader: RecipeValueReader,
-  base: Recipe | undefined,
+  base: Loading | undefined,
 ): Pick<Recipe, 'proof' | 'proofTimeoutMs'> | undefined {
   const fields = root.table('proof', '{ exit = true }');
   if (fields === undefined) {
@@ -200,7 +259,24 @@ class RecipeValueReader {
 
   /** A command that is run for one file. */
   command(fields: Fields, key: string): CommandSpec | undefined {
+    const spec = this.compareCommand(fields, key);
+    if (spec === undefined || !hasPreviousPlaceholder(spec)) return spec;
+    return fields.error(key, `${key}: only compare_cmd has {{previous}}`);
+  }
+
+  /** A command that is run for one file, and may read its previous content. */
+  compareCommand(fields: Fields, key: string): CommandSpec | undefined {
     return this.#checked(fields, key, fields.command(key));
+  }
+
+  globs(fields: Fields, key: string): readonly string[] | undefined {
+    const globs = this.strings(fields, key);
+    try {
+      for (const glob of globs ?? []) compileGlob(glob);
+      return globs;
+    } catch (error) {
+      return fields.error(key, `${key}: ${messageOf(error)}`);
+    }
   }
 
   /** A command that is run for the service as a whole, so it can't depend on one file. */

@@ -45,6 +45,7 @@ export function readService(fields: Fields, context: ServiceContext): ServiceDec
         `${name} needs a ${setting}: write service = { name = "${name}", ${setting} = "…" }`,
       );
   }
+  const allowsRestart = table?.boolean('allow_restart');
   table?.rejectUnknown();
   for (const [setting, version] of olderVersionsInUse(recipe, given, context)) given.set(setting, version);
   const defaultConfig = findDefaultConfig(recipe, given, cwd);
@@ -53,7 +54,7 @@ export function readService(fields: Fields, context: ServiceContext): ServiceDec
     : findSeparateMainFile(defaultConfig, context.dests ?? []);
   if (assumedMainFile !== undefined) given.set('config', assumedMainFile);
   const id = instanceId(recipe, resolveSettings(recipe, given, cwd));
-  return { recipe, id, settings: given, assumedMainFile, probe, cwd };
+  return { recipe, id, settings: given, assumedMainFile, probe, allowsRestart, cwd };
 }
 
 /**

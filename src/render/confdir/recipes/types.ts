@@ -1,5 +1,5 @@
 import type { CommandSpec } from '../../../lib/subprocess/index.js';
-import type { Probe, ServiceSpec } from '../../service/index.js';
+import type { Loading, Probe, ServiceSpec } from '../../service/index.js';
 import type { SettingValues } from './placeholders.js';
 
 /**
@@ -10,7 +10,15 @@ import type { SettingValues } from './placeholders.js';
 export interface Recipe
   extends Omit<
     ServiceSpec,
-    'id' | 'isCustomized' | 'config' | 'pidFile' | 'unit' | 'isUnitAssumed' | 'logFile' | 'reloadTimeoutMs'
+    | 'id'
+    | 'isCustomized'
+    | 'config'
+    | 'pidFile'
+    | 'unit'
+    | 'isUnitAssumed'
+    | 'logFile'
+    | 'reloadTimeoutMs'
+    | 'roles'
   > {
   /** The files that define the recipe: the one that it extends, if any, and then its own. */
   readonly files: readonly string[];
@@ -25,7 +33,41 @@ export interface Recipe
   readonly checkCmd: CommandSpec | undefined;
   /** Checks the whole configuration after a file that the main file includes was replaced. */
   readonly verifyCmd: CommandSpec | undefined;
+  /** In the order in which they are tried. */
+  readonly roles: readonly Role[];
   readonly settings: ReadonlyMap<string, Setting>;
+}
+
+/** The role of the file that the setting `config` names. */
+export const MAIN_ROLE = 'main';
+/** The role of a file that has no other one. */
+export const FRAGMENT_ROLE = 'fragment';
+
+/** Which files have a role, and how they are checked. */
+export interface RoleChecks {
+  readonly name: string;
+  /** Globs for the base name of a file, or for its path if they contain a slash. */
+  readonly files: readonly string[];
+  /** A regular expression for the text of a file. */
+  readonly content: string | undefined;
+  /** Checks the file alone, before it replaces the old one. */
+  readonly checkCmd: CommandSpec | undefined;
+  readonly verifyCmd: CommandSpec | undefined;
+}
+
+/** A kind of file that a service reads, such as a zone: a table `[roles.NAME]` of a recipe. */
+export interface Role extends RoleChecks {
+  readonly help: string;
+  /** Only what the role sets itself. */
+  readonly loading: Partial<Loading>;
+}
+
+/** How the files of a role are loaded. The patterns of a recipe describe the syntax of its main file and fragments only. */
+export function loadingOf(recipe: Loading, { name, loading }: Pick<Role, 'name' | 'loading'>): Loading {
+  const { reload, restartFor, listen, proof, proofTimeoutMs, compareCmd } = recipe;
+  const patterns =
+    name === MAIN_ROLE || name === FRAGMENT_ROLE ? { restartFor, listen } : { restartFor: [], listen: [] };
+  return { reload, proof, proofTimeoutMs, compareCmd, ...patterns, ...loading };
 }
 
 /** A recipe, or why it can't be used. */
@@ -67,6 +109,8 @@ export interface ServiceDeclaration {
   /** The destination that is taken for the main file because of its name. */
   readonly assumedMainFile: string | undefined;
   readonly probe: Probe | undefined;
+  /** `allow_restart` */
+  readonly allowsRestart: boolean | undefined;
   /** Base directory for relative paths in the recipe's defaults. */
   readonly cwd: string;
 }

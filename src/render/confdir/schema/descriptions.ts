@@ -34,6 +34,8 @@ export const DESCRIPTIONS: Readonly<Record<string, string>> = {
   service:
     'The service that reads the file, or a systemd unit. confetd checks the file and reloads the service.',
   'service.name': 'The service, or a systemd unit such as "app.service". The other keys depend on it.',
+  'service.allow_restart': 'Restarts the service for a change that a reload does not put into force.',
+  role: 'What the file is to its service, such as "zone". By default, its name or content decides that.',
   check_cmd: 'Checks the new file, {{.src}}, before it replaces the old one.',
   check_cmd_timeout: 'The maximum time for check_cmd, such as "30s".',
   verify_cmd: 'Checks the whole configuration after the replacement. If it fails, the old file is restored.',

@@ -62,6 +62,7 @@ function serviceSchema(recipes: Recipes): JsonSchema {
     anyOf: [namesOf(complete), UNIT, { type: 'object' }],
     properties: {
       name: { description: describeKey('service', 'name'), type: 'string', anyOf: [namesOf(named), UNIT] },
+      allow_restart: { description: describeKey('service', 'allow_restart'), type: 'boolean' },
       ...Object.fromEntries(
         allSettings.map((setting) => [setting, { description: describe(setting), type: 'string' }]),
       ),
@@ -78,7 +79,9 @@ function settingsOf(recipe: Recipe, name: JsonSchema): JsonSchema {
   return when(
     { properties: { name }, required: ['name'] },
     {
-      properties: Object.fromEntries(['name', ...recipe.settings.keys()].map((key) => [key, {}])),
+      properties: Object.fromEntries(
+        ['name', 'allow_restart', ...recipe.settings.keys()].map((key) => [key, {}]),
+      ),
       ...(required.length > 0 && { required }),
       additionalProperties: false,
     },

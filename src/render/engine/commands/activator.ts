@@ -153,7 +153,7 @@ export class Activator {
     const managed = files.map(({ file }) => file);
     const records = managed.map(({ record }) => record.value);
     const change = {
-      files: files.map(({ dest, before, after }) => ({ dest, before, after })),
+      files: files.map(({ file, revision, restoreOnFailure, ...fileChange }) => fileChange),
       purpose,
       isResumed,
       revision: max(files.map(({ revision }) => revision)),

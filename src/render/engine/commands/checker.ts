@@ -37,6 +37,8 @@ export interface CheckerDeps {
 /** A file that was swapped in. `isChecked` is false if its check was left to its `jointVerifyCmd`. */
 export interface SwappedFile<File = ManagedFile> {
   readonly file: File;
+  /** That of the file in its role, if it has one. */
+  readonly resource?: Resource;
   readonly revision: number;
   readonly isChecked: boolean;
 }
@@ -56,9 +58,15 @@ export class Checker {
   }
 
   /** Checks the staged file at `path`. Fails with the reason `CheckFailed`, which names the destination instead. */
-  async check(file: ManagedFile, path: string, content: Buffer, revision: number): Promise<void> {
+  async check(
+    file: ManagedFile,
+    path: string,
+    content: Buffer,
+    revision: number,
+    resource = file.resource,
+  ): Promise<void> {
     const { sensitivity, reporter, skipsUnavailable } = this.#deps;
-    const { resource, record } = file;
+    const { record } = file;
     const { checkCmd, checkTimeoutMs, dest, mainFileHint } = resource;
     if (checkCmd === undefined) return;
     if (hasSrcPlaceholder(checkCmd)) assertNoForeignSyntax(path, resource);
@@ -188,9 +196,9 @@ export function verifyCommands<File extends { readonly resource: Resource }>(
   swapped: readonly SwappedFile<File>[],
 ): Iterable<VerifyCommand<File>> {
   const found = new Map<string, VerifyCommand<File>>();
-  for (const { file, revision, isChecked } of swapped) {
-    const { jointVerifyCmd, verifyCmd, verifyTimeoutMs, dest, groupName } = file.resource;
-    for (const spec of [isChecked ? undefined : jointVerifyCmd, verifyCmd]) {
+  for (const { file, resource = file.resource, revision, isChecked } of swapped) {
+    const { jointVerifyCmd, verifyCmd, roleVerifyCmd, verifyTimeoutMs, dest, groupName } = resource;
+    for (const spec of [isChecked ? undefined : jointVerifyCmd, verifyCmd, roleVerifyCmd]) {
       if (spec === undefined) continue;
       const command = substituteDest(spec, dest);
       const isOfGroup = groupName !== undefined;

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { ConfetdError } from '../../../lib/index.js';
 import { type Clock, isLogged, type Log } from '../../../lib/io/index.js';
 import type { Mirror } from '../../backends/index.js';
-import type { Resource } from '../../confdir/index.js';
+import { inRole, type Resource } from '../../confdir/index.js';
 import { emptyOutput, modified, tooFewKeys } from '../core/guards.js';
 import { type Reason, ReasonError, reasonOf } from '../core/reasons.js';
 import { stateOf } from '../core/status.js';
@@ -243,17 +243,18 @@ export class Evaluator {
     reporter.warn(file, 'deleted keys', guard.deletionWarning(lookups, observed.file !== undefined));
 
     const digest = hash('sha256', `${fingerprint(resource)}\n${desired.version.sha256}`);
+    const checked = inRole(resource, [desired.content, observed.file?.content]);
     const change: Change = {
       type: 'change',
       dest,
       digest,
       restoreOnFailure: resource.service !== undefined || resource.rollbackOnReloadFailure,
-      hasJointCheck: resource.jointVerifyCmd !== undefined,
+      hasJointCheck: checked.jointVerifyCmd !== undefined,
       request: dirty.request,
       rejection: this.#rejectionOf(file, digest),
       cause: dirty.commits,
     };
-    return { file, dirty, change, desired, observed, isDrift: isEdit };
+    return { file, resource: checked, dirty, change, desired, observed, isDrift: isEdit };
   }
 
   #rejectionOf({ record }: ManagedFile, digest: string): Change['rejection'] {

@@ -1,7 +1,7 @@
 import { assert } from '../../../lib/index.js';
 import { type Clock, unlessAborted } from '../../../lib/io/index.js';
 import { describeExit } from '../../../lib/subprocess/index.js';
-import type { Rollout } from '../../confdir/index.js';
+import { inRole, type Resource, type Rollout } from '../../confdir/index.js';
 import type { Activated, ActivationRequest, Activator, Reloader } from '../commands/activator.js';
 import type { Checker } from '../commands/checker.js';
 import type { Retries } from '../core/batch.js';
@@ -206,8 +206,10 @@ export class Reconcile {
   async #prepare(work: Work): Promise<Event> {
     const drafts = this.#draftsOf(work);
     const { service, spec } = this.#reloader(drafts);
-    const files = drafts.map(({ file, desired, observed }) => ({
+    const files = drafts.map(({ file, resource, desired, observed }) => ({
       dest: file.dest,
+      role: resource.role,
+      allowsRestart: resource.allowsRestart,
       before: spec && loadedContent(file, observed.file),
       after: desired.content,
     }));
@@ -256,8 +258,8 @@ export class Reconcile {
   async #stage(work: Work): Promise<Event> {
     const { pauses, sensitivity, options } = this.#deps;
     const failures = await failuresOf(this.#draftsOf(work), async (draft) => {
-      const { file } = draft;
-      const { dest, resource } = file;
+      const { file, resource } = draft;
+      const { dest } = file;
       if (file.reason !== undefined && stateOf(file.reason) === 'Pending') file.setPending();
       const isJoint = resource.jointVerifyCmd !== undefined && work.changes.length > 1;
       // The last check says nothing about this version.
@@ -290,12 +292,15 @@ export class Reconcile {
 
   async #verify(work: Work): Promise<Event> {
     const { checker, options, stopping } = this.#deps;
-    const swapped = this.#filesOf(work).map((file) => ({
-      file,
-      revision: this.#transaction.entries.get(file.dest)?.after.revision ?? 0,
-      // After a restart, it isn't known whether the file was checked.
-      isChecked: this.drafts.has(file.dest) && file.record.value.check !== undefined,
-    }));
+    const swapped = await Promise.all(
+      this.#filesOf(work).map(async (file) => ({
+        file,
+        resource: await this.#inRole(file),
+        revision: this.#transaction.entries.get(file.dest)?.after.revision ?? 0,
+        // After a restart, it isn't known whether the file was checked.
+        isChecked: this.drafts.has(file.dest) && file.record.value.check !== undefined,
+      })),
+    );
     const failure = options.syncOnly ? undefined : await checker.verify(swapped);
     if (failure === undefined) return { type: 'Verified', failure };
     if (stopping.aborted) return { type: 'Cancelled' };
@@ -364,6 +369,8 @@ export class Reconcile {
     const common = {
       file,
       dest,
+      role: (await this.#inRole(file)).role,
+      allowsRestart: file.resource.allowsRestart,
       revision: version?.revision ?? 0,
       restoreOnFailure: change?.restoreOnFailure === true,
     };
@@ -378,6 +385,15 @@ export class Reconcile {
     const before =
       record.value.dueReload === undefined ? loadedContent(file, draft.observed.file) : undefined;
     return { ...common, before, after: draft.desired.content };
+  }
+
+  /** The resource of a file that is in place, with its role. A rollback has the role of the change. */
+  async #inRole({ dest, resource }: ManagedFile): Promise<Resource> {
+    const drafted = this.drafts.get(dest)?.resource;
+    if (drafted !== undefined) return drafted;
+    const needsContent = resource.roles?.some(({ content }) => content !== undefined) === true;
+    const inPlace = needsContent ? await readDestination(dest, this.#deps.files) : undefined;
+    return inRole(resource, [inPlace?.content, this.#transaction.entries.get(dest)?.previous?.content]);
   }
 
   async #record(results: readonly Result[], retries: Retries, keepsJournal: boolean): Promise<Event> {

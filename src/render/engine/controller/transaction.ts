@@ -63,8 +63,8 @@ export class Transaction {
   /** Writes a temporary file, checks it unless `isChecked` is false, and backs up the destination. */
   async stage(draft: Draft, isChecked: boolean): Promise<void> {
     const { writer, backups, reporter } = this.#deps;
-    const { file, desired, observed } = draft;
-    const { resource, dest } = file;
+    const { file, resource, desired, observed } = draft;
+    const { dest } = file;
     const { content } = desired;
     if (content !== undefined) {
       const checked =
@@ -167,13 +167,13 @@ export class Transaction {
   }
 
   /** Returns the staged file if the check has seen that itself, and undefined if it has seen a copy. */
-  async #check({ file, desired, observed }: Draft, content: Buffer): Promise<Staged | undefined> {
+  async #check({ file, resource, desired, observed }: Draft, content: Buffer): Promise<Staged | undefined> {
     const { writer, checker, log, options } = this.#deps;
     const copy = await writer.copyForCheck(file.resource, observed, content);
     const staged = copy === undefined ? await writer.stage(file.resource, observed, content) : undefined;
     const path = copy?.path ?? staged?.temporary ?? '';
     try {
-      await checker.check(file, path, content, desired.revision);
+      await checker.check(file, path, content, desired.revision, resource);
     } catch (error) {
       if (options.keepStage) log.info({}, `Keeping staged file: ${path}`);
       else await (staged === undefined ? copy?.remove().catch(() => undefined) : writer.discard(staged));

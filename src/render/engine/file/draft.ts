@@ -1,3 +1,4 @@
+import type { Resource } from '../../confdir/index.js';
 import type { Change } from '../core/types.js';
 import type { Observed } from '../disk/observe.js';
 import type { Version } from '../disk/record.js';
@@ -18,6 +19,8 @@ export interface Desired {
 /** A file that differs, with all that is needed to replace it. */
 export interface Draft {
   readonly file: ManagedFile;
+  /** That of the file, with the role and the checks of this change. */
+  readonly resource: Resource;
   readonly dirty: Dirty;
   readonly change: Change;
   readonly desired: Desired;

@@ -35,6 +35,7 @@ describe('a recipe', () => {
       proofTimeoutMs: 5_000,
       healthyForMs: 500,
       probe: undefined,
+      roles: [],
       settings: new Map(),
     });
   });

@@ -1,0 +1,47 @@
+// A recipe can tell the files of its service apart by their roles, such as a zone, a password file or a certificate.
+import { basename } from 'node:path';
+import { compileGlob } from '../../lib/index.js';
+import { findMatches } from '../service/index.js';
+import { FRAGMENT_ROLE } from './recipes/types.js';
+import type { Resource } from './types.js';
+
+/**
+ * Returns the resource with the role that its file has in one change, and with the commands that check such a file.
+ *
+ * `contents` are the versions of the file, the newest first. An earlier one selects the role if the newest doesn't: a
+ * removed file has no content, and a zone that has lost its SOA record must still be checked as a zone.
+ */
+export function inRole(resource: Resource, contents: readonly (Buffer | undefined)[]): Resource {
+  if (resource.service === undefined) return resource;
+  const { roles = [], dest } = resource;
+  const fixed =
+    resource.role ?? roles.find(({ files }) => files.some((glob) => matchesPath(glob, dest)))?.name;
+  const name = fixed ?? roleByContent(resource, contents);
+  const role = roles.find((candidate) => candidate.name === (name ?? FRAGMENT_ROLE));
+  if (role === undefined) return { ...resource, role: name ?? FRAGMENT_ROLE };
+  const checked = {
+    ...resource,
+    role: role.name,
+    ...(role.checkCmd !== undefined && { checkCmd: role.checkCmd, jointVerifyCmd: undefined }),
+  };
+  const wholeCmd = resource.verifyCmd ?? (role.checkCmd && resource.jointVerifyCmd);
+  if (fixed !== undefined || name === undefined) return { ...checked, verifyCmd: role.verifyCmd ?? wholeCmd };
+  // The content comes from keys, so the role that it selects adds its checks to the others, and replaces none.
+  const displacedCmd = role.checkCmd && contents[0] && resource.checkCmd;
+  return { ...checked, verifyCmd: wholeCmd ?? displacedCmd, roleVerifyCmd: role.verifyCmd };
+}
+
+function matchesPath(glob: string, dest: string): boolean {
+  return compileGlob(glob).matches(glob.includes('/') ? dest : basename(dest));
+}
+
+function roleByContent(
+  { roles = [] }: Resource,
+  contents: readonly (Buffer | undefined)[],
+): string | undefined {
+  for (const text of contents.filter((content) => content !== undefined)) {
+    const role = roles.find(({ content }) => content !== undefined && findMatches(text, content).length > 0);
+    if (role !== undefined) return role.name;
+  }
+  return undefined;
+}
