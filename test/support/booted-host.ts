@@ -12,7 +12,7 @@ import { type ChildProcessWithoutNullStreams, execFileSync, spawn } from 'node:c
 import { createHash, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Result, run } from './child.js';
 import { NIGHTLY } from './nightly.js';
@@ -69,14 +69,44 @@ export function baseTree(suite: Suite): Promise<string> {
   return cached(join(peersDirectory(), 'hosts', `${suite}-${digest([script])}`), script);
 }
 
+/** The base tree with the daemons of all recipes, none of which is enabled. It takes minutes to build, and 1 GB. */
+async function treeWithDaemons(suite: Suite): Promise<string> {
+  const base = await baseTree(suite);
+  const script = 'test/support/booted-host-daemons.sh';
+  return cached(`${base}-daemons-${digest([readFileSync(script)])}`, `${script} '${base}' "$1"`);
+}
+
+async function checkedOut(paths: string): Promise<string[]> {
+  const listed = await succeed('git', ['ls-files', '-co', '--exclude-standard', ...paths.split(' ')]);
+  return listed.split('\n').filter((path) => existsSync(path));
+}
+
+const digestOfFiles = (paths: readonly string[]) =>
+  digest(paths.flatMap((path) => [path, readFileSync(path)]));
+
+/** What hosts with a preinstalled package get from the checkout, so that a change of it needs no new package. */
+const MOUNTED = ['dist', 'services'];
+
+/** Returns a layer for `tree` with the files that installing the package adds or changes. */
+async function packageLayer(tree: string): Promise<string> {
+  const inputs = digestOfFiles(await checkedOut('bin packaging package-lock.json'));
+  const directory = join(dirname(tree), 'packages', `${basename(tree)}-${inputs}`);
+  if (existsSync(directory)) return directory;
+  const script = `find '${dirname(directory)}' -mindepth 1 -maxdepth 1 -type d -mtime +1 -exec rm -r {} +
+    deb=$(realpath '${await debianPackage()}')
+    mount -t tmpfs tmpfs /mnt; mkdir /mnt/upper /mnt/work /mnt/root
+    mount -t overlay overlay -o 'lowerdir=${tree},upperdir=/mnt/upper,workdir=/mnt/work' /mnt/root
+    cp "$deb" /mnt/root/confetd.deb; chroot /mnt/root dpkg --install /confetd.deb; rm /mnt/root/confetd.deb
+    cp -a /mnt/upper/. "$1"; touch "$1"`;
+  return cached(directory, script);
+}
+
 /** Returns the Debian package of this checkout and its dist/. It is rebuilt only after a change. */
 async function debianPackage(): Promise<string> {
-  const inputs = 'bin conf.d packaging services templates package.json package-lock.json'.split(' ');
-  const sources = await succeed('git', ['ls-files', '-co', '--exclude-standard', ...inputs]);
+  const sources = await checkedOut('bin conf.d packaging services templates package.json package-lock.json');
   const built = ['dist/main', 'dist/ui'].flatMap((path) => readdirSync(path).map((name) => join(path, name)));
-  const files = [...sources.split('\n'), ...built].filter((path) => existsSync(path));
   const directory = await cached(
-    resolve('out/test-deb', digest(files.flatMap((path) => [path, readFileSync(path)]))),
+    resolve('out/test-deb', digestOfFiles([...sources, ...built])),
     // Each package takes 150 MB, so those of earlier runs are removed.
     'find out/test-deb -mindepth 1 -maxdepth 1 -type d -mmin +30 -exec rm -r {} +; packaging/deb --quick "$1"',
   );
@@ -162,6 +192,12 @@ export interface HostOptions {
   /** The host name; by default `host`. */
   readonly name?: string;
   readonly suite?: Suite;
+  /** Has the daemons of all recipes installed and disabled, with their clients. Too slow to build for CI. */
+  readonly allDaemons?: boolean;
+  /** Boots with the package installed and confetd running, which is much faster than {@link BootedHost.install}. */
+  readonly preinstalled?: boolean;
+  /** Directories of this machine that the host can read, by their paths in the host. */
+  readonly mounts?: Readonly<Record<string, string>>;
   /** Gives the host eth0, with `address` in a /24 if there is one. Otherwise the host has only a loopback interface. */
   readonly link?: { readonly network: Network; readonly address?: string };
 }
@@ -176,15 +212,22 @@ export class BootedHost {
     this.#cgroup = cgroup;
   }
 
-  /** Resolves when the boot has finished. confetd isn't installed yet: see {@link install}. */
-  static async boot({ name = 'host', suite = 'trixie', link }: HostOptions = {}): Promise<BootedHost> {
-    const [tree, deb] = await Promise.all([baseTree(suite), debianPackage()]);
+  /** Resolves when the boot has finished. Unless it is `preinstalled`, confetd is missing: see {@link install}. */
+  static async boot(options: HostOptions = {}): Promise<BootedHost> {
+    const { name = 'host', suite = 'trixie', allDaemons, preinstalled, link } = options;
+    const base = await (allDaemons ? treeWithDaemons(suite) : baseTree(suite));
+    const tree = preinstalled ? `${await packageLayer(base)}:${base}` : base;
+    const mounts = preinstalled
+      ? MOUNTED.map((path) => `--bind-ro=${resolve(path)}:/usr/lib/confetd/${path}`)
+      : [`--bind-ro=${await debianPackage()}:/opt/confetd.deb`];
+    for (const [inside, outside] of Object.entries(options.mounts ?? {}))
+      mounts.push(`--bind-ro=${outside}:${inside}`);
     const [hierarchy = ''] = execFileSync('findmnt', ['-nlt', 'cgroup2', '-o', 'TARGET'])
       .toString()
       .split('\n');
     if (hierarchy === '') throw new Error('booted hosts need cgroup v2, which is not mounted');
     const cgroup = join(hierarchy, `confetd-test-${randomUUID()}`);
-    const script = ['test/support/booted-host.sh', tree, name, cgroup, `--bind-ro=${deb}:/opt/confetd.deb`];
+    const script = ['test/support/booted-host.sh', tree, name, cgroup, ...mounts];
     const namespaces = await Namespaces.create(['--mount', '--net', ...script]);
     const host = new BootedHost(namespaces, cgroup);
     try {

@@ -54,7 +54,7 @@ describe('service list and show', () => {
     await writeFile(join(confdir, 'services/broken.toml'), 'proof = 1');
     const { exitCode, stdout, stderr } = await service('list');
     expect(exitCode).toBe(0);
-    expect(stdout).toMatch(/^nginx +nginx \(tested with nginx [\d.]+\)$/m);
+    expect(stdout).toMatch(/^nginx +nginx \(tested with nginx [\d.]+(, nginx [\d.]+)*\)$/m);
     expect(stdout).toMatch(/^web +Web \(tested with web 1\.2\)$/m);
     expect(stderr).toMatch(/^warning: \S+\/services\/broken\.toml:1:9: proof is 1: expected a table/);
     const json: unknown = JSON.parse((await service('list', '-w', 'json')).stdout);

@@ -1,0 +1,28 @@
+/** What the trials of several recipes share. */
+import { issueKeyPair, type KeyPair } from '../services/tls.js';
+import type { Script } from './types.js';
+
+/** Three certificates, each with a key of its own. */
+export const PAIRS = [await issueKeyPair(), await issueKeyPair(), await issueKeyPair()] as const;
+
+/** How {@link askCertificate} prints the certificate of a pair. */
+export const presented = ({ serial }: KeyPair): string => `certificate=${serial.toString(16)}`;
+
+/** Prints the serial number of the certificate that an HTTPS server presents. */
+export const askCertificate = (port: number): Script =>
+  `curl -skm 5 -o /dev/null -w '%{certs}' https://localhost:${port}/ | sed -n 's/^Serial Number:[0:]*/certificate=/p'`;
+
+/** Prints the body of the answer to a request, the status if that is 400 or more, or "-" if there is no answer. */
+export const askHttp = (curlArguments: string): Script =>
+  `status=$(curl -sm 5 -o /tmp/body -w '%{http_code}' ${curlArguments})
+  case $status in 000) echo - ;; [45]*) echo $status ;; *) cat /tmp/body; echo ;; esac`;
+
+/** Has another program listen on a TCP port until the reboot. */
+export const occupyPort = (port: number): Script =>
+  `systemd-run --quiet --unit occupant-${port} --socket-property ListenStream=0.0.0.0:${port} sleep infinity`;
+
+/** A line of a password file for Apache and nginx. The password is the user's name. */
+export const HTPASSWD = {
+  alice: 'alice:$apr1$xTthDewR$GOhllE2It82VjXOiPRAVK/\n',
+  bob: 'bob:$apr1$pvxsoGSc$b5KuDHy.eR/oOZzUkVrjo.\n',
+} as const;
