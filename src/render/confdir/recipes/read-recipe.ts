@@ -4,6 +4,7 @@ import { closestMatch } from '../../../lib/text/index.js';
 import type { Loading, Proof, ProofQuery } from '../../service/index.js';
 import { type Fields, openDocument } from '../toml/fields.js';
 import type { Problem } from '../types.js';
+import { readFunctions, type ShellFunctions, withFunctions } from './functions.js';
 import { settingsIn } from './placeholders.js';
 import { readProbe } from './probe.js';
 import { FRAGMENT_ROLE, loadingOf, MAIN_ROLE, type Recipe, type Role, type Setting } from './types.js';
@@ -33,7 +34,7 @@ export function readRecipe(bytes: Buffer, file: string, name: string, base?: Rec
   const root = openDocument(bytes, file, problems)?.root;
   if (root === undefined) return { problems, recipe: undefined };
   const settings = readSettings(root.table('settings', '{ config = "/etc/app.conf" }'), base);
-  const reader = new RecipeValueReader([...settings.keys()]);
+  const reader = new RecipeValueReader(root, [...settings.keys()]);
   const proof = readProof(root, reader, base);
   const recipe = {
     name,
@@ -244,9 +245,11 @@ function readProofQuery(
 /** Reads the values of a recipe that may contain placeholders, and reports placeholders that aren't settings. */
 class RecipeValueReader {
   readonly #settings: readonly string[];
+  readonly #functions: ShellFunctions;
 
-  constructor(settings: readonly string[]) {
+  constructor(root: Fields, settings: readonly string[]) {
     this.#settings = settings;
+    this.#functions = readFunctions(root, (table, name) => this.string(table, name));
   }
 
   string(fields: Fields, key: string): string | undefined {
@@ -266,7 +269,8 @@ class RecipeValueReader {
 
   /** A command that is run for one file, and may read its previous content. */
   compareCommand(fields: Fields, key: string): CommandSpec | undefined {
-    return this.#checked(fields, key, fields.command(key));
+    const spec = this.#checked(fields, key, fields.command(key));
+    return spec && withFunctions(spec, this.#functions);
   }
 
   globs(fields: Fields, key: string): readonly string[] | undefined {

@@ -1,0 +1,39 @@
+import { execFileSync } from 'node:child_process';
+import { describe, expect, it } from 'vitest';
+import { commandText, commandTitle } from '../../../../../src/lib/subprocess/index.js';
+import { fillRecipe } from '../../../../../src/render/confdir/recipes/fill.js';
+import { readRecipe } from '../../../../../src/render/confdir/recipes/read-recipe.js';
+
+const read = (functions: string) =>
+  readRecipe(
+    Buffer.from(`proof = { exit = true }
+check_cmd = "twice hello"
+version_cmd = "app --version"
+settings = { name_file = "" }
+[functions]
+${functions}`),
+    'app.toml',
+    'app',
+  );
+
+describe('the functions of a recipe', () => {
+  it('can use settings and each other, and are defined only for commands that call one', () => {
+    const { recipe } = read(
+      `twice = 'greet "$1"; greet "$1"'\ngreet = 'echo "$1" {{name_file}} # a comment'`,
+    );
+    if (recipe === undefined) throw new Error('the recipe has an error');
+    const { checkCmd = '', versionCmd } = fillRecipe(recipe, new Map([['name_file', 'a  b']]));
+    expect(execFileSync('sh', ['-c', commandText(checkCmd)]).toString()).toBe('hello a  b\nhello a  b\n');
+    expect(commandTitle(checkCmd)).toBe('twice hello');
+    expect(versionCmd).toBe('app --version');
+  });
+
+  it.each([
+    ['"two words" = "true"', /can't be the name of a function/],
+    ['twice = "cat {{dest}}"', /pass the file as an argument/],
+    ['twice = "cat {{previous}}"', /pass the file as an argument/],
+    ['twice = "cat {{config}}"', /is not a setting/],
+  ])('refuse %s', (line, message) => {
+    expect(read(line).problems).toMatchObject([{ line: 6, message: expect.stringMatching(message) }]);
+  });
+});
