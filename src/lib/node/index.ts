@@ -18,7 +18,7 @@ export { logDestination } from './log-destination.js';
 export { NodeMemory } from './memory.js';
 export { isolate } from './mounts/isolate.js';
 export type { PathOperation } from './mounts/protocol.js';
-export { type Account, findGroup, findUser } from './name-service.js';
+export { type Account, findAccount, findGroup, findUser } from './name-service.js';
 export { alternativeNames, certificateIn, certificateWithKey, type PemFile } from './pem.js';
 export { NodeRandom } from './random.js';
 export { readToEnd } from './read-to-end.js';

@@ -7,6 +7,9 @@ import { systemError } from '../errors.js';
 /** An account as the host's name service (NSS) knows it, which may ask LDAP or the like. */
 export interface Account {
   readonly name: string;
+  /** The ID of its primary group. */
+  readonly gid: number;
+  readonly home: string;
   /** The IDs of its primary and supplementary groups. */
   readonly groups: readonly number[];
 }
@@ -34,7 +37,12 @@ export async function findAccount(uid: number): Promise<Account | undefined> {
   const name = decodeName(found);
   const [groups, count] = [new Uint32Array(MAX_GROUPS), Int32Array.of(MAX_GROUPS)];
   await callAsync(libc().getgrouplist, name, decodeId(found, 1), groups, count);
-  return { name, groups: [...groups.subarray(0, count[0])] };
+  return {
+    name,
+    gid: decodeId(found, 1),
+    home: decodeHome(found),
+    groups: [...groups.subarray(0, count[0])],
+  };
 }
 
 /** The ID of a user; undefined if none has this name. Rejects if the name service fails. */
@@ -95,6 +103,12 @@ function allocate(stringBytes: number): Buffers {
 
 function decodeName({ entry }: Buffers): string {
   return libc().koffi.decode(entry, 'const char *');
+}
+
+/** In struct passwd of Linux, the two IDs are followed by pointers to the comment and the home directory. */
+function decodeHome({ entry }: Buffers): string {
+  const { koffi } = libc();
+  return koffi.decode(entry, 3 * koffi.sizeof('void *') + 8, 'const char *');
 }
 
 /** ID 0 is that of the user or group itself; ID 1 is a user's primary group. */

@@ -3,6 +3,7 @@
  * and kills the command's whole process group at a timeout. Start with run.ts.
  */
 
+export { isVariableName } from './context.js';
 export { commandEnvironment, fitsEnvironmentVariable, searchPath } from './environment.js';
 export { describeExit, type Exit } from './exit.js';
 export { killProcessGroup } from './process-group.js';
@@ -19,4 +20,4 @@ export {
   unsupportedAction,
   withQuotedPaths,
 } from './substitute.js';
-export type { CommandResult, CommandSpec, RunCommand } from './types.js';
+export type { CommandContext, CommandResult, CommandSpec, Credentials, RunCommand } from './types.js';

@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { closeSync, constants, readSync } from 'node:fs';
+import { closeSync, constants, fchownSync, readSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { getSystemErrorName } from 'node:util';
 import { withChildStartLock } from '../node/child-start.js';
@@ -61,6 +61,15 @@ export class OutputPipe {
     this.#reader = new Socket({ fd: this.#readEnd, readable: true, writable: false });
     // A read error ends the output, not the command.
     this.#reader.on('data', onOutput).on('error', () => {});
+  }
+
+  /** Lets a command of another account open the pipe by name. Needs root. */
+  giveTo({ uid, gid }: { readonly uid: number; readonly gid: number }): void {
+    try {
+      fchownSync(this.#writeEnd, uid, gid);
+    } catch {
+      // Without CAP_CHOWN, the command can still write to the descriptors that it inherits.
+    }
   }
 
   /**

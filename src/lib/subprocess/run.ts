@@ -6,7 +6,7 @@ import type { Options } from 'execa';
 import { messageOf, systemCode } from '../errors.js';
 import { type Clock, unlessAborted, withTimeout } from '../io/clock.js';
 import { withChildStartLock } from '../node/child-start.js';
-import { commandEnvironment } from './environment.js';
+import { invocationOf } from './context.js';
 import type { Exit } from './exit.js';
 import { loadPipeCalls, OutputPipe } from './pipe.js';
 import { killProcessGroup } from './process-group.js';
@@ -32,7 +32,7 @@ export function commandRunner(clock: Clock): RunCommand {
       options.onOutput?.(chunk);
     };
     const exit = await run(spec, options, onOutput, clock).catch((error: unknown) =>
-      spawnFailure(spec, error),
+      spawnFailure(invocationOf(spec, undefined, options.context).argv, error),
     );
     const durationMs = clock.monotonicMs() - start;
     return { ok: exit.type === 'exited' && exit.code === 0, exit, output: output.text(), durationMs };
@@ -48,15 +48,19 @@ async function run(
 ): Promise<Exit> {
   const [spawn, pipeCalls] = await Promise.all([loadSpawn(), loadPipeCalls()]);
   if (options.signal?.aborted === true) return { type: 'cancelled' };
-  const [program = '', ...args] = typeof spec === 'string' ? ['/bin/sh', '-c', spec] : spec;
+  const { argv, env } = invocationOf(spec, options.env, options.context);
+  const [program = '', ...args] = argv;
   const pipe = new OutputPipe(pipeCalls, onOutput);
   let stdoutPipe: OutputPipe | undefined;
   try {
+    const credentials = options.context?.credentials;
+    if (credentials !== undefined) pipe.giveTo(credentials);
     const start = (stdout: number, stderr: number) =>
       spawn(program, args, {
         detached: true,
         cleanup: false,
-        env: commandEnvironment(options.env),
+        env,
+        extendEnv: false,
         ...(options.uid !== undefined && { uid: options.uid }),
         ...(options.gid !== undefined && { gid: options.gid }),
         stdin: options.input === undefined ? 'ignore' : 'pipe',
@@ -115,9 +119,8 @@ async function stopOrExit(
   return signal?.aborted === true ? 'cancelled' : 'timeout';
 }
 
-function spawnFailure(spec: CommandSpec, error: unknown): Exit {
+function spawnFailure([program = '']: readonly string[], error: unknown): Exit {
   const code = systemCode(error);
-  const program = typeof spec === 'string' ? '/bin/sh' : (spec[0] ?? '');
   if (code === 'ENOENT') return { type: 'notFound', program };
   if (code === 'EACCES') return { type: 'notExecutable', program };
   if (code === 'E2BIG') return { type: 'tooLarge', program };

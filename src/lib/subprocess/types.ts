@@ -3,6 +3,29 @@ import type { Exit } from './exit.js';
 /** A string for /bin/sh, or an array that runs without a shell. */
 export type CommandSpec = string | readonly string[];
 
+/** An account with all that decides what it may do. */
+export interface Credentials {
+  readonly uid: number;
+  readonly gid: number;
+  readonly groups: readonly number[];
+  /** Such as `net_bind_service`. */
+  readonly capabilities: readonly string[];
+}
+
+/** What a command gets instead of this process's account, variables and working directory. */
+export interface CommandContext {
+  /** Only root can set these. */
+  readonly credentials: Credentials | undefined;
+  /** PATH is always that of this process. */
+  readonly variables: Readonly<Record<string, string>>;
+  /** Whether the variables are added to those of this process. */
+  readonly inheritsVariables: boolean;
+  /** If the command can't enter it, it runs in `/`. */
+  readonly directory: string | undefined;
+  /** What a shell command sees as "$@". */
+  readonly args: readonly string[];
+}
+
 export interface CommandOptions {
   /** Time limit for the whole run. After it, the process group gets SIGTERM, and SIGKILL `killGraceMs` later. */
   readonly timeoutMs: number;
@@ -17,6 +40,7 @@ export interface CommandOptions {
   /** The account and its only group. Only root can set these. */
   readonly uid?: number;
   readonly gid?: number;
+  readonly context?: CommandContext | undefined;
   /** Called with each piece of output as it arrives, untruncated, for live display. */
   readonly onOutput?: (chunk: Buffer) => void;
   /** Receives standard output, which is then kept apart: `onOutput` and the result have only standard error. */

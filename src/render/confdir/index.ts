@@ -35,7 +35,7 @@ export type { Recipe, RecipeOrError } from './recipes/types.js';
 export { BUILT_IN_DEFAULTS, defaultWait } from './reloading.js';
 export { resolveGeneration } from './resolve.js';
 export { MAX_OUTPUT_BYTES } from './resource.js';
-export { inRole } from './roles.js';
+export { checkUserOf, inRole } from './roles.js';
 export { confdSchema } from './schema/schema.js';
 export { isPrinted, rejectLinkedOverlaps, resourcesFromArguments } from './template-argument.js';
 export { areDelimiters, type TemplateSpec, templateId } from './template-spec.js';

@@ -34,6 +34,8 @@ export function withService(resource: Resource, use: ServiceUse, settings?: Sett
     checkCmd: use.checkCmd ?? (isCheckedBeforeSwap ? checkCmd : undefined),
     verifyCmd: use.verifyCmd ?? (isCheckedBeforeSwap ? undefined : verifyCmd),
     jointVerifyCmd: isCheckedBeforeSwap && use.checkCmd === undefined ? verifyCmd : undefined,
+    checkUser: main?.checkUser ?? recipe.checkUser,
+    ownCommands: [use.checkCmd, use.verifyCmd].filter((command) => command !== undefined),
     mainFileHint,
     allowsRestart: use.declaration.allowsRestart,
     role,

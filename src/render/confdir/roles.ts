@@ -1,6 +1,7 @@
 // A recipe can tell the files of its service apart by their roles, such as a zone, a password file or a certificate.
 import { basename } from 'node:path';
 import { compileGlob } from '../../lib/index.js';
+import type { CommandSpec } from '../../lib/subprocess/index.js';
 import { findMatches } from '../service/index.js';
 import { FRAGMENT_ROLE } from './recipes/types.js';
 import type { Resource } from './types.js';
@@ -25,10 +26,30 @@ export function inRole(resource: Resource, contents: readonly (Buffer | undefine
     ...(role.checkCmd !== undefined && { checkCmd: role.checkCmd, jointVerifyCmd: undefined }),
   };
   const wholeCmd = resource.verifyCmd ?? (role.checkCmd && resource.jointVerifyCmd);
-  if (fixed !== undefined || name === undefined) return { ...checked, verifyCmd: role.verifyCmd ?? wholeCmd };
+  if (fixed !== undefined || name === undefined)
+    return {
+      ...checked,
+      verifyCmd: role.verifyCmd ?? wholeCmd,
+      checkUser: role.checkUser ?? resource.checkUser,
+    };
   // The content comes from keys, so the role that it selects adds its checks to the others, and replaces none.
   const displacedCmd = role.checkCmd && contents[0] && resource.checkCmd;
   return { ...checked, verifyCmd: wholeCmd ?? displacedCmd, roleVerifyCmd: role.verifyCmd };
+}
+
+/**
+ * The `check_user` for one of the commands of a resource in its role. Undefined for a command of the resource itself,
+ * which runs with the account and the variables of confetd.
+ */
+export function checkUserOf(
+  { checkUser, ownCommands, role, roles }: Resource,
+  command: CommandSpec,
+): string | undefined {
+  if (ownCommands?.includes(command) === true) return undefined;
+  const own = roles?.find(
+    ({ name, checkCmd, verifyCmd }) => name === role && [checkCmd, verifyCmd].includes(command),
+  );
+  return own?.checkUser ?? checkUser;
 }
 
 function matchesPath(glob: string, dest: string): boolean {

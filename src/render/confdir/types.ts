@@ -81,6 +81,10 @@ export interface Resource extends ReloadSettings {
    * change together, this command is run after the swap instead.
    */
   readonly jointVerifyCmd?: CommandSpec | undefined;
+  /** The `check_user` of its recipe: see `checkUserOf`. */
+  readonly checkUser?: string | undefined;
+  /** Those of its check and verify commands that don't come from its recipe. */
+  readonly ownCommands?: readonly CommandSpec[] | undefined;
   /** Whether its service may be restarted for a change that a reload doesn't put into force. */
   readonly allowsRestart?: boolean | undefined;
   /** The role of the file for its service. Undefined if its name or content decides that: see `inRole`. */

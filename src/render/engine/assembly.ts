@@ -80,7 +80,7 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
     return (...command) => limit(() => deps.run(...command));
   };
   const commandDeps = { clock, log, sensitivity, reporter, skipsUnavailable, stopping };
-  const checker = new Checker({ ...commandDeps, runCheck: limited(), runVerify: limited() });
+  const checker = new Checker({ ...commandDeps, services, runCheck: limited(), runVerify: limited() });
   const activator = new Activator({ ...commandDeps, run: limited(), services, stopped });
   const hasStateDirectory = stateDirectory !== undefined;
   const evaluator = new Evaluator({

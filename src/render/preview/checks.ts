@@ -1,6 +1,6 @@
 import type { CommandResult } from '../../lib/subprocess/index.js';
 import { describeExit } from '../../lib/subprocess/index.js';
-import { inRole, type Resource } from '../confdir/index.js';
+import { checkUserOf, inRole, type Resource } from '../confdir/index.js';
 import {
   checkFailure,
   describeReason,
@@ -38,12 +38,13 @@ export interface CheckRequest {
 }
 
 interface PlannedCommand extends SandboxCommand {
+  readonly user: string | undefined;
   readonly files: readonly ProposedFile[];
 }
 
 /** Runs `check_cmd` and `verify_cmd` in a sandbox. Returns a verdict for each destination that has such a command. */
 export async function checkFiles(
-  { sandbox, accounts }: { readonly sandbox: Sandbox } & Pick<RenderDeps, 'accounts'>,
+  { sandbox, accounts, services }: { readonly sandbox: Sandbox } & Pick<RenderDeps, 'accounts' | 'services'>,
   request: CheckRequest,
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, Verdict>> {
@@ -56,7 +57,7 @@ export async function checkFiles(
   if (planned.length === 0) return verdicts;
   const results = await sandbox(
     await withOwners(files, accounts),
-    planned.map(({ files: _files, ...command }) => command),
+    await withContexts(planned, services),
     signal,
   );
   const sensitive = files.filter(({ isSensitive }) => isSensitive).map(({ resource }) => resource);
@@ -91,14 +92,22 @@ function planCommands(files: readonly ProposedFile[], revision: number): readonl
   for (const file of files) {
     const { checkCmd: command, checkTimeoutMs: timeoutMs, dest, groupName } = file.resource;
     if (command !== undefined && file.content !== undefined)
-      planned.push({ kind: 'check', command, dests: [dest], revision, timeoutMs, files: [file] });
+      planned.push({
+        kind: 'check',
+        command,
+        dests: [dest],
+        revision,
+        timeoutMs,
+        files: [file],
+        user: checkUserOf(file.resource, command),
+      });
     const group = groups.get(groupName) ?? [];
     groups.set(groupName, group);
     group.push(file);
   }
   for (const group of groups.values()) {
     const swapped = group.map((file) => ({ file, revision, isChecked: file.content !== undefined }));
-    for (const { command, timeoutMs, files: own, isOfGroup } of verifyCommands(swapped))
+    for (const { command, timeoutMs, files: own, isOfGroup, user } of verifyCommands(swapped))
       planned.push({
         kind: 'verify',
         command,
@@ -106,9 +115,29 @@ function planCommands(files: readonly ProposedFile[], revision: number): readonl
         revision,
         timeoutMs,
         files: own,
+        user,
       });
   }
   return planned;
+}
+
+/** A host that lacks the account of a service, such as a CI runner, checks its files without a context. */
+async function withContexts(
+  planned: readonly PlannedCommand[],
+  services: RenderDeps['services'],
+): Promise<readonly SandboxCommand[]> {
+  const commands: SandboxCommand[] = [];
+  for (const { files, user, ...command } of planned) {
+    const spec = files[0]?.resource.service;
+    const context =
+      spec && user !== undefined
+        ? await services(spec)
+            .checkContext?.(user)
+            .catch(() => undefined)
+        : undefined;
+    commands.push({ ...command, ...(context && { context }) });
+  }
+  return commands;
 }
 
 /** An owner that this host doesn't know is left out: a CI runner needn't have the accounts of the services. */

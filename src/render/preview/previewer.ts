@@ -77,7 +77,7 @@ export class Previewer {
       sandbox = hostSandbox(this.#deps, { emulatesRoot }),
       signal,
     } = this.#options;
-    return checkFiles({ sandbox, accounts: this.#deps.accounts }, request, signal);
+    return checkFiles({ ...this.#deps, sandbox }, request, signal);
   }
 }
 

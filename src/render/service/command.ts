@@ -1,6 +1,12 @@
 import type { CommandResult, CommandSpec, RunCommand } from '../../lib/subprocess/index.js';
-import { describeExit, fitsEnvironmentVariable, substitute } from '../../lib/subprocess/index.js';
-import type { Service } from './types.js';
+import {
+  commandText,
+  describeExit,
+  fitsEnvironmentVariable,
+  substitute,
+} from '../../lib/subprocess/index.js';
+import { hideSecrets } from './check/secrets.js';
+import type { CheckContext, Service } from './types.js';
 
 /** The files that a check, verify or reload command is run for. */
 export interface CommandSubject {
@@ -8,13 +14,15 @@ export interface CommandSubject {
   /** The file with the new content, if it isn't in place yet. Only then is the standard input left empty. */
   readonly staged?: string | undefined;
   readonly revision: number;
+  /** Set for the commands of a recipe. */
+  readonly context?: CheckContext | undefined;
 }
 
 /** Runs a command with the placeholders, variables and input that docs/resources.md describes. Never rejects. */
-export function runForFiles(
+export async function runForFiles(
   run: RunCommand,
   command: CommandSpec,
-  { dests, staged, revision }: CommandSubject,
+  { dests, staged, revision, context }: CommandSubject,
   limits: { readonly timeoutMs: number; readonly signal: AbortSignal },
 ): Promise<CommandResult> {
   const [dest = ''] = dests;
@@ -29,7 +37,13 @@ export function runForFiles(
   };
   // One per line, since a variable can't hold thousands of them.
   const input = staged === undefined && { input: `${list}\n` };
-  return run(substitute(command, { src, dest }), { ...limits, env, ...input });
+  const filled = substitute(command, { src, dest });
+  const result = await run(filled, { ...limits, env, ...input, ...(context && { context }) });
+  if (context === undefined) return result;
+  return {
+    ...result,
+    output: hideSecrets(result.output, context.secrets, `${commandText(filled)}\n${list}`),
+  };
 }
 
 /** A `reload_cmd` as a service. Its exit code is the only proof, and nothing else is known about what it reloads. */

@@ -12,6 +12,7 @@ export interface Host {
   readonly processes: Processes;
   readonly sockets: Sockets;
   readonly files: HostFiles;
+  readonly accounts: HostAccounts;
   /** Whether systemd manages the services of this host. */
   hasSystemd(): Promise<boolean>;
 }
@@ -30,6 +31,37 @@ export interface ProcessInfo {
   readonly started: number;
 }
 
+/** With what a process was started, as far as it still shows that. */
+export interface ProcessStart {
+  /** Its real IDs now. */
+  readonly uid: number;
+  readonly gid: number;
+  readonly groups: readonly number[];
+  /** Whether it was started by another user than `uid`, and has dropped its privileges since. */
+  readonly hasChangedUser: boolean;
+  readonly mayBindLowPorts: boolean;
+  /** Mostly `NAME=VALUE`. A process that sets its title overwrites some. */
+  readonly environment: readonly string[];
+  readonly commandLine: string;
+  readonly directory: string;
+}
+
+export interface User {
+  readonly name: string;
+  readonly uid: number;
+  readonly gid: number;
+  readonly groups: readonly number[];
+  readonly home: string;
+}
+
+/** Looks up users and groups by name or number; undefined if there is none. */
+export interface HostAccounts {
+  /** The user that confetd runs as. */
+  readonly ownUid: number;
+  user(name: string): Promise<User | undefined>;
+  group(name: string): Promise<number | undefined>;
+}
+
 export interface Processes {
   /** Whether processes can be seen at all: false without /proc. */
   visible(): Promise<boolean>;
@@ -43,6 +75,11 @@ export interface Processes {
   untrustedUid(pid: number): Promise<number | undefined>;
   /** The directory that the relative paths in its command line refer to; `/` for most daemons, or if it is unknown. */
   workingDirectory(pid: number): Promise<string>;
+  /**
+   * Undefined if that can't be read, or if it may come from somebody with fewer privileges than the process has here:
+   * in a container, or in a set-user-ID program.
+   */
+  start(pid: number): Promise<ProcessStart | undefined>;
   /** The file to which a process writes its standard error, which is the log of some daemons. */
   errorFile(pid: number): Promise<string | undefined>;
   /** Whether a process has a file open. */
@@ -82,6 +119,8 @@ export interface Listener {
 export interface Sockets {
   /** All listeners in the network namespace of a process, by default confetd's. */
   listeners(pid?: number): Promise<readonly Listener[]>;
+  /** Whether no socket can be bound to an IP address. False if that can't be tried in the network of the process. */
+  lacksAddress(address: string, pid?: number): Promise<boolean>;
   /** Inodes of the sockets that a process has open. Rejects with EACCES if that is another user's process. */
   openedBy(pid: number): Promise<ReadonlySet<number>>;
   /**
@@ -111,6 +150,8 @@ export interface HostFiles {
    * 4 KiB or `maxBytes`.
    */
   read(path: string, maxBytes?: number): Promise<HostFile | undefined>;
+  /** The paths that match wildcards in the last part of a path, in order. A path without any stands for itself. */
+  expand(pattern: string): Promise<readonly string[]>;
   /** Size in bytes, or 0 if there is no such file. */
   size(path: string): Promise<number>;
   /** The last 16 KiB, at most, of what follows the byte offset `from`; '' if the file can't be read. */

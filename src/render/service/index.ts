@@ -9,10 +9,12 @@
  * rolls them back if the result is `rejected`.
  *
  * Start with `types.ts`, then read `services.ts`, `attempt.ts` for a change and `observer.ts` for the time between
- * changes. They reach the operating system through `host.ts`, which `linux/` implements. `supervisor/` is separate: it
+ * changes. They reach the operating system through `host.ts`, which `linux/` implements. `check/` finds the account, the
+ * variables and the arguments of a service, with which the engine runs its checks. `supervisor/` is separate: it
  * runs the child process of `[exec]`.
  */
 
+export { UNIT_USER } from './check/context.js';
 export { type CommandSubject, commandService, runForFiles } from './command.js';
 export type { Host, ProcessInfo } from './host.js';
 export { linuxHost } from './linux/host.js';
@@ -27,6 +29,7 @@ export { type ChildExit, childStarter, type StartChild, shellExitCode } from './
 export { EXEC_DEFAULTS, type ExecSettings } from './supervisor/settings.js';
 export { FORWARDED_SIGNALS, Supervisor } from './supervisor/supervisor.js';
 export type {
+  CheckContext,
   FileChange,
   Health,
   Loading,

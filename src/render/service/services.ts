@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { Mutex } from '../../lib/index.js';
 import { unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { Attempt, type ServiceState } from './attempt.js';
+import { StartInspector } from './check/inspector.js';
 import type { Host, ProcessInfo } from './host.js';
 import { markLogEnd } from './log-tail.js';
 import { ServiceObserver } from './observer.js';
@@ -13,6 +14,7 @@ import { createProofStrategy } from './proof/select.js';
 import type { ProofPoll, ProofStrategy } from './proof/strategy.js';
 import { canRestart } from './reload.js';
 import type {
+  CheckContext,
   FileChange,
   Health,
   Preparation,
@@ -46,6 +48,7 @@ export function createServices(host: Host): Services {
 class ManagedService implements Service {
   readonly #host: Host;
   readonly #observer: ServiceObserver;
+  readonly #inspector: StartInspector;
   readonly #state: ServiceState;
   readonly #locks: ServiceLocks;
   #spec: ServiceSpec;
@@ -59,6 +62,7 @@ class ManagedService implements Service {
     this.#spec = spec;
     this.#strategy = createProofStrategy(spec, host);
     this.#observer = new ServiceObserver(host);
+    this.#inspector = new StartInspector(host);
     this.#state = {
       lastMain: undefined,
       hasCrashed: false,
@@ -85,6 +89,17 @@ class ManagedService implements Service {
     // confetd may be restarting the service itself, and the result of the change will tell more.
     if (wasApplying || this.#isApplying) return { status: 'unknown', reason: 'a change is being applied' };
     return health.status === 'stopped' && state.hasCrashed ? { ...health, status: 'crashed' } : health;
+  }
+
+  async checkContext(user: string): Promise<CheckContext> {
+    const spec = this.#spec;
+    // Observing the process may also detect its unit.
+    const lookup =
+      (await this.#inspector.unit(this.#observer.withUnit(spec))) === undefined
+        ? await this.#inspect((signal) => this.#observer.observe(spec, this.#state.lastMain, signal))
+        : undefined;
+    const main = lookup?.state === 'running' ? lookup.main : undefined;
+    return this.#inspector.context(this.#observer.withUnit(spec), user, main);
   }
 
   prepare(files: readonly FileChange[]): Promise<Preparation> {

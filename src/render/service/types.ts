@@ -1,4 +1,4 @@
-import type { CommandSpec, Exit } from '../../lib/subprocess/index.js';
+import type { CommandContext, CommandSpec, Exit } from '../../lib/subprocess/index.js';
 
 /**
  * One running service: its recipe (the definition in services/NAME.toml) with all settings filled in. Commands contain
@@ -45,6 +45,10 @@ export interface ServiceSpec {
    * service is restarted instead of reloaded.
    */
   readonly restartFor: readonly string[];
+  /** The options of the service's command line that its checks get too: see `selectArguments`. */
+  readonly checkArgs?: readonly string[];
+  /** Undoes what the checks of a refused change have done to the running service. */
+  readonly cleanupCmd?: CommandSpec | undefined;
   /** Starts the service where systemd doesn't manage it; undefined if confetd can't. */
   readonly startCmd: CommandSpec | undefined;
   /**
@@ -226,10 +230,21 @@ export interface Preparation {
   readonly conflicts: ReadonlyMap<string, string>;
 }
 
+/** The account, variables, directory and arguments with which a recipe's check runs: those of the service. */
+export interface CheckContext extends CommandContext {
+  /** The variables that not every account can read. Their values are hidden in the output. */
+  readonly secrets: Readonly<Record<string, string>>;
+}
+
 /** A service on this host. Calls never reject and are bounded by timeouts. `prepare` and `apply` are serialized. */
 export interface Service {
   /** Observes the service without changing it, and without waiting for an `apply` in progress. */
   health(): Promise<Health>;
+  /**
+   * For a check with this `check_user`. Unlike the other calls, it rejects if the service couldn't be started because an
+   * account or an environment file is missing. A service that has no recipe lacks it.
+   */
+  checkContext?(user: string): Promise<CheckContext>;
   /** Called before the files are swapped, possibly more than once. Doesn't change the service. */
   prepare(files: readonly FileChange[]): Promise<Preparation>;
   /** Activates the files that are in place, and verifies that the service has loaded them. */

@@ -13,11 +13,14 @@ import {
   readService,
 } from '../../../render/confdir/index.js';
 import {
+  type CheckContext,
   createProofStrategy,
+  createServices,
   findMainProcess,
   type Host,
   type ProcessLookup,
   probe,
+  runForFiles,
   type ServiceSpec,
 } from '../../../render/service/index.js';
 import { failure } from '../../exit-error.js';
@@ -101,7 +104,7 @@ async function runChecks(recipe: FilledRecipe, host: Host): Promise<readonly Fin
   const findings: Finding[] = [
     { about: 'installed', ...(await checkInstalled(recipe, host)) },
     { about: 'running', ...checkRunning(lookup) },
-    { about: 'configuration', ...(await checkConfiguration(recipe, host)) },
+    { about: 'configuration', ...(await checkConfiguration(recipe, spec, host, signal)) },
     { about: 'proof', ...(await checkProof(spec, host, lookup)) },
   ];
   if (spec.probe !== undefined) findings.push({ about: 'probe', ...(await probe(spec.probe, host, signal)) });
@@ -133,9 +136,25 @@ async function checkInstalled({ spec, versionCmd }: FilledRecipe, host: Host): P
 }
 
 /** Runs the service's own configuration check, such as `nginx -t`, on the installed files. */
-async function checkConfiguration({ config, verifyCmd }: FilledRecipe, host: Host): Promise<CheckResult> {
+async function checkConfiguration(
+  { config, verifyCmd, checkUser }: FilledRecipe,
+  spec: ServiceSpec,
+  host: Host,
+  signal: AbortSignal,
+): Promise<CheckResult> {
   if (verifyCmd === undefined) return { ok: true, text: 'there is no check for it' };
-  const { ok, exit, output } = await host.run(verifyCmd, { timeoutMs: COMMAND_TIMEOUT_MS });
+  let context: CheckContext | undefined;
+  try {
+    context = await createServices(host)(spec).checkContext?.(checkUser);
+  } catch (error) {
+    return { ok: false, text: messageOf(error) };
+  }
+  const { ok, exit, output } = await runForFiles(
+    host.run,
+    verifyCmd,
+    { dests: config === undefined ? [] : [config], revision: 0, context },
+    { timeoutMs: COMMAND_TIMEOUT_MS, signal },
+  );
   const subject = config ?? commandTitle(verifyCmd);
   if (ok) return { ok, text: `${subject} passes its check` };
   const lines = output.trimEnd().split('\n').slice(-MAX_OUTPUT_LINES);

@@ -1,5 +1,6 @@
 import { type CommandSpec, substitute } from '../../../lib/subprocess/index.js';
 import type { Loading, Probe, Proof, ProofQuery, ServiceSpec } from '../../service/index.js';
+import { UNIT_USER } from '../../service/index.js';
 import { fillCommand, fillGlob, fillPattern, fillText, type SettingValues } from './placeholders.js';
 import { loadingOf, type Recipe, type RoleChecks } from './types.js';
 
@@ -11,6 +12,7 @@ export interface FilledRecipe {
   readonly versionCmd: CommandSpec | undefined;
   readonly checkCmd: CommandSpec | undefined;
   readonly verifyCmd: CommandSpec | undefined;
+  readonly checkUser: string;
   readonly roles: readonly RoleChecks[];
   /** Set if the main file was guessed from its name: advice for the case that it is only included by the real one. */
   readonly mainFileHint?: string | undefined;
@@ -19,6 +21,7 @@ export interface FilledRecipe {
 export function fillRecipe(recipe: Recipe, values: SettingValues): FilledRecipe {
   const command = (spec: CommandSpec | undefined) => spec && fillCommand(spec, values);
   const setting = (name: string) => values.get(name) || undefined;
+  const user = (name: string) => fillText(name, values) || UNIT_USER;
   const isCustomized = [...recipe.settings].some(
     ([name, { fallback }]) => values.get(name) !== fillText(fallback ?? '', values),
   );
@@ -31,12 +34,14 @@ export function fillRecipe(recipe: Recipe, values: SettingValues): FilledRecipe 
     verifyCmd:
       command(recipe.verifyCmd) ??
       (checkCmd && config && substitute(checkCmd, { src: config, dest: config })),
+    checkUser: user(recipe.checkUser),
     roles: recipe.roles.map((role) => ({
       name: role.name,
       files: role.files.map((glob) => fillGlob(glob, values)),
       content: role.content && fillPattern(role.content, values),
       checkCmd: command(role.checkCmd),
       verifyCmd: command(role.verifyCmd),
+      checkUser: role.checkUser && user(role.checkUser),
     })),
     spec: {
       name: recipe.name,
@@ -51,6 +56,8 @@ export function fillRecipe(recipe: Recipe, values: SettingValues): FilledRecipe 
       roles: Object.fromEntries(
         recipe.roles.map((role) => [role.name, fillLoading(loadingOf(recipe, role), values)]),
       ),
+      checkArgs: fillCheckArgs(recipe.checkArgs ?? [], values),
+      cleanupCmd: command(recipe.cleanupCmd),
       startCmd: command(recipe.startCmd),
       probe: recipe.probe && fillProbe(recipe.probe, values),
       healthyForMs: recipe.healthyForMs,
@@ -66,6 +73,14 @@ export function instanceId(recipe: Recipe, values: SettingValues): string {
   for (const [name, { fallback = '' }] of recipe.settings) defaults.set(name, fillText(fallback, defaults));
   const value = values.get(setting);
   return value === defaults.get(setting) ? recipe.name : `${recipe.name} ${setting}=${value}`;
+}
+
+/** An option that the setting `options` has isn't taken from the service as well. */
+function fillCheckArgs(entries: readonly string[], values: SettingValues): readonly string[] {
+  const given = (values.get('options') ?? '').split(/\s+/);
+  return entries
+    .filter((entry) => !given.some((word) => word.startsWith(entry.replace(/ .*/, ''))))
+    .map((entry) => fillText(entry, values));
 }
 
 function fillLoading(loading: Loading, values: SettingValues): Loading {

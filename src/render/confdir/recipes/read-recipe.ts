@@ -2,6 +2,7 @@ import { compileGlob, messageOf } from '../../../lib/index.js';
 import { type CommandSpec, hasPlaceholder, hasPreviousPlaceholder } from '../../../lib/subprocess/index.js';
 import { closestMatch } from '../../../lib/text/index.js';
 import type { Loading, Proof, ProofQuery } from '../../service/index.js';
+import { UNIT_USER } from '../../service/index.js';
 import { type Fields, openDocument } from '../toml/fields.js';
 import type { Problem } from '../types.js';
 import { readFunctions, type ShellFunctions, withFunctions } from './functions.js';
@@ -46,6 +47,9 @@ export function readRecipe(bytes: Buffer, file: string, name: string, base?: Rec
     versionCmd: reader.serviceCommand(root, 'version_cmd') ?? base?.versionCmd,
     checkCmd: reader.command(root, 'check_cmd') ?? base?.checkCmd,
     verifyCmd: reader.command(root, 'verify_cmd') ?? base?.verifyCmd,
+    checkUser: reader.string(root, 'check_user') ?? base?.checkUser ?? UNIT_USER,
+    checkArgs: reader.options(root, 'check_args') ?? base?.checkArgs ?? [],
+    cleanupCmd: reader.serviceCommand(root, 'cleanup_cmd') ?? base?.cleanupCmd,
     reload: readReload(root, reader.serviceCommand(root, 'reload_cmd')) ?? base?.reload,
     restartFor: reader.patterns(root, 'restart_for') ?? base?.restartFor ?? [],
     compareCmd: reader.compareCommand(root, 'compare_cmd') ?? base?.compareCmd,
@@ -94,6 +98,7 @@ function readRoles(
       content: reader.pattern(fields, 'content') ?? base?.content,
       checkCmd: reader.command(fields, 'check_cmd') ?? base?.checkCmd,
       verifyCmd: reader.command(fields, 'verify_cmd') ?? base?.verifyCmd,
+      checkUser: reader.string(fields, 'check_user') ?? base?.checkUser,
       loading: { ...base?.loading, ...readLoading(fields, reader, { ...recipe, ...base?.loading }) },
     };
     for (const key of name === MAIN_ROLE || name === FRAGMENT_ROLE ? ['files', 'content'] : [])
@@ -258,6 +263,14 @@ class RecipeValueReader {
 
   strings(fields: Fields, key: string): readonly string[] | undefined {
     return this.#checked(fields, key, fields.strings(key));
+  }
+
+  /** Options of a command line, such as `-p`. */
+  options(fields: Fields, key: string): readonly string[] | undefined {
+    const options = this.strings(fields, key);
+    const invalid = options?.find((option) => !/^--?\w/.test(option));
+    if (invalid === undefined) return options;
+    return fields.error(key, `${JSON.stringify(invalid)} is not an option: write one such as "-p"`);
   }
 
   /** A command that is run for one file. */

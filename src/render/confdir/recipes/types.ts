@@ -33,6 +33,8 @@ export interface Recipe
   readonly checkCmd: CommandSpec | undefined;
   /** Checks the whole configuration after a file that the main file includes was replaced. */
   readonly verifyCmd: CommandSpec | undefined;
+  /** The account with which the checks run, or `unit` for that of the service. */
+  readonly checkUser: string;
   /** In the order in which they are tried. */
   readonly roles: readonly Role[];
   readonly settings: ReadonlyMap<string, Setting>;
@@ -53,6 +55,7 @@ export interface RoleChecks {
   /** Checks the file alone, before it replaces the old one. */
   readonly checkCmd: CommandSpec | undefined;
   readonly verifyCmd: CommandSpec | undefined;
+  readonly checkUser?: string | undefined;
 }
 
 /** A kind of file that a service reads, such as a zone: a table `[roles.NAME]` of a recipe. */

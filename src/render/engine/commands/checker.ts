@@ -1,4 +1,4 @@
-import { ConfetdError } from '../../../lib/index.js';
+import { ConfetdError, messageOf } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
 import type { CommandResult, CommandSpec, RunCommand } from '../../../lib/subprocess/index.js';
 import {
@@ -9,8 +9,8 @@ import {
   substituteDest,
 } from '../../../lib/subprocess/index.js';
 import { goQuote } from '../../../lib/text/index.js';
-import type { Resource } from '../../confdir/index.js';
-import { type CommandSubject, runForFiles } from '../../service/index.js';
+import { checkUserOf, type Resource } from '../../confdir/index.js';
+import { type CheckContext, type CommandSubject, runForFiles, type Services } from '../../service/index.js';
 import { type Reason, ReasonError } from '../core/reasons.js';
 import type { CommandRecord } from '../disk/record.js';
 import type { ManagedFile } from '../file/managed-file.js';
@@ -24,6 +24,7 @@ import { lastLines, missingProgram, redactOutput } from './output.js';
 export interface CheckerDeps {
   readonly runCheck: RunCommand;
   readonly runVerify: RunCommand;
+  readonly services: Services;
   readonly clock: Clock;
   readonly log: Log;
   readonly sensitivity: Sensitivity;
@@ -52,6 +53,8 @@ export interface VerifyFailure {
 /** Runs the commands that examine new files: `check_cmd` before the swap, and `verify_cmd` after it. */
 export class Checker {
   readonly #deps: CheckerDeps;
+  /** The files that were checked by a recipe with a `cleanup_cmd`, until their change has ended. */
+  readonly #checked = new WeakMap<ManagedFile, CheckContext>();
 
   constructor(deps: CheckerDeps) {
     this.#deps = deps;
@@ -70,8 +73,10 @@ export class Checker {
     const { checkCmd, checkTimeoutMs, dest, mainFileHint } = resource;
     if (checkCmd === undefined) return;
     if (hasSrcPlaceholder(checkCmd)) assertNoForeignSyntax(path, resource);
+    const context = await this.#context([file], resource, checkUserOf(resource, checkCmd));
     const [result, check] = await this.#run('check', checkCmd, checkTimeoutMs, [file], {
       staged: path,
+      context,
       revision,
     });
     const program = skipsUnavailable ? missingProgram(result.exit, result.output) : undefined;
@@ -97,10 +102,23 @@ export class Checker {
   async verify(swapped: readonly SwappedFile[]): Promise<VerifyFailure | undefined> {
     const { sensitivity, skipsUnavailable } = this.#deps;
     const all = swapped.map(({ file }) => file);
-    for (const { command, timeoutMs, revision, files, isOfGroup } of verifyCommands(swapped)) {
+    for (const { command, timeoutMs, revision, files, isOfGroup, resource, user } of verifyCommands(
+      swapped,
+    )) {
       const subject = isOfGroup ? all : files;
+      let context: CheckContext | undefined;
+      try {
+        context = await this.#context(files, resource, user);
+      } catch (error) {
+        const exit = { type: 'notStarted', program: 'the check', error: messageOf(error) } as const;
+        return {
+          reason: { code: 'VerifyFailed', exit, output: '', rolledBack: false },
+          command: commandText(command),
+        };
+      }
       const [{ ok, exit, output }, verify] = await this.#run('verify', command, timeoutMs, subject, {
         revision,
+        context,
       });
       const program = skipsUnavailable ? missingProgram(exit, output) : undefined;
       for (const { record } of files)
@@ -121,6 +139,40 @@ export class Checker {
       };
     }
     return undefined;
+  }
+
+  /**
+   * Must be called at the end of a change, when its `refused` files are as they were before. Runs the `cleanup_cmd` of
+   * their service if they were checked: nginx -t, for one, gives the running service's directories to the new `user`.
+   */
+  async cleanUp(files: Iterable<ManagedFile>, refused: (file: ManagedFile) => boolean): Promise<void> {
+    const { runVerify, log, stopping: signal } = this.#deps;
+    let due: { readonly resource: Resource; readonly context: CheckContext } | undefined;
+    for (const file of files) {
+      const context = this.#checked.get(file);
+      this.#checked.delete(file);
+      if (context !== undefined && refused(file)) due = { resource: file.resource, context };
+    }
+    const command = due?.resource.service?.cleanupCmd;
+    if (due === undefined || command === undefined) return;
+    const { exit } = await runVerify(command, {
+      timeoutMs: due.resource.verifyTimeoutMs,
+      context: due.context,
+      signal,
+    });
+    log.debug({ command, outcome: describeExit(exit) }, 'command ran');
+  }
+
+  async #context(
+    files: readonly ManagedFile[],
+    { service }: Resource,
+    user: string | undefined,
+  ): Promise<CheckContext | undefined> {
+    if (service === undefined || user === undefined) return undefined;
+    const context = await this.#deps.services(service).checkContext?.(user);
+    if (context !== undefined && service.cleanupCmd !== undefined)
+      for (const file of files) this.#checked.set(file, context);
+    return context;
   }
 
   /** The output of the result isn't redacted. */
@@ -185,6 +237,10 @@ export function checkFailure(
 interface VerifyCommand<File> {
   readonly command: CommandSpec;
   readonly files: File[];
+  /** That of the first file. */
+  readonly resource: Resource;
+  /** See `checkUserOf`. */
+  readonly user: string | undefined;
   /** It belongs to a `[[group]]`, and gets the paths of all files that were swapped. */
   readonly isOfGroup: boolean;
   timeoutMs: number;
@@ -204,8 +260,17 @@ export function verifyCommands<File extends { readonly resource: Resource }>(
       const isOfGroup = groupName !== undefined;
       // Like one with {{.dest}}, a command with "$CONFETD_DEST" verifies a single file.
       const isPerFile = !isOfGroup && /CONFETD_(SRC|DEST)/.test(commandText(command));
-      const id = JSON.stringify([command, isPerFile ? dest : '']);
-      const shared = found.get(id) ?? { command, files: [], isOfGroup, timeoutMs: 0, revision: 0 };
+      const user = checkUserOf(resource, spec);
+      const id = JSON.stringify([command, user, isPerFile ? dest : '']);
+      const shared = found.get(id) ?? {
+        command,
+        files: [],
+        resource,
+        user,
+        isOfGroup,
+        timeoutMs: 0,
+        revision: 0,
+      };
       found.set(id, shared);
       shared.files.push(file);
       shared.timeoutMs = Math.max(shared.timeoutMs, verifyTimeoutMs);

@@ -129,8 +129,10 @@ export class Reconcile {
 
   /** Must be called with the outcome, even if the group has stalled. */
   async end(results: readonly Result[], retries: Retries): Promise<void> {
-    const { slots, stopping } = this.#deps;
+    const { checker, slots, stopping } = this.#deps;
     await this.#transaction.discard();
+    const written = new Set(results.filter(({ type }) => type === 'written').map(({ dest }) => dest));
+    await checker.cleanUp(this.#affected, ({ dest }) => !written.has(dest));
     this.#updateRecords(results, retries);
     this.#markAffected(this.#affected);
     // If the journal is left for the next process, so is the slot.

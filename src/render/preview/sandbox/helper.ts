@@ -55,10 +55,10 @@ function exitWithReader(): void {
 
 async function runCommand(
   run: RunCommand,
-  { kind, command, dests, revision, timeoutMs }: SandboxCommand,
+  { kind, command, dests, revision, timeoutMs, context }: SandboxCommand,
   { isRoot, emulatesRoot }: SandboxOptions & { readonly isRoot: boolean },
 ): Promise<SandboxResult> {
-  const subject = { dests, revision, staged: kind === 'check' ? dests[0] : undefined };
+  const subject = { dests, revision, context, staged: kind === 'check' ? dests[0] : undefined };
   const limits = { timeoutMs, signal: new AbortController().signal };
   const unread = watchReads(dests);
   const result = await runForFiles(run, command, subject, limits);
@@ -66,7 +66,15 @@ async function runCommand(
   if (isRoot || !wasDenied(result)) return { type: 'ran', ...result, unread: unread() };
   // An ordinary account can bind port 80 in a network of its own. That comes second, because no name resolves there.
   const inOwnNetwork: RunCommand = (spec, options) =>
-    run(['unshare', '--net', '--', ...(typeof spec === 'string' ? ['/bin/sh', '-c', spec] : spec)], options);
+    run(
+      [
+        'unshare',
+        '--net',
+        '--',
+        ...(typeof spec === 'string' ? ['/bin/sh', '-c', spec, '/bin/sh', ...(context?.args ?? [])] : spec),
+      ],
+      options,
+    );
   const second = await runForFiles(inOwnNetwork, command, subject, limits);
   if (!second.ok) return { type: 'denied', ...result };
   // The host's network has denied it, as it would deny the check of a daemon with this account.

@@ -1,4 +1,5 @@
 import type { CommandResult, CommandSpec } from '../../../lib/subprocess/index.js';
+import type { CheckContext } from '../../service/index.js';
 
 /** A file as the checks see it. */
 export interface SandboxFile {
@@ -19,6 +20,8 @@ export interface SandboxCommand {
   readonly dests: readonly string[];
   readonly revision: number;
   readonly timeoutMs: number;
+  /** For the check of a recipe. It is used only in namespaces: elsewhere, other processes could read its secrets. */
+  readonly context?: CheckContext | undefined;
 }
 
 export type SandboxResult =

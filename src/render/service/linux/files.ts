@@ -1,8 +1,8 @@
 import { closeSync, constants, read } from 'node:fs';
-import { access, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { access, readdir, stat } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { messageOf, systemCode } from '../../../lib/index.js';
+import { compileGlob, messageOf, systemCode } from '../../../lib/index.js';
 import { isTrusted, type OpenFile, openFile, readToEnd } from '../../../lib/node/index.js';
 import { searchPath } from '../../../lib/subprocess/index.js';
 import type { HostFiles } from '../host.js';
@@ -27,6 +27,16 @@ export const hostFiles: HostFiles = {
     } finally {
       closeSync(file);
     }
+  },
+
+  async expand(pattern) {
+    if (!/[*?[]/.test(basename(pattern))) return [pattern];
+    const glob = compileGlob(basename(pattern));
+    const names = await readdir(dirname(pattern)).catch(() => []);
+    return names
+      .filter((name) => glob.matches(name) && (!name.startsWith('.') || glob.literal.startsWith('.')))
+      .sort()
+      .map((name) => join(dirname(pattern), name));
   },
 
   size: async (path) => (await stat(path).catch(() => undefined))?.size ?? 0,

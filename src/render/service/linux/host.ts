@@ -3,6 +3,7 @@ import type { Clock } from '../../../lib/io/index.js';
 import { httpClient } from '../../../lib/node/index.js';
 import { commandRunner } from '../../../lib/subprocess/index.js';
 import type { Host } from '../host.js';
+import { linuxAccounts } from './accounts.js';
 import { hostFiles } from './files.js';
 import { launcher } from './launch.js';
 import { linuxProcesses } from './processes.js';
@@ -19,6 +20,7 @@ export function linuxHost(clock: Clock): Host {
     processes: linuxProcesses,
     sockets: linuxSockets,
     files: hostFiles,
+    accounts: linuxAccounts,
     hasSystemd: () =>
       access('/run/systemd/system').then(
         () => true,

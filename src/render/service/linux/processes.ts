@@ -5,6 +5,7 @@ import { systemCode } from '../../../lib/index.js';
 import { isTrusted } from '../../../lib/node/index.js';
 import type { Processes, ProcessInfo } from '../host.js';
 import { memoryLimit } from './memory.js';
+import { readProcessStart } from './process-start.js';
 
 // This file reads /proc synchronously: that takes a tenth of the processor time, and never waits for a disk.
 
@@ -39,6 +40,8 @@ export const linuxProcesses: Processes = {
   },
 
   workingDirectory: (pid) => Promise.resolve(readLink(`/proc/${pid}/cwd`) || '/'),
+
+  start: (pid) => Promise.resolve(readProcessStart(pid)),
 
   errorFile(pid) {
     const link = `/proc/${pid}/fd/2`;

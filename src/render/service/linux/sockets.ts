@@ -1,9 +1,10 @@
+import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { readlinkSync } from 'node:fs';
+import { readlinkSync, statSync } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { connect, type Socket } from 'node:net';
+import { connect, isIPv6, type Socket } from 'node:net';
 import { endianness } from 'node:os';
-import { systemError } from '../../../lib/index.js';
+import { systemCode, systemError } from '../../../lib/index.js';
 import { describeUser, withSocket } from '../../../lib/node/index.js';
 import type { Listener, Sockets } from '../host.js';
 import { socketInodes } from './processes.js';
@@ -16,6 +17,20 @@ const LISTENING_STATE = { tcp: '0A', udp: '07' } as const;
 export const linuxSockets: Sockets = {
   listeners: (pid) => readListeners(pid ?? 'self'),
   openedBy: socketInodes,
+
+  // Only the kernel knows all that allows an address: interfaces, local routes, and the setting ip_nonlocal_bind.
+  async lacksAddress(address, pid) {
+    if (pid !== undefined && !sharesNetwork(pid)) return false;
+    const socket = createSocket(isIPv6(address) ? 'udp6' : 'udp4');
+    try {
+      await once(socket.bind({ address, port: 0, exclusive: true }), 'listening');
+      return false;
+    } catch (error) {
+      return systemCode(error) === 'EADDRNOTAVAIL';
+    } finally {
+      socket.close();
+    }
+  },
 
   async request(path, text, signal, owner) {
     // Links below the root directory of a process are resolved as that process sees them.
@@ -30,6 +45,12 @@ export const linuxSockets: Sockets = {
 
   connect: (host, port, signal) => awaitEventAndClose(connect({ host, port }), 'connect', signal),
 };
+
+/** Anybody can compare these inodes, which differ between network namespaces. /proc/PID/ns is closed to other users. */
+function sharesNetwork(pid: number): boolean {
+  const inode = (name: number | 'self') => statSync(`/proc/${name}/net/dev`, { throwIfNoEntry: false })?.ino;
+  return inode(pid) === inode('self');
+}
 
 async function exchange(path: string, name: string, text: string, signal: AbortSignal): Promise<string> {
   // Half-open, because the writing side is closed before the response arrives.

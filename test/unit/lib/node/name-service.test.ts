@@ -13,7 +13,12 @@ test('names and IDs are resolved in both directions', async () => {
   expect(await findUser('root')).toBe(0);
   expect(userName(0)).toBe('root');
   expect(await findGroup(groupName(0) ?? '')).toBe(0);
-  expect(await findAccount(0)).toEqual({ name: 'root', groups: expect.arrayContaining([0]) });
+  expect(await findAccount(0)).toEqual({
+    name: 'root',
+    gid: 0,
+    home: '/root',
+    groups: expect.arrayContaining([0]),
+  });
 });
 
 test('unknown names and IDs are undefined', async () => {

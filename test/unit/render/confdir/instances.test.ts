@@ -30,7 +30,7 @@ test('config alone identifies an instance', async () => {
     unit: undefined,
   });
   expect([alone?.service, certificate?.service]).toEqual([main?.service, main?.service]);
-  expect(certificate?.verifyCmd).toBe(`nginx -p /srv/web -t -c ${MAIN}`);
+  expect(certificate?.verifyCmd).toBe(`nginx -p /srv/web -t -c ${MAIN} "$@"`);
 });
 
 test('the settings of an instance are merged across files, and its commands follow', async () => {
@@ -41,8 +41,8 @@ test('the settings of an instance are merged across files, and its commands foll
   const [certificate, main, system] = resources;
   expect(problems).toEqual([]);
   expect(main).toMatchObject({
-    checkCmd: 'nginx -q -t -c {{src|quoted}}',
-    jointVerifyCmd: `nginx -q -t -c ${MAIN}`,
+    checkCmd: 'nginx -q -t -c {{src|quoted}} "$@"',
+    jointVerifyCmd: `nginx -q -t -c ${MAIN} "$@"`,
     service: { pidFile: '/run/web.pid', startCmd: `nginx -q -c ${MAIN}`, probe: { tcp: '127.0.0.1:80' } },
   });
   expect(certificate?.service).toEqual({ ...main?.service, probe: undefined });

@@ -1,6 +1,13 @@
 import type { HttpResponse } from '../../../../src/lib/io/http.js';
 import type { CommandResult, CommandSpec } from '../../../../src/lib/subprocess/types.js';
-import type { Host, LaunchedCommand, Listener, ProcessInfo } from '../../../../src/render/service/host.js';
+import type {
+  Host,
+  LaunchedCommand,
+  Listener,
+  ProcessInfo,
+  ProcessStart,
+  User,
+} from '../../../../src/render/service/host.js';
 import { VirtualClock } from '../../../sim/clock.js';
 
 export interface SimulatedProcess extends ProcessInfo {
@@ -17,6 +24,7 @@ export interface SimulatedProcess extends ProcessInfo {
   readonly directory?: string;
   errorFile?: string;
   hasOtherMounts?: boolean;
+  start?: ProcessStart;
   /** Root unless given. */
   readonly user?: number;
   onSignal: (signal: NodeJS.Signals) => void;
@@ -43,6 +51,10 @@ export class SimulatedHost implements Host {
   readonly unixSockets = new Map<string, (text: string) => string>();
   /** Everything that was run or launched, in order. */
   readonly ran: string[] = [];
+  readonly users: User[] = [{ name: 'root', uid: 0, gid: 0, groups: [0], home: '/root' }];
+  readonly groups = new Map<string, number>();
+  /** IP addresses that no interface has. */
+  readonly foreignAddresses = new Set<string>();
   systemd = false;
   hasProc = true;
   isContained = false;
@@ -145,6 +157,7 @@ export class SimulatedHost implements Host {
     commandLine: (pid) => Promise.resolve(this.running.get(pid)?.title ?? ''),
     untrustedUid: (pid) => Promise.resolve(this.running.get(pid)?.user),
     workingDirectory: (pid) => Promise.resolve(this.running.get(pid)?.directory ?? '/'),
+    start: (pid) => Promise.resolve(this.running.get(pid)?.start),
     errorFile: (pid) => Promise.resolve(this.running.get(pid)?.errorFile),
     hasOpen: (pid, path) => Promise.resolve(this.running.get(pid)?.files.has(path) ?? false),
     namespacePids: (pid) => Promise.resolve(this.running.get(pid)?.pids ?? [pid]),
@@ -171,6 +184,7 @@ export class SimulatedHost implements Host {
         ...this.hiddenListeners,
       ]);
     },
+    lacksAddress: (address) => Promise.resolve(this.foreignAddresses.has(address)),
     openedBy: (pid) => Promise.resolve(this.running.get(pid)?.sockets ?? new Set()),
     request: async (path, text, _signal, owner) => {
       const respond = this.unixSockets.get(path);
@@ -190,6 +204,7 @@ export class SimulatedHost implements Host {
       const changedMs = this.clock.wallMs() - (this.ages.get(path) ?? 0);
       return text === undefined ? undefined : { text, changedMs, untrustedUid: this.owners.get(path) };
     },
+    expand: (pattern) => Promise.resolve([pattern]),
     size: (path) => Promise.resolve(this.texts.get(path)?.length ?? 0),
     tail: (path, from) => Promise.resolve(this.texts.get(path)?.slice(from) ?? ''),
     lines: (path, from) => {
@@ -197,6 +212,12 @@ export class SimulatedHost implements Host {
       return Promise.resolve({ text, end: from + text.length });
     },
     hasProgram: (name) => Promise.resolve(this.installed.has(name)),
+  };
+
+  readonly accounts = {
+    ownUid: 0,
+    user: async (name: string) => this.users.find((user) => user.name === name || String(user.uid) === name),
+    group: async (name: string) => this.groups.get(name),
   };
 
   hasSystemd(): Promise<boolean> {

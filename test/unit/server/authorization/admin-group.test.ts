@@ -11,7 +11,7 @@ function setUp(deps: Partial<AdminGroupDeps>) {
     clock,
     ownUid: 100,
     socketOwner: () => ({ kind: 'local', uid }),
-    findAccount: async () => ({ name: 'ann', groups: [7] }),
+    findAccount: async () => ({ name: 'ann', gid: 0, home: '/', groups: [7] }),
     findGroup: async () => 7,
     ...deps,
   });

@@ -19,6 +19,8 @@ describe('a recipe', () => {
   it('needs only a proof', () => {
     expect(valid([EXIT])).toEqual({
       name: 'web',
+      checkUser: 'unit',
+      checkArgs: [],
       files: ['web.toml'],
       title: 'web',
       tested: [],

@@ -16,9 +16,9 @@ describe('service', () => {
   it('gets the commands, the reload and the proof from its recipe', async () => {
     const found = await resource(...MAIN, 'service = "nginx"', 'reload_cmd_timeout = "9s"');
     expect(found).toMatchObject({
-      checkCmd: 'nginx -t -c {{src|quoted}}',
+      checkCmd: 'nginx -t -c {{src|quoted}} "$@"',
       verifyCmd: undefined,
-      jointVerifyCmd: 'nginx -t -c /etc/nginx/nginx.conf',
+      jointVerifyCmd: 'nginx -t -c /etc/nginx/nginx.conf "$@"',
       reloadCmd: undefined,
       minReloadIntervalMs: undefined,
       service: {
@@ -41,14 +41,14 @@ describe('service', () => {
     const found = await resource(...MAIN.slice(0, 2), 'dest = "/etc/nginx/a.conf"', 'service = "nginx"');
     expect(found).toMatchObject({
       checkCmd: undefined,
-      verifyCmd: 'nginx -t -c /etc/nginx/nginx.conf',
+      verifyCmd: 'nginx -t -c /etc/nginx/nginx.conf "$@"',
     });
   });
 
   it('is a separate instance if the main file is elsewhere, with its other files next to it', async () => {
     const found = await resource(...MAIN.slice(0, 2), 'dest = "x/nginx.conf"', 'service = "nginx"');
     expect(found).toMatchObject({
-      checkCmd: 'nginx -p /srv/x -t -c {{src|quoted}}',
+      checkCmd: 'nginx -p /srv/x -t -c {{src|quoted}} "$@"',
       verifyCmd: undefined,
       mainFileHint:
         '/srv/x/nginx.conf is assumed to be the main file of nginx. If /etc/nginx/nginx.conf includes it, write service = { name = "nginx", config = "/etc/nginx/nginx.conf" }',
@@ -65,7 +65,7 @@ describe('service', () => {
       ...['[[group.template]]', 'src = "a"', 'dest = "/x/haproxy.cfg"'],
     );
     expect(haproxy).toMatchObject({
-      checkCmd: 'haproxy -c -f {{src|quoted}}',
+      checkCmd: 'haproxy -c -f {{src|quoted}} "$@"',
       service: { pidFile: '/srv/a.pid', proof: { socket: '/x/haproxy-master.sock' } },
     });
   });
@@ -80,7 +80,10 @@ describe('service', () => {
     ['for each item', 'dest = "/srv/{{name}}/nginx.conf"', 'for_each = "/sites/*"\nservice = "nginx"'],
   ])('is the default instance for a file with the name of the main file %s', async (_where, ...lines) => {
     const found = await resource(...MAIN.slice(0, 2), ...lines);
-    expect(found).toMatchObject({ verifyCmd: 'nginx -t -c /etc/nginx/nginx.conf', service: { id: 'nginx' } });
+    expect(found).toMatchObject({
+      verifyCmd: 'nginx -t -c /etc/nginx/nginx.conf "$@"',
+      service: { id: 'nginx' },
+    });
   });
 
   it('has settings: relative paths are resolved like dest, and another instance has another id', async () => {
@@ -88,7 +91,7 @@ describe('service', () => {
       ...['[template]', 'src = "a"', 'dest = "out/nginx.conf"'],
       'service = { name = "nginx", config = "./out/nginx.conf", pid_file = "\x24{PORT}.pid", log_file = "", options = "-q" }',
     );
-    expect(found.checkCmd).toBe('nginx -q -t -c {{src|quoted}}');
+    expect(found.checkCmd).toBe('nginx -q -t -c {{src|quoted}} "$@"');
     expect(found.service).toMatchObject({
       id: 'nginx config=/srv/out/nginx.conf',
       pidFile: '/srv/81.pid',
@@ -156,7 +159,7 @@ describe('service', () => {
       'service = "nginx"',
       ...files.flatMap((dest) => ['[[group.template]]', 'src = "a"', `dest = "/etc/nginx/${dest}"`]),
     ];
-    const verifyCmd = 'nginx -t -c /etc/nginx/nginx.conf';
+    const verifyCmd = 'nginx -t -c /etc/nginx/nginx.conf "$@"';
     await write('a.toml', group('nginx.conf', 'a.conf').join('\n'));
     const { resources, problems } = await load(root);
     expect(problems).toEqual([]);
@@ -165,7 +168,7 @@ describe('service', () => {
       { checkCmd: undefined, verifyCmd, service: { id: 'nginx' } },
     ]);
     expect(await resource(...group('nginx.conf'))).toMatchObject({
-      checkCmd: 'nginx -t -c {{src|quoted}}',
+      checkCmd: 'nginx -t -c {{src|quoted}} "$@"',
       verifyCmd: undefined,
     });
   });

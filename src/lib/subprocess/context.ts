@@ -1,0 +1,65 @@
+import { shellQuote } from '../text/shell-quote.js';
+import { commandEnvironment, searchPath } from './environment.js';
+import type { CommandContext, CommandSpec, Credentials } from './types.js';
+
+/** Carries the script that sets the variables and the directory. Unlike arguments, it is hidden from other accounts. */
+const SETUP = 'CONFETD_SETUP';
+const SETUP_AND_RUN = `eval "$${SETUP}"; unset ${SETUP}; exec "$@"`;
+
+/** A program to start, with its arguments and its whole environment. */
+export interface Invocation {
+  readonly argv: readonly string[];
+  readonly env: NodeJS.ProcessEnv;
+}
+
+/**
+ * How to start a command in a context, with the variables `added`. The context's variables are set by a shell that
+ * already runs as the context's account: one such as LD_PRELOAD must not affect the program that drops the privileges.
+ */
+export function invocationOf(
+  spec: CommandSpec,
+  added: Readonly<Record<string, string>> | undefined,
+  context: CommandContext | undefined,
+): Invocation {
+  const args = context?.args ?? [];
+  const argv =
+    typeof spec === 'string'
+      ? ['/bin/sh', '-c', spec, ...(args.length > 0 ? ['/bin/sh', ...args] : [])]
+      : spec;
+  if (context === undefined) return { argv, env: commandEnvironment(added) };
+  const { credentials, variables, inheritsVariables, directory } = context;
+  const PATH = searchPath(process.env.PATH);
+  const setup = Object.entries({ ...variables, ...added, PATH })
+    .filter(([name]) => isVariableName(name))
+    // With `command`, a variable that the shell keeps read-only doesn't end it.
+    .map(([name, value]) => `command export ${name}=${shellQuote(value)} 2>/dev/null`);
+  if (directory !== undefined) setup.push(`cd ${shellQuote(directory)} 2>/dev/null || cd /`);
+  return {
+    argv: [
+      ...(credentials ? dropPrivileges(credentials) : []),
+      '/bin/sh',
+      '-c',
+      SETUP_AND_RUN,
+      '/bin/sh',
+      ...argv,
+    ],
+    env: { ...(inheritsVariables && process.env), PATH, [SETUP]: setup.join('\n') },
+  };
+}
+
+export function isVariableName(name: string): boolean {
+  return /^[A-Za-z_]\w*$/.test(name);
+}
+
+/** Node.js can start a program as another user, but not with supplementary groups or capabilities. */
+function dropPrivileges({ uid, gid, groups, capabilities }: Credentials): readonly string[] {
+  const kept = capabilities.map((name) => `+${name}`).join(',');
+  return [
+    'setpriv',
+    `--reuid=${uid}`,
+    `--regid=${gid}`,
+    groups.length === 0 ? '--clear-groups' : `--groups=${groups.join(',')}`,
+    ...(kept === '' ? [] : [`--inh-caps=${kept}`, `--ambient-caps=${kept}`]),
+    '--',
+  ];
+}

@@ -1,0 +1,72 @@
+import type { Host } from '../host.js';
+import { parseAssignments } from './environment-file.js';
+
+const SYSTEMCTL_TIMEOUT_MS = 5_000;
+const PROPERTIES =
+  'LoadState,PIDFile,User,Group,SupplementaryGroups,DynamicUser,AmbientCapabilities,Environment,EnvironmentFiles,UnsetEnvironment,WorkingDirectory,ExecStart';
+const ESCAPES: Readonly<Record<string, string>> = { n: '\n', t: '\t', r: '\r' };
+
+/** How systemd starts a unit, with its drop-ins applied and specifiers such as `%i` replaced. */
+export interface UnitSettings {
+  readonly name: string;
+  readonly pidFile: string | undefined;
+  /** Names or numbers. */
+  readonly user: string | undefined;
+  readonly group: string | undefined;
+  readonly supplementaryGroups: readonly string[];
+  /** Whether the user exists only while the unit runs. */
+  readonly hasDynamicUser: boolean;
+  /** Such as `net_bind_service`. */
+  readonly capabilities: readonly string[];
+  readonly variables: Readonly<Record<string, string>>;
+  readonly environmentFiles: readonly { readonly path: string; readonly isOptional: boolean }[];
+  readonly unsetVariables: readonly string[];
+  /** `~` is the user's home directory. */
+  readonly directory: string;
+  /** The words of `ExecStart=`, joined by spaces. Variables aren't expanded yet. */
+  readonly commandLine: string;
+}
+
+/** Resolves with undefined if there is no such unit, if it is masked, or if systemd doesn't respond. */
+export async function readUnitSettings(name: string, host: Host): Promise<UnitSettings | undefined> {
+  const { ok, output } = await host.run(['systemctl', 'show', `--property=${PROPERTIES}`, '--', name], {
+    timeoutMs: SYSTEMCTL_TIMEOUT_MS,
+  });
+  const lines = output.split('\n');
+  const all = (property: string): readonly string[] =>
+    lines.filter((line) => line.startsWith(`${property}=`)).map((line) => line.slice(property.length + 1));
+  const one = (property: string): string => all(property)[0] ?? '';
+  if (!ok || one('LoadState') !== 'loaded') return undefined;
+  return {
+    name,
+    pidFile: one('PIDFile') || undefined,
+    user: one('User') || undefined,
+    group: one('Group') || undefined,
+    supplementaryGroups: splitWords(one('SupplementaryGroups')),
+    hasDynamicUser: one('DynamicUser') === 'yes',
+    capabilities: splitWords(one('AmbientCapabilities')).map((word) => word.replace(/^cap_/, '')),
+    variables: parseAssignments(splitWords(one('Environment'))),
+    environmentFiles: all('EnvironmentFiles').flatMap((line) => {
+      const [, path, ignoresErrors] = /^(.+) \(ignore_errors=(\w+)\)$/.exec(line) ?? [];
+      return path === undefined ? [] : [{ path, isOptional: ignoresErrors === 'yes' }];
+    }),
+    unsetVariables: splitWords(one('UnsetEnvironment')),
+    // A directory that may be missing is shown with a prefix.
+    directory: one('WorkingDirectory').replace(/^[!-]/, '') || '/',
+    commandLine: / argv\[\]=(.*) ; ignore_errors=/.exec(one('ExecStart'))?.[1] ?? '',
+  };
+}
+
+/** systemctl puts a word of a list in double quotes if it has special characters. */
+function splitWords(list: string): readonly string[] {
+  return [...list.matchAll(/"((?:\\.|[^"\\])*)"|\S+/g)].map(
+    ([word, quoted]) =>
+      quoted?.replace(/\\(.)/g, (_all, escaped: string) => ESCAPES[escaped] ?? escaped) ?? word,
+  );
+}
+
+/** /var/run is the old name of /run. */
+export function isSamePidFile(path: string, other: string): boolean {
+  const normalize = (text: string): string => text.replace(/^\/var\/run\//, '/run/');
+  return normalize(path) === normalize(other);
+}

@@ -1,0 +1,54 @@
+import { readFileSync, readlinkSync } from 'node:fs';
+import { endianness } from 'node:os';
+import type { ProcessStart } from '../host.js';
+
+// getauxval(3)
+const AT_UID = 11;
+const AT_SECURE = 23;
+const CAP_NET_BIND_SERVICE = 10n;
+
+/** See `Processes.start`. */
+export function readProcessStart(pid: number): ProcessStart | undefined {
+  const read = (name: string): string => readFileSync(`/proc/${pid}/${name}`, 'utf8');
+  const isShared = (namespace: string): boolean =>
+    readlinkSync(`/proc/${pid}/ns/${namespace}`) === readlinkSync(`/proc/self/ns/${namespace}`);
+  try {
+    if (!['mnt', 'user'].every(isShared)) return undefined;
+    const [environment, commandLine] = [
+      read('environ').split('\0'),
+      read('cmdline').replaceAll('\0', ' ').trim(),
+    ];
+    const directory = readlinkSync(`/proc/${pid}/cwd`);
+    // These come last, so that a process can't show one program's variables and then become root as another.
+    const status = read('status');
+    const vector = readAuxiliaryVector(pid);
+    if (vector.get(AT_SECURE) !== 0) return undefined;
+    const field = (name: string): string => new RegExp(`^${name}:(.*)$`, 'm').exec(status)?.[1]?.trim() ?? '';
+    const ids = (name: string): number[] => (field(name).match(/\d+/g) ?? []).map(Number);
+    const [[uid], [gid]] = [ids('Uid'), ids('Gid')];
+    if (uid === undefined || gid === undefined) return undefined;
+    return {
+      uid,
+      gid,
+      groups: ids('Groups'),
+      hasChangedUser: vector.get(AT_UID) !== uid,
+      mayBindLowPorts: ((BigInt(`0x0${field('CapEff')}`) >> CAP_NET_BIND_SERVICE) & 1n) === 1n,
+      environment,
+      commandLine,
+      directory,
+    };
+  } catch {
+    return undefined;
+  }
+}
+
+/** What the kernel has passed to the program at its start: pairs of machine words, of which only the low half matters. */
+function readAuxiliaryVector(pid: number): ReadonlyMap<number, number> {
+  const bytes = readFileSync(`/proc/${pid}/auxv`);
+  const size = ['arm', 'ia32'].includes(process.arch) ? 4 : 8;
+  const word = (at: number): number =>
+    endianness() === 'LE' ? bytes.readUInt32LE(at) : bytes.readUInt32BE(at + size - 4);
+  const vector = new Map<number, number>();
+  for (let at = 0; at + 2 * size <= bytes.length; at += 2 * size) vector.set(word(at), word(at + size));
+  return vector;
+}
