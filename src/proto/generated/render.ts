@@ -118,6 +118,7 @@ export enum Reason_Code {
   GROUP_ROLLED_BACK = 62,
   HOOK_FAILED = 63,
   SERVICE_CRASHED = 64,
+  NOT_IN_FORCE = 65,
   /** UNVERIFIED - Warnings. RELOAD_LOOP is also one. */
   UNVERIFIED = 100,
   NOT_RUNNING = 101,
@@ -626,6 +627,8 @@ export enum ServiceStatus_Result {
   /** NOT_RUNNING - It was stopped on purpose, and reads the file when it starts. */
   NOT_RUNNING = 3,
   UNVERIFIED = 4,
+  /** NOT_IN_FORCE - It goes on without the file, or a part of it, until it is restarted. */
+  NOT_IN_FORCE = 5,
 }
 
 export interface ServiceStep {
@@ -644,6 +647,8 @@ export enum ServiceStep_Kind {
   PROOF = 4,
   PROBE = 5,
   HEALTH = 6,
+  /** COMPARE - The service was asked whether it runs with the file. */
+  COMPARE = 7,
 }
 
 export interface LineCounts {

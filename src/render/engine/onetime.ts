@@ -88,6 +88,8 @@ export async function renderOnce(
   });
   controller.update(await definitions.replace(expanded.resources), undefined);
   await controller.idle();
+  // The service may have been restarted since an earlier run.
+  await Promise.all([...controller.serviceGroups].map((group) => group.reviewNotInForce()));
   const managed = [...controller.files];
   for (const file of managed) if (file.isPruned) await definitions.prune(file.dest);
 

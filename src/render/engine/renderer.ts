@@ -214,6 +214,10 @@ export class Renderer {
     this.#healthCheck ??= Promise.all(
       [...this.#controller.serviceGroups].map(async (group) => {
         if (await group.checkHealth()) reporter.onHealthChanged(group);
+        for (const file of await group.reviewNotInForce()) {
+          reporter.onInForce(file);
+          if (file.isPruned) this.#loader.prune(file.dest, () => file.isPruned);
+        }
       }),
     ).finally(() => {
       this.#healthCheck = undefined;
@@ -318,11 +322,12 @@ export class Renderer {
       (file) =>
         dest !== '' ||
         stateOf(file.reason) === 'Failed' ||
-        file.record.value.dueReload !== undefined ||
+        (file.record.value.dueReload ?? file.notInForce) !== undefined ||
         hasCrashed(file),
     );
     for (const file of files) {
-      if (hasCrashed(file)) file.record.update({ dueReload: file.record.value.dueReload ?? DUE });
+      if (hasCrashed(file) || file.notInForce !== undefined)
+        file.record.update({ dueReload: file.record.value.dueReload ?? DUE });
       file.resetReload();
     }
     this.#tryAgain(files, 'retry');

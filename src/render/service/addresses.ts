@@ -1,6 +1,7 @@
 import { isIP, isIPv6 } from 'node:net';
 import type { Listener } from './host.js';
 import { findMatchesInEach } from './regex-search.js';
+import { loadingOf } from './roles.js';
 import type { FileChange, ServiceSpec } from './types.js';
 
 /** A listen address in a configuration file. */
@@ -27,12 +28,17 @@ export function addedAddresses(spec: ServiceSpec, files: readonly FileChange[]):
 
 /** Returns the listen addresses in the old or the new version of the files. */
 export function listenAddresses(
-  { listen }: ServiceSpec,
+  spec: ServiceSpec,
   files: readonly FileChange[],
   version: 'before' | 'after',
 ): readonly FileAddress[] {
-  const contents = files.map((file) => file[version]);
-  const matches = listen.map((pattern) => findMatchesInEach(contents, pattern));
+  const patterns = files.map((file) => loadingOf(spec, file).listen);
+  const matches = [...new Set(patterns.flat())].map((pattern) =>
+    findMatchesInEach(
+      files.map((file, index) => (patterns[index]?.includes(pattern) ? file[version] : undefined)),
+      pattern,
+    ),
+  );
   return files.flatMap(({ dest }, index) =>
     parseAddresses(matches.flatMap((byFile) => byFile[index] ?? [])).map((address) => ({ ...address, dest })),
   );

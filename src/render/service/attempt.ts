@@ -1,5 +1,4 @@
 import { formatSeconds } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
 import { sleep, unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { commandText } from '../../lib/subprocess/index.js';
 import { type Address, addedAddresses, listenAddresses } from './addresses.js';
@@ -10,9 +9,10 @@ import { findMainProcess, findUnitProcess, type NotRunning, type ProcessLookup }
 import { describeUnresponsiveSystemd, findUnit, resetStartLimit, type Unit } from './process/systemd.js';
 import { describeObservationError, prove, STOPPING } from './proof/prove.js';
 import type { ProofPoll, ProofStrategy } from './proof/strategy.js';
-import { needsRestart, reload, reloadByCommand } from './reload.js';
+import { reload, reloadByCommand } from './reload.js';
 import { type StartTask, startService } from './start.js';
-import type { ServiceChange, ServiceResult, ServiceSpec, ServiceStep } from './types.js';
+import type { StepRecorder } from './steps.js';
+import type { ServiceChange, ServiceResult, ServiceSpec } from './types.js';
 
 /**
  * The proof verifies that a service has loaded its new files. Its timeout is at least BASE_PROOF_MS plus
@@ -48,7 +48,16 @@ export interface ServiceState {
   reloadsInPlace: boolean;
 }
 
-interface AttemptOptions {
+/** What the attempts of one change have in common. */
+export interface Progress {
+  readonly steps: StepRecorder;
+  /** Whether an attempt has been made, so that the service is no longer as it was before the change. */
+  hasBegun: boolean;
+  /** Why the probe failed before the change, if it did. */
+  baselineProbeError: string | undefined;
+}
+
+export interface AttemptOptions {
   readonly spec: ServiceSpec;
   readonly host: Host;
   readonly strategy: ProofStrategy;
@@ -64,10 +73,16 @@ interface AttemptOptions {
    * by itself.
    */
   readonly preSwapPoll: ProofPoll | undefined;
+  /** Modified by the attempt. */
+  readonly progress: Progress;
+  /** Whether no other reload follows. Only then can the probe be expected to succeed. */
+  readonly isLast: boolean;
+  /** Whether the files have settings that this reload can't apply, possibly their addresses. */
+  readonly isPartial: boolean;
   readonly signal: AbortSignal;
 }
 
-type AttemptResult = Omit<ServiceResult, 'steps'>;
+export type AttemptResult = Omit<ServiceResult, 'steps' | 'notInForce'>;
 
 /**
  * One attempt to activate the files that are in place: finds the service, then updates, reloads or starts it, runs the
@@ -78,36 +93,34 @@ export class Attempt {
   readonly #steps: StepRecorder;
   /** Timeout of the proof. */
   readonly #timeoutMs: number;
-  /** Why the probe failed before the change, if it did. */
-  #baselineProbeError: string | undefined;
+  readonly #progress: Progress;
   #childrenBeforeReload: readonly ProcessInfo[] = [];
   readonly #redact: (text: string) => string;
 
   constructor(options: AttemptOptions) {
-    const { spec, change, state } = options;
-    if (change.purpose === 'change') state.wasRestarted = needsRestart(spec, change.files);
-    this.#options =
-      state.wasRestarted || options.isCrashLooping
-        ? { ...options, spec: { ...spec, reload: 'restart' } }
-        : options;
+    const { spec, change, progress } = options;
+    this.#options = options;
     this.#redact = change.redact ?? ((text) => text);
-    this.#steps = new StepRecorder(options.host.clock);
+    this.#steps = progress.steps;
+    this.#progress = progress;
     this.#timeoutMs =
       Math.max(spec.proofTimeoutMs, BASE_PROOF_MS + CHECK_TIME_FACTOR * change.checkMs) +
       (change.purpose === 'rollback' ? RECOVERY_MS : 0);
   }
 
-  get steps(): readonly ServiceStep[] {
-    return this.#steps.recorded;
+  async run(): Promise<AttemptResult> {
+    const result = await this.#apply();
+    this.#progress.hasBegun = true;
+    return result;
   }
 
-  async run(): Promise<ServiceResult> {
-    const result = await this.#apply();
+  /** Follows the service's health for as long as the change asks, after the last attempt has ended with `result`. */
+  async monitor(result: AttemptResult): Promise<AttemptResult> {
     const { purpose, healthyForMs = 0 } = this.#options.change;
     // An unverified change is monitored too: its health is all that is known about it.
     const isRunning = result.status === 'active' || result.status === 'unverified';
     const isMonitored = isRunning && purpose === 'change' && healthyForMs > 0;
-    return { ...(isMonitored ? await this.#monitorHealth(result, healthyForMs) : result), steps: this.steps };
+    return isMonitored ? this.#monitorHealth(result, healthyForMs) : result;
   }
 
   /** Checks the service's health for `forMs`, and returns the first failure, or else `result`. */
@@ -138,7 +151,7 @@ export class Attempt {
       if (isNotRunning(current))
         return this.#rejectedOrStopped(current, { ...result, reason: 'it has exited' }, true);
     }
-    if (spec.probe === undefined || this.#baselineProbeError !== undefined) return undefined;
+    if (spec.probe === undefined || this.#progress.baselineProbeError !== undefined) return undefined;
     const probed = await probe(spec.probe, host, signal);
     return probed.ok || signal.aborted ? undefined : probeFailed(result, probed);
   }
@@ -173,17 +186,12 @@ export class Attempt {
 
   /** Applies the change by a live update if the service supports that, and otherwise by a reload. */
   async #update(main: ProcessInfo): Promise<AttemptResult> {
-    const { spec, host, strategy, change, state, signal } = this.#options;
+    const { spec, strategy, change, state } = this.#options;
     state.lastMain = main;
     state.hasCrashed = false;
     if (change.purpose === 'rollback') return this.#rollBack(main);
-    await this.#recordPorts(main);
-    state.pidBeforeChange = main.pid;
-    if (spec.probe !== undefined && change.isResumed !== true) {
-      const { ok, text } = await probe(spec.probe, host, signal, BASELINE_ATTEMPTS);
-      this.#baselineProbeError = ok ? undefined : text;
-    }
-    if (strategy.update === undefined) return this.#reload(main);
+    if (!this.#progress.hasBegun) await this.#recordBaseline(main);
+    if (strategy.update === undefined || spec.reload === 'restart') return this.#reload(main);
     const update = await this.#steps.record('update', async () => {
       const updated = await this.#withTimeout((deadline) => strategy.update?.(change.files, main, deadline));
       if (updated === undefined) return undefined;
@@ -191,6 +199,17 @@ export class Attempt {
     });
     if (update?.ok !== true) return this.#reload(main);
     return this.#probe({ status: 'active', reason: update.text, output: '', notified: true });
+  }
+
+  /** Records how the service was before the change. */
+  async #recordBaseline(main: ProcessInfo): Promise<void> {
+    const { spec, host, change, state, signal } = this.#options;
+    await this.#recordPorts(main);
+    state.pidBeforeChange = main.pid;
+    if (spec.probe !== undefined && change.isResumed !== true) {
+      const { ok, text } = await probe(spec.probe, host, signal, BASELINE_ATTEMPTS);
+      this.#progress.baselineProbeError = ok ? undefined : text;
+    }
   }
 
   /**
@@ -367,8 +386,9 @@ export class Attempt {
       host,
       poll,
       find: (lastMain: ProcessInfo) => this.#findAgain(lastMain).then(mainProcess),
-      addresses:
-        change.purpose === 'change'
+      addresses: this.#options.isPartial
+        ? []
+        : change.purpose === 'change'
           ? addedAddresses(spec, change.files)
           : this.#addresses().filter(({ port }) => state.portsBeforeChange.has(port)),
       timeoutMs: this.#timeoutMs,
@@ -390,17 +410,17 @@ export class Attempt {
 
   async #probe(result: AttemptResult): Promise<AttemptResult> {
     const { spec, host, state, signal } = this.#options;
-    if (spec.probe === undefined) return result;
+    if (spec.probe === undefined || !this.#options.isLast) return result;
     const before = await this.#find();
     const { probe: probeSpec } = spec;
-    const attempts = this.#baselineProbeError === undefined ? undefined : BASELINE_ATTEMPTS;
+    const attempts = this.#progress.baselineProbeError === undefined ? undefined : BASELINE_ATTEMPTS;
     const { ok, text, output } = await this.#steps.record('probe', () =>
       probe(probeSpec, host, signal, attempts),
     );
     if (ok) return result;
     if (signal.aborted) return { ...result, status: 'unverified', reason: STOPPING };
     const current = state.lastMain === undefined ? before : await this.#findAgain(state.lastMain);
-    if (this.#baselineProbeError !== undefined && !isNotRunning(current)) {
+    if (this.#progress.baselineProbeError !== undefined && !isNotRunning(current)) {
       // The new files aren't to blame, but nothing shows that the service is healthy with them.
       const reason = `${result.reason}, but the probe fails as it did before: ${text}`;
       return { ...result, status: 'unverified', reason };
@@ -420,7 +440,7 @@ export class Attempt {
     const { spec, strategy, change } = this.#options;
     if (spec.reload === undefined) return unverifiablePoll('it reads them by itself');
     try {
-      const poll = await this.#withTimeout((deadline) => strategy.captureBaseline(main, deadline));
+      const poll = await this.#withTimeout((deadline) => strategy.captureBaseline(main, deadline, change));
       if (poll !== undefined || change.purpose === 'change') return poll;
     } catch (error) {
       return unverifiablePoll(describeObservationError(error));
@@ -432,7 +452,7 @@ export class Attempt {
   async #captureStartBaseline(): Promise<ProofPoll> {
     try {
       const poll = await this.#withTimeout((deadline) =>
-        this.#options.strategy.captureBaseline(undefined, deadline),
+        this.#options.strategy.captureBaseline(undefined, deadline, this.#options.change),
       );
       return poll ?? unverifiablePoll('no response');
     } catch (error) {
@@ -506,27 +526,4 @@ function describeStopped({ reason }: NotRunning): string {
 function unverifiablePoll(cause: string): ProofPoll {
   const reason = `it gives no indication that it has loaded the files: ${cause}`;
   return () => Promise.resolve({ state: 'unverified', reason });
-}
-
-/** Records what was done to a service, and how long it took. */
-class StepRecorder {
-  readonly recorded: ServiceStep[] = [];
-  readonly #clock: Clock;
-
-  constructor(clock: Clock) {
-    this.#clock = clock;
-  }
-
-  /** Nothing is recorded if the action returns undefined, because there was nothing to do. */
-  async record<T extends Pick<ServiceStep, 'ok' | 'text'> | undefined>(
-    type: ServiceStep['type'],
-    action: () => Promise<T>,
-  ): Promise<T> {
-    const start = this.#clock.monotonicMs();
-    const result = await action();
-    if (result === undefined) return result;
-    const { ok, text } = result;
-    this.recorded.push({ type, ok, text, durationMs: this.#clock.monotonicMs() - start });
-    return result;
-  }
 }

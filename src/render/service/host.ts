@@ -161,6 +161,8 @@ export interface HostFiles {
    * has no lines. Rejects if the file can't be read.
    */
   lines(path: string, from: number): Promise<{ readonly text: string; readonly end: number }>;
+  /** Calls `use` with the path of a temporary file that only confetd's user can read, and then removes the file. */
+  withPrivateCopy<T>(content: Buffer, use: (path: string) => Promise<T>): Promise<T>;
   /** Whether a program is in the search path of commands. */
   hasProgram(name: string): Promise<boolean>;
 }

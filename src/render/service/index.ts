@@ -6,12 +6,12 @@
  * proof, which shows that it has loaded the files (`proof/`, `haproxy/`), and by its health probe if it has one. Calls
  * for one service are serialized, never reject, and are bounded by timeouts. A service that has crashed is started
  * again; one that was stopped on purpose stays stopped. This module never writes the files: the engine swaps them, and
- * rolls them back if the result is `rejected`.
+ * rolls them back if the result is `rejected`. A file that takes a restart which isn't allowed stays, as not in force.
  *
- * Start with `types.ts`, then read `services.ts`, `attempt.ts` for a change and `observer.ts` for the time between
- * changes. They reach the operating system through `host.ts`, which `linux/` implements. `check/` finds the account, the
- * variables and the arguments of a service, with which the engine runs its checks. `supervisor/` is separate: it
- * runs the child process of `[exec]`.
+ * Start with `types.ts`, then read `services.ts`, `activation.ts` and `attempt.ts` for a change, and `observer.ts` for
+ * the time between changes. They reach the operating system through `host.ts`, which `linux/` implements. `check/` finds
+ * the account, the variables and the arguments of a service, with which the engine runs its checks. `supervisor/` is
+ * separate: it runs the child process of `[exec]`.
  */
 
 export { UNIT_USER } from './check/context.js';
@@ -33,6 +33,7 @@ export type {
   FileChange,
   Health,
   Loading,
+  NotInForce,
   Probe,
   Proof,
   ProofQuery,

@@ -1,14 +1,13 @@
 import { messageOf, systemCode } from '../../lib/index.js';
 import type { CommandSpec } from '../../lib/subprocess/index.js';
-import { commandTitle, describeExit, substituteDest } from '../../lib/subprocess/index.js';
+import { commandTitle, describeExit, hasPlaceholder, substituteDest } from '../../lib/subprocess/index.js';
 import type { Host, ProcessInfo } from './host.js';
 import { pollUntil } from './poll.js';
 import { findMainProcess } from './process/find.js';
 import { findUnit } from './process/systemd.js';
 import { terminateProcesses } from './process/terminate.js';
-import { findMatches } from './regex-search.js';
 import { hasSupervisor } from './start.js';
-import type { FileChange, ServiceChange, ServiceSpec } from './types.js';
+import type { ServiceChange, ServiceSpec } from './types.js';
 
 /** Time for a new process to install its signal handlers. nginx first spends 2.5 s retrying a port that is in use. */
 const SIGNAL_HANDLER_TIMEOUT_MS = 3_000;
@@ -20,14 +19,6 @@ interface ReloadResult {
   readonly output: string;
   /** Whether the service may have seen the reload. */
   readonly notified: boolean;
-}
-
-/** Whether the files differ in something that the service reads only when it starts. */
-export function needsRestart({ restartFor }: ServiceSpec, files: readonly FileChange[]): boolean {
-  return restartFor.some((pattern) => {
-    const found = (file: Buffer | undefined): string => findMatches(file, pattern).join('\n');
-    return files.some(({ before, after }) => found(before) !== found(after));
-  });
 }
 
 /** Whether `main` may be stopped: it is certain to be the service, and something would start it again. */
@@ -59,8 +50,14 @@ export async function reload(
     return { ok: true, text: 'the service reads the file by itself', output: '', notified: true };
   if (spec.reload === 'restart') return stop(main, spec, host);
   if ('signal' in spec.reload) return sendSignal(main, spec.reload.signal, spec, host);
-  const dest = files[0]?.dest ?? '';
-  return reloadByCommand(substituteDest(spec.reload.command, dest), spec, host, signal);
+  const { command } = spec.reload;
+  const [first = command, ...others] = hasPlaceholder(command)
+    ? files.map(({ dest }) => substituteDest(command, dest))
+    : [];
+  let result = await reloadByCommand(first, spec, host, signal);
+  for (const next of others)
+    if (result.ok) result = { ...(await reloadByCommand(next, spec, host, signal)), notified: true };
+  return result;
 }
 
 export async function reloadByCommand(

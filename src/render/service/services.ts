@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Mutex } from '../../lib/index.js';
 import { unlessAborted, withDeadline } from '../../lib/io/index.js';
-import { Attempt, type ServiceState } from './attempt.js';
+import { Activation } from './activation.js';
+import type { ServiceState } from './attempt.js';
 import { StartInspector } from './check/inspector.js';
 import type { Host, ProcessInfo } from './host.js';
 import { markLogEnd } from './log-tail.js';
@@ -13,11 +14,16 @@ import { describeObservationError } from './proof/prove.js';
 import { createProofStrategy } from './proof/select.js';
 import type { ProofPoll, ProofStrategy } from './proof/strategy.js';
 import { canRestart } from './reload.js';
+import { ReplacedVersions } from './replaced-versions.js';
+import { review } from './review.js';
+import { loadKey, planLoads } from './roles.js';
 import type {
   CheckContext,
   FileChange,
   Health,
+  NotInForce,
   Preparation,
+  Review,
   Service,
   ServiceChange,
   ServiceResult,
@@ -30,6 +36,14 @@ const INSPECT_TIMEOUT_MS = 5_000;
 
 const PLAIN_RELOAD: Preparation = { method: 'reload', pressure: undefined, conflicts: new Map() };
 const NO_PROC = 'this host has no /proc, so confetd sees no processes';
+
+/** What the proofs of a change's roles find before the swap. */
+interface PreparedLoads {
+  canUpdate: boolean;
+  conflicts: readonly (readonly [dest: string, description: string])[];
+  /** By `loadKey`. */
+  readonly polls: Map<string, ProofPoll>;
+}
 
 /** Creates the registry of a host's services, which lives as long as the renderer. */
 export function createServices(host: Host): Services {
@@ -44,7 +58,7 @@ export function createServices(host: Host): Services {
   };
 }
 
-/** A {@link Service} on a {@link Host}. It keeps the state between changes; {@link Attempt} applies each of them. */
+/** A {@link Service} on a {@link Host}. It keeps the state between changes; {@link Activation} applies each of them. */
 class ManagedService implements Service {
   readonly #host: Host;
   readonly #observer: ServiceObserver;
@@ -52,15 +66,17 @@ class ManagedService implements Service {
   readonly #state: ServiceState;
   readonly #locks: ServiceLocks;
   #spec: ServiceSpec;
-  #strategy: ProofStrategy;
-  #preSwapPoll: ProofPoll | undefined;
+  readonly #strategies = new Map<string, ProofStrategy>();
+  readonly #replaced = new ReplacedVersions();
+  #preSwapPolls: ReadonlyMap<string, ProofPoll> = new Map();
+  /** Whether `review` has been called since the last change. */
+  #isReviewed = false;
   #isApplying = false;
 
   constructor(spec: ServiceSpec, host: Host, locks: ServiceLocks) {
     this.#host = host;
     this.#locks = locks;
     this.#spec = spec;
-    this.#strategy = createProofStrategy(spec, host);
     this.#observer = new ServiceObserver(host);
     this.#inspector = new StartInspector(host);
     this.#state = {
@@ -76,7 +92,7 @@ class ManagedService implements Service {
   configure(spec: ServiceSpec): void {
     if (isDeepStrictEqual(spec, this.#spec)) return;
     this.#spec = spec;
-    this.#strategy = createProofStrategy(spec, this.#host);
+    this.#strategies.clear();
   }
 
   async health(): Promise<Health> {
@@ -114,32 +130,85 @@ class ManagedService implements Service {
       this.#isApplying = true;
       const result = await this.#apply(change, signal);
       this.#isApplying = false;
+      this.#isReviewed = false;
       return result;
     });
   }
 
+  review(request: Review, signal: AbortSignal): Promise<ReadonlyMap<string, NotInForce>> {
+    const unchanged = new Map(request.files.map(({ dest, notInForce }) => [dest, notInForce]));
+    return this.#locks.run(this.#spec, async () => {
+      const [spec, host, replaced] = [this.#spec, this.#host, this.#replaced];
+      const lookup = await this.#inspect((deadline) =>
+        this.#observer.observe(spec, this.#state.lastMain, deadline),
+      );
+      if (lookup?.state !== 'running' && lookup?.state !== 'oneshot') return unchanged;
+      const main = lookup.state === 'running' ? lookup.main : undefined;
+      const mayHaveReloaded = !this.#isReviewed;
+      this.#isReviewed = true;
+      return review({ ...request, spec, host, replaced, main, mayHaveReloaded }, signal).catch(
+        () => unchanged,
+      );
+    });
+  }
+
+  /** Roles with the same proof share a strategy, which may remember what it has done to the service. */
+  #strategyOf(spec: ServiceSpec): ProofStrategy {
+    const { proof, reload, logFile, unit } = spec;
+    const key = JSON.stringify([
+      proof,
+      proof.type === 'exit' && reload,
+      proof.type === 'log' && [logFile, unit],
+    ]);
+    const strategy = this.#strategies.get(key) ?? createProofStrategy(spec, this.#host);
+    this.#strategies.set(key, strategy);
+    return strategy;
+  }
+
   async #prepare(files: readonly FileChange[], signal: AbortSignal): Promise<Preparation> {
-    const [spec, strategy] = [this.#spec, this.#strategy];
+    const spec = this.#spec;
     const lookup = await this.#observer.observe(spec, this.#state.lastMain, signal);
     if (lookup.state === 'crashed')
       return { ...PLAIN_RELOAD, conflicts: await findPortConflicts(spec, this.#host, undefined, files) };
     if (lookup.state !== 'running') return PLAIN_RELOAD;
     const { main } = lookup;
     // Each of these can fail by itself, as for lack of permission, and must not hide the results of the others.
-    const [ports, others, canUpdate, pressure, poll] = await Promise.all([
+    const [ports, pressure, loads] = await Promise.all([
       findPortConflicts(spec, this.#host, main, files).catch(() => undefined),
-      strategy.findConflicts?.(files, main).catch(() => undefined),
-      !this.#observer.isCrashLooping && strategy.canUpdate?.(files, main, signal).catch(() => false),
       this.#pressure(main).catch(() => undefined),
-      // If the service detects replaced files by itself, the state to compare with must be captured before the swap.
-      spec.reload === undefined ? strategy.captureBaseline(main, signal).catch(() => undefined) : undefined,
+      this.#prepareLoads(files, main, signal),
     ]);
-    if (!signal.aborted) this.#preSwapPoll = poll;
+    if (!signal.aborted) this.#preSwapPolls = loads.polls;
     return {
-      method: canUpdate === true ? 'runtime' : 'reload',
+      method: loads.canUpdate ? 'runtime' : 'reload',
       pressure,
-      conflicts: new Map([...(others ?? []), ...(ports ?? [])]),
+      conflicts: new Map([...loads.conflicts, ...(ports ?? [])]),
     };
+  }
+
+  async #prepareLoads(
+    changed: readonly FileChange[],
+    main: ProcessInfo,
+    signal: AbortSignal,
+  ): Promise<PreparedLoads> {
+    const prepared: PreparedLoads = {
+      canUpdate: !this.#observer.isCrashLooping,
+      conflicts: [],
+      polls: new Map(),
+    };
+    for (const { spec, files } of planLoads(this.#spec, changed)) {
+      const strategy = this.#strategyOf(spec);
+      const [conflicts, canUpdate, poll] = await Promise.all([
+        strategy.findConflicts?.(files, main).catch(() => undefined),
+        prepared.canUpdate && strategy.canUpdate?.(files, main, signal).catch(() => false),
+        // If the service detects replaced files by itself, the state to compare with must be captured before the swap.
+        spec.reload === undefined ? strategy.captureBaseline(main, signal).catch(() => undefined) : undefined,
+      ]);
+      prepared.canUpdate = canUpdate === true;
+      prepared.conflicts = [...prepared.conflicts, ...(conflicts ?? [])];
+      if (poll !== undefined) prepared.polls.set(loadKey(spec), poll);
+    }
+    return prepared;
   }
 
   async #pressure(main: ProcessInfo): Promise<number | undefined> {
@@ -149,43 +218,43 @@ class ManagedService implements Service {
   }
 
   async #apply(change: ServiceChange, signal: AbortSignal): Promise<ServiceResult> {
-    const [host, state, configured, preSwapPoll] = [this.#host, this.#state, this.#spec, this.#preSwapPoll];
-    this.#preSwapPoll = undefined;
+    const [host, state, configured, preSwapPolls] = [this.#host, this.#state, this.#spec, this.#preSwapPolls];
+    this.#preSwapPolls = new Map();
     if (!(await host.processes.visible())) {
       const reason = `${NO_PROC} and has not reloaded it: set a reload_cmd`;
       return { status: 'unverified', reason, output: '', notified: false, steps: [] };
     }
-    let attempt: Attempt | undefined;
+    let activation: Activation | undefined;
     try {
       const lookup = await this.#observer.observe(configured, state.lastMain, signal);
       const logFile = await this.#findLogFile(lookup).catch(() => configured.logFile);
       const spec = { ...this.#observer.withUnit(configured), logFile };
-      const strategy = logFile === configured.logFile ? this.#strategy : createProofStrategy(spec, host);
       const isCrashLooping =
         this.#observer.isCrashLooping &&
         lookup.state === 'running' &&
         (await canRestart(spec, host, lookup.main, signal));
-      attempt = new Attempt({
+      activation = new Activation({
         spec,
         host,
-        strategy,
+        strategyOf: (load) => this.#strategyOf(load),
+        replaced: this.#replaced,
         state,
         change,
         lookup,
         isCrashLooping,
         isInOtherContainer: this.#observer.isInOtherContainer,
-        preSwapPoll,
+        preSwapPolls,
         signal,
       });
       const readLogTail = await markLogEnd(spec, host);
-      const result = await attempt.run();
+      const result = await activation.run();
       if (state.lastMain !== undefined && (result.status === 'active' || result.status === 'unverified'))
         await this.#observer.recordActivation(configured, state.lastMain, signal);
       const output = [result.output.trimEnd(), await readLogTail()].filter(Boolean).join('\n');
       return { ...result, output };
     } catch (error) {
       const reason = `it can't be observed: ${describeObservationError(error)}`;
-      return { status: 'unverified', reason, output: '', notified: true, steps: attempt?.steps ?? [] };
+      return { status: 'unverified', reason, output: '', notified: true, steps: activation?.steps ?? [] };
     }
   }
 

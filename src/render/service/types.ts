@@ -42,7 +42,7 @@ export interface ServiceSpec {
     | undefined;
   /**
    * Regular expressions for settings that the service reads only at startup. If their matches in a file change, the
-   * service is restarted instead of reloaded.
+   * file isn't in force until the service is restarted.
    */
   readonly restartFor: readonly string[];
   /** The options of the service's command line that its checks get too: see `selectArguments`. */
@@ -138,6 +138,32 @@ export interface FileChange {
   /** Also undefined if it isn't known, as after a restart. */
   readonly before: Buffer | undefined;
   readonly after: Buffer | undefined;
+  /** Whether `before` is undefined because there was no file. */
+  readonly isNew?: boolean | undefined;
+  /** Set if the version before this one wasn't in force. */
+  readonly notInForce?: NotInForce | undefined;
+}
+
+/** A file is in place, but the service doesn't run with all of it until it is restarted. The caller keeps this on disk. */
+export interface NotInForce {
+  /** What has shown it: `restartFor` or `compareCmd`. */
+  readonly cause: 'settings' | 'comparison';
+  /** A message for the operator, already redacted. */
+  readonly reason: string;
+  /** That of the file, which may have been removed. */
+  readonly role: string;
+  /** Identifies the main process that doesn't run with the file. */
+  readonly process: string;
+  /** Digests of what it does run with: the matches of `restartFor`, and the last version in force. '' if unknown. */
+  readonly settings: string;
+  readonly content: string;
+}
+
+/** A request to find out whether files have come into force. */
+export interface Review {
+  readonly files: readonly (FileChange & { readonly notInForce: NotInForce })[];
+  /** See `ServiceChange`. */
+  readonly redact: (text: string) => string;
 }
 
 /** A request to activate files, that is, to make a service load them. */
@@ -190,13 +216,18 @@ export interface ServiceResult {
   readonly notified: boolean;
   /** What was done, in order. */
   readonly steps: readonly ServiceStep[];
+  /**
+   * By destination, the files that aren't in force; `status` then describes the others. Undefined if nothing new is known
+   * about that.
+   */
+  readonly notInForce?: ReadonlyMap<string, NotInForce>;
   /** Set if the exit of a `reload_cmd` is all that is known. A failure then needn't be the fault of the files. */
   readonly exit?: Exit;
 }
 
 export interface ServiceStep {
   /** `update`: the running process was changed through its own interface, without a reload. */
-  readonly type: 'update' | 'reload' | 'start' | 'proof' | 'probe' | 'health';
+  readonly type: 'update' | 'reload' | 'start' | 'proof' | 'compare' | 'probe' | 'health';
   readonly ok: boolean;
   /** Such as `nginx -s reload: exit 0`. */
   readonly text: string;
@@ -249,6 +280,11 @@ export interface Service {
   prepare(files: readonly FileChange[]): Promise<Preparation>;
   /** Activates the files that are in place, and verifies that the service has loaded them. */
   apply(change: ServiceChange, signal: AbortSignal): Promise<ServiceResult>;
+  /**
+   * Returns, by destination, those of the files that still aren't in force. Doesn't change the service, and is cheap
+   * unless that has been restarted or reloaded since the last call.
+   */
+  review?(request: Review, signal: AbortSignal): Promise<ReadonlyMap<string, NotInForce>>;
 }
 
 /** Returns the service for a spec: always the same object for the same `id`. */

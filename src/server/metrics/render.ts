@@ -1,6 +1,11 @@
 import { Counter, Gauge, type Registry } from 'prom-client';
 import type { Clock } from '../../lib/io/index.js';
-import { Reason_Code, type RenderStatusResponse, type ResourceStatus } from '../../proto/generated/render.js';
+import {
+  Reason_Code,
+  type RenderStatusResponse,
+  type ResourceStatus,
+  ServiceStatus_Result,
+} from '../../proto/generated/render.js';
 import { reasonName, STATES, stateName } from '../../proto/index.js';
 import type { RenderControl } from '../methods/render-control.js';
 import { StatusPoller } from '../methods/render-status.js';
@@ -104,6 +109,11 @@ function registerResourceMetrics(registry: Registry, poller: StatusPoller): void
     'unverified',
     'Whether the file is in place without proof that its service has loaded it (1 or 0).',
     ({ status }) => (status?.warnings.some(({ code }) => code === Reason_Code.UNVERIFIED) ? 1 : 0),
+  );
+  gauge(
+    'not_in_force',
+    'Whether the file is in place, but its service runs without it until it is restarted (1 or 0).',
+    ({ service }) => ((service?.restored ?? service)?.result === ServiceStatus_Result.NOT_IN_FORCE ? 1 : 0),
   );
   gauge(
     'retained_keys',

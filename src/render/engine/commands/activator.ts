@@ -13,7 +13,7 @@ import type { FileChange, Service, ServiceResult, ServiceSpec, Services } from '
 import { commandService } from '../../service/index.js';
 import type { Reason } from '../core/reasons.js';
 import type { Activation } from '../core/state.js';
-import { DUE, type DueReload } from '../disk/record.js';
+import { DUE, type DueReload, type ServiceOutcome, type ServiceRecord } from '../disk/record.js';
 import type { ManagedFile } from '../file/managed-file.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import { describeSkip } from '../status/messages.js';
@@ -148,12 +148,44 @@ export class Activator {
     };
   }
 
+  /** Asks the service of files that aren't in force whether they are now. Records that, and returns those that are. */
+  async review(managed: readonly ManagedFile[]): Promise<readonly ManagedFile[]> {
+    const { sensitivity, stopping } = this.#deps;
+    const resources = managed.map(({ resource }) => resource);
+    const asked = managed.flatMap((file) => {
+      const { dest, record } = file;
+      const { notInForce } = record.value;
+      return notInForce === undefined ? [] : { file, dest, notInForce, role: notInForce.role };
+    });
+    const files = asked.map(({ file, ...change }) => ({ ...change, before: undefined, after: undefined }));
+    const request = { files, redact: sensitivity.outputRedactor(resources) };
+    const remaining = await this.reloaderOf(resources)?.service.review?.(request, stopping);
+    // A change may have brought newer knowledge meanwhile.
+    const changed = asked.filter(
+      ({ file, dest, notInForce }) =>
+        file.record.value.notInForce === notInForce && remaining?.get(dest) !== notInForce,
+    );
+    for (const {
+      file: { record },
+      dest,
+    } of changed) {
+      const notInForce = remaining?.get(dest);
+      const { service } = record.value;
+      record.update({ notInForce, service: notInForce || !service ? service : nowInForce(service) });
+    }
+    await this.#save(changed, 'going on');
+    return changed.map(({ file }) => file).filter((file) => file.notInForce === undefined);
+  }
+
   #apply({ reloader, files, purpose, isResumed }: ActivationRequest): Promise<ServiceResult> {
     const { sensitivity, reporter, stopped } = this.#deps;
     const managed = files.map(({ file }) => file);
     const records = managed.map(({ record }) => record.value);
     const change = {
-      files: files.map(({ file, revision, restoreOnFailure, ...fileChange }) => fileChange),
+      files: files.map(({ file, revision, restoreOnFailure, ...fileChange }) => ({
+        ...fileChange,
+        notInForce: file.record.value.notInForce,
+      })),
       purpose,
       isResumed,
       revision: max(files.map(({ revision }) => revision)),
@@ -188,7 +220,14 @@ export class Activator {
     const { status, reason, output, steps, exit } = result;
     const at = this.#deps.clock.wallMs();
     if (reloader.spec !== undefined) {
-      const outcome = { status, reason, output, steps };
+      if (result.notInForce !== undefined) record.update({ notInForce: result.notInForce.get(file.dest) });
+      const obstacle = result.notInForce?.get(file.dest);
+      const outcome: ServiceOutcome = {
+        status: obstacle ? 'notInForce' : status,
+        reason: obstacle?.reason ?? reason,
+        output,
+        steps,
+      };
       const last =
         purpose === 'rollback' && record.value.service?.status === 'rejected'
           ? record.value.service
@@ -245,13 +284,21 @@ export class Activator {
   }
 
   /** Saves records before a step that has to happen even if that fails. */
-  async #save(files: readonly Activated[], step: string): Promise<void> {
+  async #save(files: readonly Pick<Activated, 'file' | 'dest'>[], step: string): Promise<void> {
     const warn = (dest: string, error: unknown): void =>
       this.#deps.log.warn({ dest, error: messageOf(error) }, `the state can't be saved: ${step} anyway`);
     await Promise.all(
       files.map(({ file, dest }) => file.record.save().catch((error: unknown) => warn(dest, error))),
     );
   }
+}
+
+function nowInForce(service: ServiceRecord): ServiceRecord {
+  const update = <Outcome extends ServiceOutcome>(outcome: Outcome): Outcome =>
+    outcome.status === 'notInForce'
+      ? { ...outcome, status: 'active', reason: 'the file came into force later' }
+      : outcome;
+  return { ...update(service), restored: service.restored && update(service.restored) };
 }
 
 function verdictOf(

@@ -18,6 +18,7 @@ export class Members {
   /** By the name in conf.d. The items of a `for_each` have the same settings. */
   readonly #byResource = new Map<string, Set<ManagedFile>>();
   readonly #dueReloads = new Set<ManagedFile>();
+  readonly #notInForce = new Set<ManagedFile>();
   #reloadedAt = Number.NEGATIVE_INFINITY;
 
   [Symbol.iterator](): Iterator<ManagedFile> {
@@ -40,6 +41,11 @@ export class Members {
   /** The files that are in place, but that the service has yet to load. */
   get dueReloads(): ReadonlySet<ManagedFile> {
     return this.#dueReloads;
+  }
+
+  /** The files that the service has loaded, but doesn't run with. */
+  get notInForce(): ReadonlySet<ManagedFile> {
+    return this.#notInForce;
   }
 
   /** The end of the last reload, in Unix milliseconds. It is known across restarts. */
@@ -70,6 +76,7 @@ export class Members {
     const name = nameOf(file.resource);
     this.#byDest.delete(file.dest);
     this.#dueReloads.delete(file);
+    this.#notInForce.delete(file);
     const siblings = this.#byResource.get(name);
     siblings?.delete(file);
     if (siblings?.size === 0) this.#byResource.delete(name);
@@ -81,6 +88,8 @@ export class Members {
     if (reloaderOf(resource) === undefined) record.update({ dueReload: undefined });
     if (record.value.dueReload === undefined) this.#dueReloads.delete(file);
     else this.#dueReloads.add(file);
+    if (file.notInForce === undefined) this.#notInForce.delete(file);
+    else this.#notInForce.add(file);
     // A reload in the future means that the wall clock was set back, and it may not reach that time for days.
     const times = [this.#reloadedAt, record.value.reload?.at ?? Number.NEGATIVE_INFINITY];
     this.#reloadedAt = Math.max(...times.filter((at) => at <= wallMs));

@@ -146,7 +146,10 @@ export class Reconcile {
       .filter(({ dest }) => dests.has(dest))
       .map((result): Result => {
         const suspect = retries.isJointDue ? retries.suspects.get(result.dest) : undefined;
-        return suspect === undefined ? result : { dest: result.dest, type: 'failed', reason: suspect.reason };
+        // Nothing shows that a file which isn't in force is safe for the other hosts.
+        const notInForce = result.type === 'written' ? this.#members.get(result.dest)?.notInForce : undefined;
+        const reason = suspect?.reason ?? notInForce;
+        return reason === undefined ? result : { dest: result.dest, type: 'failed', reason };
       });
     void slots?.release(
       this.#slot.rollout,
@@ -371,7 +374,9 @@ export class Reconcile {
     const common = {
       file,
       dest,
-      role: (await this.#inRole(file)).role,
+      role:
+        (this.drafts.has(dest) ? undefined : record.value.notInForce?.role) ??
+        (await this.#inRole(file)).role,
       allowsRestart: file.resource.allowsRestart,
       revision: version?.revision ?? 0,
       restoreOnFailure: change?.restoreOnFailure === true,
@@ -381,12 +386,14 @@ export class Reconcile {
     if (draft === undefined)
       return {
         ...common,
-        before: undefined,
+        // For a rollback, the service has last loaded the rejected content.
+        before: this.swappedAtMs.has(dest) ? this.drafts.get(dest)?.desired.content : undefined,
         after: (await readDestination(dest, this.#deps.files))?.content,
       };
     const before =
       record.value.dueReload === undefined ? loadedContent(file, draft.observed.file) : undefined;
-    return { ...common, before, after: draft.desired.content };
+    const isNew = draft.observed.file === undefined && !record.value.applied?.sha256;
+    return { ...common, before, isNew, after: draft.desired.content };
   }
 
   /** The resource of a file that is in place, with its role. A rollback has the role of the change. */

@@ -176,6 +176,16 @@ export class ReloadGroup {
     return isChanged;
   }
 
+  /** Asks the service about the files that aren't in force, unless it is being reloaded. Returns those that now are. */
+  async reviewNotInForce(): Promise<readonly ManagedFile[]> {
+    const files = [...this.members.notInForce];
+    if (files.length === 0 || !this.isIdle) return [];
+    const inForce = await this.#deps.activator.review(files);
+    for (const file of inForce) this.members.refresh(file, this.#deps.clock.wallMs());
+    for (const file of files) this.#deps.reporter.onStillNotInForce(file);
+    return inForce;
+  }
+
   /** Runs the state machine until it is idle or has stalled. */
   reconcile(): Promise<GroupReport> {
     return this.#mutex.run(async () => {
@@ -379,10 +389,10 @@ export class ReloadGroup {
   /** A file that is as desired isn't up to date before its record is saved, and its reload has been tried. */
   #finalResult(file: ManagedFile, result: Result, unsaved: Reason | undefined): Result {
     const { dest, record, reloadFailure } = file;
+    const hasFailed = reloadFailure !== undefined && reloadFailure.code !== 'NotInForce';
     if (unsaved !== undefined && !('reason' in result)) return { dest, type: 'failed', reason: unsaved };
     if (unsaved !== undefined) this.#deps.log.warn({ dest }, describeReason(unsaved, dest));
-    const isWaiting =
-      record.value.dueReload !== undefined && reloadFailure === undefined && !this.#deps.options.syncOnly;
+    const isWaiting = record.value.dueReload !== undefined && !hasFailed && !this.#deps.options.syncOnly;
     return isWaiting && result.type === 'unchanged'
       ? { dest, type: 'deferred', reason: { code: 'RateLimited' } }
       : result;

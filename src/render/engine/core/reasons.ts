@@ -139,15 +139,23 @@ export type FailureReason =
   | { readonly code: 'ServiceConflict'; readonly service: string; readonly detail: string }
   /** The service couldn't be notified, so nothing is known about the new file. */
   | (ServiceFailure<'ServiceUnreachable'> & { readonly rolledBack: boolean })
-  /** The service has rejected the new file. `cause` is set if it has also rejected the previous one. */
+  /** The service has rejected the new file. `cause` is set if it doesn't run with the previous one either. */
   | (ServiceFailure<'ServiceRejected'> & {
       readonly rolledBack: boolean;
-      readonly cause?: ServiceFailure<'ServiceFailed'> | undefined;
+      readonly cause?: ServiceFailure<'ServiceFailed'> | NotInForceReason | undefined;
     })
   /** The service doesn't load the files that are in place, and there are no others to roll back to. */
   | ServiceFailure<'ServiceFailed'>
+  | NotInForceReason
   /** The service has exited, or keeps exiting, since it loaded the files. */
   | { readonly code: 'ServiceCrashed'; readonly service: string; readonly detail: string };
+
+/** The file is in place, but the service doesn't run with it until it is restarted. */
+export interface NotInForceReason {
+  readonly code: 'NotInForce';
+  readonly service: string;
+  readonly detail: string;
+}
 
 interface CommandFailure<Code> {
   readonly code: Code;

@@ -48,6 +48,7 @@ const STATES: Readonly<Record<Reason['code'], Exclude<State, 'UpToDate'>>> = {
   ServiceUnreachable: 'Failed',
   ServiceRejected: 'Failed',
   ServiceFailed: 'Failed',
+  NotInForce: 'Failed',
   ServiceCrashed: 'Failed',
   GroupRolledBack: 'Failed',
   HookFailed: 'Failed',

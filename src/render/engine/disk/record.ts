@@ -51,12 +51,12 @@ const COMMAND = {
 export type CommandRecord = Fields<typeof COMMAND>;
 
 const SERVICE_OUTCOME = {
-  status: word('unverified', 'active', 'rejected', 'stopped'),
+  status: word('unverified', 'active', 'rejected', 'stopped', 'notInForce'),
   reason: text,
   output: text,
   steps: list<ServiceStep>(
     object({
-      type: word('reload', 'update', 'start', 'proof', 'probe', 'health'),
+      type: word('reload', 'update', 'start', 'proof', 'compare', 'probe', 'health'),
       ok: flag,
       text,
       durationMs: number,
@@ -119,6 +119,15 @@ const RECORD = {
   /** The last version that was applied. The file differs from it if somebody else has written it since. */
   applied: object(VERSION),
   dueReload: object(DUE_RELOAD),
+  /** The file is in place, but its service doesn't run with it: see `NotInForce` in service/. */
+  notInForce: object({
+    cause: word('comparison', 'settings'),
+    reason: text,
+    role: text,
+    process: text,
+    settings: text,
+    content: text,
+  }),
   /** A change that the service has rejected: its digest, the time in Unix milliseconds, and the rejections in a row. */
   rejection: object({ digest: text, at: number, count: number, reason }),
   item,

@@ -3,7 +3,7 @@ import { commandText } from '../../../lib/subprocess/index.js';
 import { inSubtrees } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
 import type { Dependencies } from '../../template/index.js';
-import type { Reason, Warning } from '../core/reasons.js';
+import type { NotInForceReason, Reason, Warning } from '../core/reasons.js';
 import { DriftTracker } from '../desired/drift.js';
 import { FileRenderer, type FileRendererDeps } from '../desired/file-renderer.js';
 import { KeyGuard, type KeyGuardDeps, scopeOf } from '../desired/key-guard.js';
@@ -122,13 +122,21 @@ export class ManagedFile {
   /** Why the file in place isn't loaded, if that has been tried. This is known across restarts. */
   get reloadFailure(): Reason | undefined {
     const isGivenUp = this.isReloadExhausted && this.history.running === undefined;
-    return isGivenUp ? { code: 'ReloadInterrupted', isRepeated: true } : this.record.value.dueReload?.failure;
+    return isGivenUp
+      ? { code: 'ReloadInterrupted', isRepeated: true }
+      : (this.record.value.dueReload?.failure ?? this.notInForce);
+  }
+
+  get notInForce(): NotInForceReason | undefined {
+    const { notInForce } = this.record.value;
+    const { service } = this.resource;
+    return notInForce && service && { code: 'NotInForce', service: service.name, detail: notInForce.reason };
   }
 
   /** Its item is gone, and nothing is left to do for the file. */
   get isPruned(): boolean {
     const isDone = this.condition.is === 'UpToDate' && this.pendingRevision === undefined;
-    return this.resource.absent && isDone && this.record.value.dueReload === undefined;
+    return this.resource.absent && isDone && (this.record.value.dueReload ?? this.notInForce) === undefined;
   }
 
   get warnings(): readonly Warning[] {

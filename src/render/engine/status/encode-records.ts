@@ -49,6 +49,7 @@ const RESULTS: Readonly<Record<ServiceOutcome['status'], api.ServiceStatus_Resul
   active: api.ServiceStatus_Result.ACTIVE,
   rejected: api.ServiceStatus_Result.REJECTED,
   stopped: api.ServiceStatus_Result.NOT_RUNNING,
+  notInForce: api.ServiceStatus_Result.NOT_IN_FORCE,
   unverified: api.ServiceStatus_Result.UNVERIFIED,
 };
 
@@ -57,6 +58,7 @@ const STEPS: Readonly<Record<ServiceStep['type'], api.ServiceStep_Kind>> = {
   reload: api.ServiceStep_Kind.RELOAD,
   start: api.ServiceStep_Kind.START,
   proof: api.ServiceStep_Kind.PROOF,
+  compare: api.ServiceStep_Kind.COMPARE,
   probe: api.ServiceStep_Kind.PROBE,
   health: api.ServiceStep_Kind.HEALTH,
 };

@@ -98,6 +98,7 @@ const CODES: Readonly<Record<(Reason | Warning)['code'], api.Reason_Code>> = {
   ServiceUnreachable: api.Reason_Code.SERVICE_UNREACHABLE,
   ServiceRejected: api.Reason_Code.SERVICE_REJECTED,
   ServiceFailed: api.Reason_Code.SERVICE_FAILED,
+  NotInForce: api.Reason_Code.NOT_IN_FORCE,
   ServiceCrashed: api.Reason_Code.SERVICE_CRASHED,
   GroupRolledBack: api.Reason_Code.GROUP_ROLLED_BACK,
   HookFailed: api.Reason_Code.HOOK_FAILED,

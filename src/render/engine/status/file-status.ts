@@ -67,16 +67,19 @@ export function statusOf(file: ManagedFile, input: StatusInput, clock: Clock): R
 export function problemOf(file: ManagedFile, health: Health | undefined): Reason | undefined {
   const { reason, reloadFailure, resource, history } = file;
   const crash = health && resource.service && crashOf(resource.service.name, health);
-  if (reason === undefined) return reloadFailure ?? crash;
+  if (reason === undefined)
+    return reloadFailure?.code === 'NotInForce' ? (crash ?? reloadFailure) : (reloadFailure ?? crash);
   if (stateOf(reason) !== 'Pending') return withCause(reason, reloadFailure);
   // After a restart, the saved failure applies until the first attempt has ended.
   return history.isEmpty ? reloadFailure : undefined;
 }
 
-/** Adds that the service rejects the restored file as well, for as long as it does. */
+/** Adds that the service doesn't run with the restored file either, for as long as that is so. */
 export function withCause(reason: Reason, reloadFailure: Reason | undefined): Reason {
   const isRestored = reason.code === 'ServiceRejected' && reason.rolledBack;
-  return isRestored && reloadFailure?.code === 'ServiceFailed' ? { ...reason, cause: reloadFailure } : reason;
+  return isRestored && (reloadFailure?.code === 'ServiceFailed' || reloadFailure?.code === 'NotInForce')
+    ? { ...reason, cause: reloadFailure }
+    : reason;
 }
 
 /** What wasn't confirmed about the file in place: its check, and that its service has loaded it. */

@@ -1,5 +1,5 @@
 import { describeExit, type Exit } from '../../../lib/subprocess/index.js';
-import type { Reason, Warning } from '../core/reasons.js';
+import type { NotInForceReason, Reason, Warning } from '../core/reasons.js';
 
 /**
  * The sentence for a reason or a warning: what has happened, and what to do about it. `dest` is the file, or the name
@@ -93,6 +93,8 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
     case 'ServiceFailed':
       return `${reason.service} rejected its files: ${serviceText(reason)}`;
 
+    case 'NotInForce':
+      return notInForceText(reason, dest);
     case 'ServiceCrashed':
       return `${reason.service} has crashed: ${reason.detail}. If the last change caused that, correct or undo it; confetctl render retry ${dest} starts it with the files as they are`;
     case 'Unverified':
@@ -219,10 +221,23 @@ function rejectionText(reason: Extract<Reason, { code: 'ServiceRejected' }>, des
   const advice = `It is tried again after a change, or with confetctl render retry ${dest}`;
   if (reason.cause === undefined)
     return lines(`${rejected}, and the previous one was restored: ${serviceText(reason)}`, advice);
+  if (reason.cause.code === 'NotInForce')
+    return lines(
+      `${rejected}: ${serviceText(reason)}`,
+      `The previous file was restored, but is ${notInForceText(reason.cause, dest)}`,
+      advice,
+    );
   return lines(
     `${rejected}: ${serviceText(reason)}`,
     `It rejects the previous one as well, which was restored: ${serviceText(reason.cause)}`,
     advice,
+  );
+}
+
+function notInForceText({ service, detail }: NotInForceReason, dest: string): string {
+  return lines(
+    `not in force: ${service}: ${detail}`,
+    `Restart ${service}, or set allow_restart = true in the resource's service and run confetctl render retry ${dest}`,
   );
 }
 

@@ -33,6 +33,7 @@ export class Reporter {
   readonly #deps: ReporterDeps;
   /** Why the last reload of each group has failed, if it has. */
   readonly #reloadFailures = new WeakMap<ReportedGroup, Reason | undefined>();
+  readonly #reportedNotInForce = new WeakSet<ManagedFile>();
 
   constructor(deps: ReporterDeps) {
     this.#deps = deps;
@@ -120,7 +121,7 @@ export class Reporter {
     for (const outcome of outcomes) {
       const { draft, swappedAtMs } = outcome;
       if (service !== undefined && draft !== undefined && swappedAtMs !== undefined)
-        this.onWritten(draft, swappedAtMs, summaryOf(service));
+        this.onWritten(draft, swappedAtMs, summaryOf(service, draft.file.dest));
       this.#reportFile(outcome);
     }
     const unchanged = outcomes.filter(
@@ -148,6 +149,29 @@ export class Reporter {
     const message = crash === undefined ? `${service}: ${health.reason}` : describeReason(crash, file.dest);
     this.#deps.log[crash === undefined ? 'info' : 'error']({ service, status: health.status }, message);
     this.emit({ type: 'service', service, status: health.status, message });
+  }
+
+  /** A file that wasn't in force now is, although it hasn't changed. */
+  onInForce({ dest, resource: { name, service } }: ManagedFile): void {
+    const message = `${dest} is now in force`;
+    this.#deps.log.info({ dest, resource: name }, message);
+    this.emit({ type: 'service', service: service?.name ?? '', status: 'running', message });
+  }
+
+  /** Reports a file that an earlier process has left not in force. */
+  onStillNotInForce(file: ManagedFile): void {
+    if (!this.#reportedNotInForce.has(file)) this.#reportNotInForce(file);
+  }
+
+  #reportNotInForce(file: ManagedFile): void {
+    const { dest, notInForce, resource, record } = file;
+    if (notInForce === undefined) return;
+    this.#reportedNotInForce.add(file);
+    const error = describeReason(notInForce, dest);
+    this.#deps.log.error({ dest, resource: resource.name }, error);
+    const revision = record.value.applied?.revision ?? 0;
+    if (this.#deps.mode === 'daemon')
+      this.emit({ type: 'failed', resource: resource.name, dest, revision, error, retryInMs: undefined });
   }
 
   #warn({ name, dest }: Resource, warning: Warning): void {
@@ -207,6 +231,12 @@ export class Reporter {
     const isKnown = isRetry && isDeepStrictEqual(this.#reloadFailures.get(group), failure);
     this.#reloadFailures.set(group, failure);
     const warning = activationWarning(command, result);
+    for (const other of result.notInForce?.keys() ?? []) {
+      const member = group.members.get(other);
+      if (member !== undefined) this.#reportNotInForce(member);
+    }
+    const used = dests.filter((one) => result.notInForce?.has(one) !== true);
+    if (used.length === 0 && dests.length > 0) return;
     if (failure !== undefined && mode !== 'daemon')
       log.error({ command, dests }, describeReason(failure, dest));
     else if (failure !== undefined) {
@@ -214,15 +244,22 @@ export class Reporter {
       log[level]({ command, dests, ms, retryInMs: rounded(retryInMs) }, describeReason(failure, dest));
     } else if (!isService) log[success]({ command, dests, ms }, 'reloaded');
     else if (warning === undefined)
-      log[success]({ service: command, dests, ms }, `${command} uses the files: ${outcome}`);
+      log[success]({ service: command, dests: used, ms }, `${command} uses the files: ${outcome}`);
     // The services of the samples aren't expected to be running.
     else if (!options.skipsUnavailable)
       log.warn({ service: command, dests, status: result.status }, describeReason(warning, dest));
   }
 }
 
-function summaryOf({ reloader: name, result: { status, reason }, durationMs }: ReloadReport): ServiceSummary {
-  return { name, status, reason, durationMs };
+/** With a `dest`, what the service did with that file. */
+function summaryOf({ reloader: name, result, durationMs }: ReloadReport, dest = ''): ServiceSummary {
+  const obstacle = result.notInForce?.get(dest);
+  return {
+    name,
+    status: obstacle ? 'notInForce' : result.status,
+    reason: obstacle?.reason ?? result.reason,
+    durationMs,
+  };
 }
 
 function rounded(ms: number | undefined): number | undefined {

@@ -2,7 +2,7 @@ import type { Health } from '../../service/index.js';
 import type { Reason, Warning } from '../core/reasons.js';
 import type { ServiceOutcome, ServiceRecord } from '../disk/record.js';
 
-/** Undefined if the service has loaded its files, or has rejected them. */
+/** Undefined if the service has loaded its files, or is known not to have. */
 export function activationWarning(
   service: string,
   { status, reason: detail }: Pick<ServiceOutcome, 'status' | 'reason'>,

@@ -1,5 +1,6 @@
 import { closeSync, constants, read } from 'node:fs';
-import { access, readdir, stat } from 'node:fs/promises';
+import { access, mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { compileGlob, messageOf, systemCode } from '../../../lib/index.js';
@@ -74,6 +75,17 @@ export const hostFiles: HostFiles = {
       return { text: bytes.toString('utf8', 0, length), end: start + length };
     } finally {
       closeSync(file);
+    }
+  },
+
+  async withPrivateCopy(content, use) {
+    const directory = await mkdtemp(join(tmpdir(), 'confetd-compare-'));
+    try {
+      const path = join(directory, 'previous');
+      await writeFile(path, content, { mode: 0o600 });
+      return await use(path);
+    } finally {
+      await rm(directory, { recursive: true, force: true });
     }
   },
 

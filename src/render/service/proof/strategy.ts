@@ -1,5 +1,5 @@
 import type { ProcessInfo } from '../host.js';
-import type { FileChange } from '../types.js';
+import type { FileChange, ServiceChange } from '../types.js';
 
 /**
  * Verifies that a running service has loaded its new files. There is one implementation for each type of `Proof`, and
@@ -11,7 +11,11 @@ export interface ProofStrategy {
    * Called immediately before the reload. Records the state that the returned poll compares with, after waiting until
    * the service is ready for a reload. `main` is undefined if the service is about to be started.
    */
-  captureBaseline(main: ProcessInfo | undefined, signal: AbortSignal): Promise<ProofPoll>;
+  captureBaseline(
+    main: ProcessInfo | undefined,
+    signal: AbortSignal,
+    change?: Pick<ServiceChange, 'purpose' | 'isResumed'>,
+  ): Promise<ProofPoll>;
   /**
    * Called before the files are swapped. Describes, by destination, conflicts that are specific to this service. Port
    * conflicts are detected for all services, from the patterns in `listen`.

@@ -211,6 +211,10 @@ export class SimulatedHost implements Host {
       const text = this.texts.get(path)?.slice(from) ?? '';
       return Promise.resolve({ text, end: from + text.length });
     },
+    withPrivateCopy: (content, use) => {
+      this.texts.set('/tmp/previous', content.toString());
+      return use('/tmp/previous').finally(() => this.texts.delete('/tmp/previous'));
+    },
     hasProgram: (name) => Promise.resolve(this.installed.has(name)),
   };
 

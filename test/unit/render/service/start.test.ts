@@ -204,7 +204,8 @@ test('a service that was restarted for a change is restarted for the rollback', 
   setSpec({ ...webSpec, restartFor: ['^listen .*'] });
   setSpec({ ...spec, probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 500 } });
   host.pages.set('http://web/', () => ({ status: web.loaded === 'listen 81' ? 503 : 200 }));
-  expect(await apply('listen 81')).toMatchObject({ status: 'rejected' });
+  const allowed = filesWith('listen 81').map((file) => ({ ...file, allowsRestart: true }));
+  expect(await apply('listen 81', { files: allowed })).toMatchObject({ status: 'rejected' });
   const files = [{ dest: CONFIG, before: undefined, after: Buffer.from('listen 80') }];
   const restored = await apply('listen 80', { files, purpose: 'rollback' });
   expect(restored).toMatchObject({ status: 'active' });

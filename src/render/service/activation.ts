@@ -1,0 +1,285 @@
+import { truncated } from '../../lib/text/index.js';
+import { Attempt, type AttemptOptions, type AttemptResult, type Progress } from './attempt.js';
+import { type Comparison, compareFiles } from './compare.js';
+import type { ProcessLookup } from './process/find.js';
+import { processKey } from './process/tree.js';
+import { STOPPING } from './proof/prove.js';
+import type { ProofPoll, ProofStrategy } from './proof/strategy.js';
+import { canRestart } from './reload.js';
+import { contentDigest, type ReplacedVersions } from './replaced-versions.js';
+import { type Load, loadKey, planLoads, planStart } from './roles.js';
+import { compareStartupSettings, type StartupSettings } from './startup-settings.js';
+import { StepRecorder } from './steps.js';
+import type { FileChange, NotInForce, ServiceResult, ServiceSpec, ServiceStep } from './types.js';
+
+const MAX_QUOTE_LENGTH = 100;
+const OTHER_SETTINGS = 'the file changes a setting that it reads only when it starts';
+const UNKNOWN_SETTINGS =
+  "it isn't known whether it has started with the settings in the file that it reads only at a start";
+
+interface ActivationOptions
+  extends Pick<
+    AttemptOptions,
+    'spec' | 'host' | 'state' | 'change' | 'lookup' | 'isCrashLooping' | 'isInOtherContainer' | 'signal'
+  > {
+  readonly strategyOf: (spec: ServiceSpec) => ProofStrategy;
+  /** By `loadKey`: see `AttemptOptions.preSwapPoll`. */
+  readonly preSwapPolls: ReadonlyMap<string, ProofPoll>;
+  readonly replaced: ReplacedVersions;
+}
+
+/** A file of the change, and what is known of whether the service runs with it. */
+interface Subject {
+  readonly file: FileChange;
+  readonly settings: StartupSettings;
+  /** Undefined before the comparison, and if its role has none. */
+  comparison?: Comparison | undefined;
+}
+
+/**
+ * Puts the files of one change or rollback into force: makes an {@link Attempt} for each distinct reload, compares the
+ * service with each file, and restarts it if that is needed and allowed. Otherwise it reports the file as not in force.
+ */
+export class Activation {
+  readonly #options: ActivationOptions;
+  readonly #progress: Progress;
+  readonly #subjects: readonly Subject[];
+  readonly #redact: (text: string) => string;
+  /** The main process before the change; '' if there is none. */
+  readonly #process: string;
+
+  constructor(options: ActivationOptions) {
+    const { change, host, lookup } = options;
+    this.#options = options;
+    this.#progress = { steps: new StepRecorder(host.clock), hasBegun: false, baselineProbeError: undefined };
+    this.#redact = change.redact ?? ((text) => text);
+    this.#process = lookup.state === 'running' ? processKey(lookup.main) : '';
+    this.#subjects = change.files.map((given) => {
+      // Another process has read the file when it started.
+      const file = given.notInForce?.process === this.#process ? given : { ...given, notInForce: undefined };
+      return { file, settings: this.#startupSettings(file) };
+    });
+  }
+
+  get steps(): readonly ServiceStep[] {
+    return this.#progress.steps.recorded;
+  }
+
+  async run(): Promise<ServiceResult> {
+    const { spec, change, state, signal } = this.#options;
+    const needsRestart = this.#needsRestart();
+    if (change.purpose === 'change') state.wasRestarted = needsRestart;
+    let result = await this.#loadAll(needsRestart ? [this.#restart()] : this.#loads());
+    if (isRunning(result)) await this.#compare();
+    if (isRunning(result) && (await this.#shouldRestart())) {
+      state.wasRestarted = true;
+      result = merged(result, await this.#attempt(this.#restart()).run());
+      if (isRunning(result)) await this.#compare();
+    }
+    if (isRunning(result))
+      result = signal.aborted
+        ? { ...result, status: 'unverified', reason: STOPPING }
+        : this.#conclude(result);
+    result = await this.#attempt({ spec, files: change.files }).monitor(result);
+    const isFinal = result.status !== 'rejected' && !signal.aborted;
+    return { ...result, steps: this.steps, ...(isFinal && { notInForce: this.#findNotInForce(result) }) };
+  }
+
+  #startupSettings(file: FileChange): StartupSettings {
+    const { spec, change, lookup, state } = this.#options;
+    // A process that has outlived the rejected files has started with the restored ones.
+    const isUnaffected =
+      change.purpose === 'rollback' &&
+      (file.before === undefined ||
+        (lookup.state === 'running' && lookup.main.pid === state.pidBeforeChange));
+    const before = isUnaffected || lookup.state !== 'running' ? file.after : file.before;
+    return compareStartupSettings(spec, { ...file, before }, file.notInForce?.settings);
+  }
+
+  #needsRestart(): boolean {
+    const { spec, change, state, isCrashLooping } = this.#options;
+    return (
+      isCrashLooping ||
+      (change.purpose === 'rollback' && state.wasRestarted) ||
+      planLoads(spec, change.files).some((load) => load.spec.reload === 'restart') ||
+      this.#subjects.some(({ file, settings }) => file.allowsRestart === true && settings.state !== 'same')
+    );
+  }
+
+  #loads(): readonly Load[] {
+    const { spec, change, lookup } = this.#options;
+    return lookup.state === 'running' ? planLoads(spec, change.files) : [planStart(spec, change.files)];
+  }
+
+  #restart(): Load {
+    const { spec, files } = planStart(this.#options.spec, this.#options.change.files);
+    return { spec: { ...spec, reload: 'restart' }, files };
+  }
+
+  /** Stops at the first load that fails. */
+  async #loadAll(loads: readonly Load[]): Promise<AttemptResult> {
+    let all: AttemptResult = { status: 'active', reason: '', output: '', notified: false };
+    for (const load of loads) {
+      const own = await this.#attempt(load, load === loads.at(-1)).run();
+      const result = (await this.#isExpectedRejection(load, own))
+        ? { ...own, status: 'unverified' as const }
+        : own;
+      if (!isRunning(result)) return merged(all, result);
+      const status = all.status === 'active' ? result.status : all.status;
+      all = merged(all, {
+        ...result,
+        status,
+        reason: [all.reason, result.reason].filter(Boolean).join('; '),
+      });
+    }
+    return all;
+  }
+
+  #attempt(load: Load, isLast = true): Attempt {
+    const { strategyOf, preSwapPolls, change, state, isCrashLooping } = this.#options;
+    const { hasBegun } = this.#progress;
+    const lookup: ProcessLookup =
+      hasBegun && state.lastMain !== undefined
+        ? { state: 'running', main: state.lastMain, hasPidFile: false }
+        : this.#options.lookup;
+    return new Attempt({
+      ...this.#options,
+      spec: load.spec,
+      strategy: strategyOf(load.spec),
+      preSwapPoll: preSwapPolls.get(loadKey(load.spec)),
+      change: { ...change, files: load.files },
+      lookup,
+      isCrashLooping: isCrashLooping && !hasBegun,
+      progress: this.#progress,
+      isLast,
+      isPartial: this.#isPartial(load),
+    });
+  }
+
+  /** Whether a reload has to leave out settings of its files. */
+  #isPartial({ spec, files }: Load): boolean {
+    const dests = new Set(files.map(({ dest }) => dest));
+    return (
+      spec.reload !== 'restart' &&
+      this.#subjects.some(({ file, settings }) => settings.state === 'different' && dests.has(file.dest))
+    );
+  }
+
+  /** Some services complain at a reload about a setting that takes a restart. That is no fault of the file. */
+  async #isExpectedRejection(load: Load, { status, notified }: AttemptResult): Promise<boolean> {
+    const { host, lookup } = this.#options;
+    if (status !== 'rejected' || !notified || lookup.state !== 'running' || !this.#isPartial(load))
+      return false;
+    const current = await host.processes.find(lookup.main.pid);
+    return current?.started === lookup.main.started && this.steps.at(-1)?.type !== 'probe';
+  }
+
+  /** Whether the service has a new main process, which has read all files. A `reload_cmd` may have caused that too. */
+  get #hasStarted(): boolean {
+    return this.#currentProcess !== this.#process;
+  }
+
+  get #currentProcess(): string {
+    const { lookup, state } = this.#options;
+    return lookup.state === 'oneshot' || state.lastMain === undefined ? '' : processKey(state.lastMain);
+  }
+
+  async #compare(): Promise<void> {
+    const { spec, host, replaced, signal } = this.#options;
+    const questions = this.#subjects
+      .filter(({ settings }) => this.#hasStarted || settings.state !== 'different')
+      .flatMap(({ file }) => replaced.question(spec, file) ?? []);
+    if (questions.length === 0 || signal.aborted) return;
+    await this.#progress.steps.record('compare', async () => {
+      const answers = await compareFiles(questions, host, spec.reloadTimeoutMs, signal);
+      for (const subject of this.#subjects) subject.comparison = answers.get(subject.file.dest);
+      const problem = this.#first('different') ?? this.#first('unknown');
+      return { ok: problem === undefined, text: problem ?? 'it runs with what the files say' };
+    });
+  }
+
+  /** The redacted detail of the first comparison with this result. */
+  #first(state: Comparison['state']): string | undefined {
+    const found = this.#subjects.find(({ comparison }) => comparison?.state === state)?.comparison;
+    return found && this.#redact(found.detail);
+  }
+
+  async #shouldRestart(): Promise<boolean> {
+    const { spec, host, lookup, signal } = this.#options;
+    if (this.#hasStarted || lookup.state !== 'running' || signal.aborted) return false;
+    return (
+      this.#subjects.some((subject) => subject.file.allowsRestart === true && this.#obstacle(subject)) &&
+      canRestart(spec, host, lookup.main, signal)
+    );
+  }
+
+  /** Why a file isn't in force; undefined if nothing shows that. */
+  #obstacle({ file, settings, comparison }: Subject): Pick<NotInForce, 'cause' | 'reason'> | undefined {
+    const { spec, replaced } = this.#options;
+    if (comparison?.state === 'different')
+      return { cause: 'comparison', reason: this.#redact(comparison.detail) };
+    if (this.#hasStarted) return undefined;
+    if (settings.state === 'different') {
+      const quote = settings.example && `: ${this.#redact(truncated(settings.example, MAX_QUOTE_LENGTH))}`;
+      return { cause: 'settings', reason: OTHER_SETTINGS + quote };
+    }
+    const isOpen = comparison?.state === 'unknown' || replaced.areLost(spec, file);
+    return isOpen && file.notInForce?.cause === 'comparison' ? file.notInForce : undefined;
+  }
+
+  /** Corrects the result of the proof by that of the comparison. */
+  #conclude(result: AttemptResult): AttemptResult {
+    const [difference, doubt] = [this.#first('different'), this.#first('unknown')];
+    // A restart is the last resort, so nothing would ever put this file into force.
+    if (difference !== undefined && this.#hasStarted && this.#options.change.purpose === 'change')
+      return {
+        ...result,
+        status: 'rejected',
+        reason: `it differs from the file even after a start: ${difference}`,
+      };
+    if (doubt !== undefined)
+      return { ...result, status: 'unverified', reason: `it can't be compared with the file: ${doubt}` };
+    const uncompared = this.#subjects.filter(({ comparison }) => comparison === undefined);
+    if (!this.#hasStarted && uncompared.some(({ settings }) => settings.state === 'unknown'))
+      return { ...result, status: 'unverified', reason: UNKNOWN_SETTINGS };
+    // A comparison is a proof too, but it doesn't make up for a probe that fails.
+    const isProven =
+      this.#subjects.length > 0 &&
+      uncompared.length === 0 &&
+      this.steps.findLast(({ type }) => type === 'probe')?.ok !== false;
+    return result.status === 'unverified' && isProven
+      ? { ...result, status: 'active', reason: 'it runs with what the files say' }
+      : result;
+  }
+
+  #findNotInForce(result: AttemptResult): ReadonlyMap<string, NotInForce> {
+    const { replaced } = this.#options;
+    const found = new Map<string, NotInForce>();
+    for (const subject of this.#subjects) {
+      const { file, settings } = subject;
+      // A service that is stopped reads all files when it starts.
+      const obstacle = isRunning(result) ? this.#obstacle(subject) : undefined;
+      if (obstacle === undefined) replaced.delete(file.dest);
+      else {
+        replaced.add(file);
+        found.set(file.dest, {
+          ...obstacle,
+          role: file.role ?? '',
+          process: this.#currentProcess,
+          settings: this.#hasStarted ? '' : settings.loaded,
+          content: file.notInForce?.content ?? contentDigest(file.before),
+        });
+      }
+    }
+    return found;
+  }
+}
+
+function isRunning({ status }: AttemptResult): boolean {
+  return status === 'active' || status === 'unverified';
+}
+
+/** The later result, with what the service has seen and said during the earlier one. */
+function merged(earlier: AttemptResult, later: AttemptResult): AttemptResult {
+  return { ...later, output: earlier.output + later.output, notified: earlier.notified || later.notified };
+}

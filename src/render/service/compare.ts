@@ -1,0 +1,79 @@
+import { backoffMs, mapConcurrently } from '../../lib/index.js';
+import { sleep, withDeadline } from '../../lib/io/index.js';
+import {
+  type CommandResult,
+  type CommandSpec,
+  describeExit,
+  hasPreviousPlaceholder,
+  substitutePrevious,
+} from '../../lib/subprocess/index.js';
+import { truncated } from '../../lib/text/index.js';
+import { runForFiles } from './command.js';
+import type { Host } from './host.js';
+
+const MAX_CONCURRENT = 8;
+const RETRY = { initialMs: 50, maxMs: 1_000 };
+const MAX_DETAIL_LENGTH = 500;
+const EXIT_DIFFERENT = 1;
+
+/** Asks a service whether it runs with one file. */
+export interface Question {
+  readonly command: CommandSpec;
+  readonly dest: string;
+  /** The versions that the service may still have something of. The command is run for each. */
+  readonly previous: readonly Buffer[];
+  /** For how long it is asked again while there is a difference. */
+  readonly retryForMs: number;
+}
+
+export interface Comparison {
+  readonly state: 'same' | 'different' | 'unknown';
+  /** What differs, or why that can't be told. It quotes the service or the file. */
+  readonly detail: string;
+}
+
+/** Runs `compare_cmd`, and returns the answers by destination. All commands together get `timeoutMs` beyond their retries. */
+export function compareFiles(
+  questions: readonly Question[],
+  host: Host,
+  timeoutMs: number,
+  signal: AbortSignal,
+): Promise<ReadonlyMap<string, Comparison>> {
+  const { clock } = host;
+  const startMs = clock.monotonicMs();
+  const limitMs = timeoutMs + questions.reduce((longest, { retryForMs }) => Math.max(longest, retryForMs), 0);
+  return withDeadline(clock, limitMs, signal, async (deadline) => {
+    const answers = await mapConcurrently(questions, MAX_CONCURRENT, async (question) => {
+      for (let attempt = 0; ; attempt++) {
+        const answer = await ask(question, host, { timeoutMs, signal: deadline });
+        const remainingMs = startMs + question.retryForMs - clock.monotonicMs();
+        if (answer.state !== 'different' || remainingMs <= 0) return [question.dest, answer] as const;
+        await sleep(clock, Math.min(backoffMs(attempt, RETRY), remainingMs), deadline);
+      }
+    });
+    return new Map(answers);
+  });
+}
+
+async function ask(
+  { command, dest, previous }: Question,
+  host: Host,
+  limits: { readonly timeoutMs: number; readonly signal: AbortSignal },
+): Promise<Comparison> {
+  if (limits.signal.aborted) return { state: 'unknown', detail: 'no time was left to run it' };
+  const run = (spec: CommandSpec) => runForFiles(host.run, spec, { dests: [dest], revision: 0 }, limits);
+  if (!hasPreviousPlaceholder(command)) return comparisonOf(await run(command));
+  for (const content of previous.length === 0 ? [Buffer.alloc(0)] : previous) {
+    const answer = comparisonOf(
+      await host.files.withPrivateCopy(content, (path) => run(substitutePrevious(command, path))),
+    );
+    if (answer.state !== 'same') return answer;
+  }
+  return { state: 'same', detail: '' };
+}
+
+function comparisonOf({ ok, exit, output }: CommandResult): Comparison {
+  if (ok) return { state: 'same', detail: '' };
+  const detail = truncated(output.trim().replace(/\s*\n\s*/g, '; '), MAX_DETAIL_LENGTH) || describeExit(exit);
+  return { state: exit.type === 'exited' && exit.code === EXIT_DIFFERENT ? 'different' : 'unknown', detail };
+}

@@ -1,0 +1,55 @@
+import { hash } from 'node:crypto';
+import { hasPreviousPlaceholder } from '../../lib/subprocess/index.js';
+import type { Question } from './compare.js';
+import { loadingOf } from './roles.js';
+import type { FileChange, ServiceSpec } from './types.js';
+
+const MAX_VERSIONS = 8;
+
+/**
+ * The earlier versions of files that aren't in force. What a service has kept after its removal from a file is missing
+ * from all later versions, so only a comparison with these finds it. They may be secret, and stay in memory.
+ */
+export class ReplacedVersions {
+  readonly #byDest = new Map<string, readonly Buffer[]>();
+
+  /** The comparison for a file; undefined if its role has none. */
+  question(spec: ServiceSpec, file: FileChange): Question | undefined {
+    const { compareCmd: command, proofTimeoutMs: retryForMs } = loadingOf(spec, file);
+    return command === undefined
+      ? undefined
+      : { command, dest: file.dest, previous: this.#of(file), retryForMs };
+  }
+
+  /** Whether a comparison can miss what has kept the file from being in force, as after a restart of confetd. */
+  areLost(spec: ServiceSpec, file: FileChange): boolean {
+    const { dest, after, notInForce } = file;
+    const { compareCmd } = loadingOf(spec, file);
+    if (notInForce === undefined || compareCmd === undefined || !hasPreviousPlaceholder(compareCmd))
+      return false;
+    return !this.#byDest.has(dest) && (after === undefined || contentDigest(after) !== notInForce.content);
+  }
+
+  /** Remembers the version that a change has replaced. */
+  add(file: FileChange): void {
+    const isComplete = file.notInForce === undefined || this.#byDest.has(file.dest);
+    const versions = this.#of(file);
+    if (isComplete && versions.length <= MAX_VERSIONS) this.#byDest.set(file.dest, versions);
+    else this.#byDest.delete(file.dest);
+  }
+
+  delete(dest: string): void {
+    this.#byDest.delete(dest);
+  }
+
+  #of({ dest, before, notInForce }: FileChange): readonly Buffer[] {
+    const earlier = (notInForce && this.#byDest.get(dest)) ?? [];
+    return before === undefined || earlier.some((version) => version.equals(before))
+      ? earlier
+      : [...earlier, before];
+  }
+}
+
+export function contentDigest(content: Buffer | undefined): string {
+  return content === undefined ? '' : hash('sha256', content);
+}

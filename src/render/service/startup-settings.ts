@@ -1,0 +1,39 @@
+// The settings that a service reads only when it starts: what the patterns of `restart_for` find in a file.
+import { hash } from 'node:crypto';
+import { findMatches } from './regex-search.js';
+import { loadingOf } from './roles.js';
+import type { FileChange, ServiceSpec } from './types.js';
+
+export interface StartupSettings {
+  /** Whether the file has those that the service has started with. */
+  readonly state: 'same' | 'different' | 'unknown';
+  /** A digest of those that the service has started with; '' if they aren't known. */
+  readonly loaded: string;
+  /** A line that differs, if one is known. It quotes the file. */
+  readonly example: string;
+}
+
+/** `loaded` is the digest from an earlier change that isn't in force. Without one, the service runs with `before`. */
+export function compareStartupSettings(spec: ServiceSpec, file: FileChange, loaded = ''): StartupSettings {
+  const { restartFor } = loadingOf(spec, file);
+  const find = (content: Buffer | undefined): readonly string[] =>
+    restartFor.flatMap((pattern) => findMatches(content, pattern).map(([match]) => match.trim()));
+  const [before, after] = [find(file.before), find(file.after)];
+  const isKnown = loaded !== '' || file.before !== undefined || file.isNew === true || after.length === 0;
+  if (!isKnown) return { state: 'unknown', loaded, example: '' };
+  const started = loaded || digestOf(before);
+  if (started === digestOf(after)) return { state: 'same', loaded: started, example: '' };
+  const example = loaded === '' ? (firstMissing(after, before) ?? firstMissing(before, after)) : undefined;
+  return { state: 'different', loaded: started, example: example ?? '' };
+}
+
+function digestOf(settings: readonly string[]): string {
+  return hash('sha256', JSON.stringify(settings));
+}
+
+/** A match may be a whole section, so they are compared line by line. */
+function firstMissing(settings: readonly string[], others: readonly string[]): string | undefined {
+  const linesOf = (matches: readonly string[]) => matches.flatMap((match) => match.split(/\s*\n\s*/));
+  const known = new Set(linesOf(others));
+  return linesOf(settings).find((line) => !known.has(line));
+}
