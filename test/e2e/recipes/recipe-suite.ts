@@ -62,7 +62,7 @@ export function describeRecipe(service: RealService): void {
       await waitUntilServing(() => daemon.output);
     };
     const writeResource = (commands = ''): void => {
-      const settings = Object.entries({ name: service.recipe, ...setup.settings });
+      const settings = Object.entries({ name: service.recipe, allow_restart: true, ...setup.settings });
       writeFiles(home, {
         'conf.d/service.toml': `[template]
 src = "service.hbs"

@@ -140,7 +140,7 @@ describe('a file that an operator has edited, which the service never read', () 
       await rig.put({ '/a': 'bad' });
       expect(service.applied.slice(2)).toEqual(['change x=bad y=1', 'rollback x=2 y=1']);
       expect(service.running).toEqual({ x: '2', y: '1' });
-      expect(before).toEqual(['1', '2', undefined]);
+      expect(before).toEqual(['1', '2', 'bad']);
     },
   );
 });

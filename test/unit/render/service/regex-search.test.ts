@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { listenAddresses } from '../../../../src/render/service/addresses.js';
 import { findSocketConflicts } from '../../../../src/render/service/haproxy/socket-conflict.js';
 import { findMatchesInEach } from '../../../../src/render/service/regex-search.js';
-import { needsRestart } from '../../../../src/render/service/reload.js';
+import { compareStartupSettings } from '../../../../src/render/service/startup-settings.js';
 import type { ServiceSpec } from '../../../../src/render/service/types.js';
 import { webSpec } from './fake-web-server.js';
 import { SimulatedHost } from './simulated-host.js';
@@ -22,8 +22,9 @@ test.each(['\n', '\r\n', '\r', ' \t\n'])('many blank lines don’t slow a search
   const spec = { ...webSpec, listen: ['^\\s*listen (\\d+)'], restartFor: ['^\\s*user .*'] };
   const file = `${blank}  listen 80${blank}user web`;
   expect(parseAddresses(Buffer.from(file), spec)).toEqual([{ host: undefined, port: 80 }]);
-  expect(needsRestart(spec, change(file, `${file}2`))).toBe(true);
-  expect(needsRestart(spec, change(file, `${file}\n`))).toBe(false);
+  const states = (after: string) => change(file, after).map((one) => compareStartupSettings(spec, one).state);
+  expect(states(`${file}2`)).toEqual(['different']);
+  expect(states(`${file}\n`)).toEqual(['same']);
 
   const host = new SimulatedHost();
   const main = host.start('haproxy');
