@@ -6,7 +6,7 @@ import { puts } from './cluster/puts.js';
 import { writePage } from './page/page.js';
 import type { PartName } from './page/sections.js';
 import { type MainRow, quick } from './quick.js';
-import { badChanges, longRequests, reloads } from './reloads/reloads.js';
+import { badChanges, longRequests, mapsAndCertificates, reloads } from './reloads/reloads.js';
 import { describeMachine, save } from './results.js';
 import { Bench, type Options } from './runner.js';
 import { command } from './scenarios/command.js';
@@ -30,6 +30,7 @@ const PARTS: Readonly<Record<PartName, Scenario>> = {
   'bad-changes': badChanges,
   reloads,
   'long-requests': longRequests,
+  maps: mapsAndCertificates,
   kv,
   'large-reads': largeReads,
   command,

@@ -25,6 +25,11 @@ consul-template runs once without and once with its \`wait\` setting, which is 2
     about:
       'The same changes with nginx, but five times a second a client sends a request that takes 10 minutes, like a WebSocket or a large download. Those outlast the measurement, so no old worker process can exit, and each reload adds one. Their memory is the proportional set size, which counts shared pages once.',
   },
+  maps: {
+    title: 'Changes of a map and a certificate',
+    about:
+      'HAProxy looks up each request in a map of 10,000 lines, which is made from as many keys. Every 600 ms one of them changes, and every 3 s the certificate is renewed with a new key. Meanwhile, clients send 500 requests a second, each over a new connection, and 20 more over TLS. confd checks the configuration and reloads HAProxy, as Debian’s unit does. The times are from the change of the key until a response has the new value, or a handshake the new certificate.',
+  },
   kv: {
     title: 'Puts, ranges and transactions',
     about:

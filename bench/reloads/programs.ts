@@ -12,8 +12,22 @@ import type { Service, Syntax } from './services.js';
 export interface Program {
   /** Includes the version, except for confetd. */
   readonly name: string;
-  /** Starts the program with a store of its own, which contains these keys. */
-  start(service: Service, keys: ReadonlyMap<string, string>): Promise<RunningProgram>;
+  /**
+   * Starts the program with a store of its own, which contains these keys. It renders the main file of the service, or
+   * else `dataFiles`, which only confetd and confd support here.
+   */
+  start(
+    service: Service,
+    keys: ReadonlyMap<string, string>,
+    dataFiles?: readonly RenderedFile[],
+  ): Promise<RunningProgram>;
+}
+
+/** A file in the directory of a service, with its Go template. */
+export interface RenderedFile {
+  readonly name: string;
+  readonly template: string;
+  readonly keys: readonly string[];
 }
 
 export interface RunningProgram {
@@ -36,12 +50,24 @@ const CONSUL_TEMPLATE: Syntax = {
 };
 
 /** The settings that confetd and confd have in common. */
-async function writeConfdir(service: Service, settings: readonly string[]): Promise<void> {
-  const { directory, kind, port, path } = service;
+async function writeConfdir(
+  { directory, kind, port }: Service,
+  settings: readonly string[],
+  files: readonly RenderedFile[] = [
+    { name: kind.file, template: kind.text(port, GO_TEMPLATE), keys: ['/web', '/more'] },
+  ],
+): Promise<void> {
   for (const name of ['conf.d', 'templates']) await mkdir(join(directory, name));
-  await writeFile(join(directory, 'templates/service.tmpl'), kind.text(port, GO_TEMPLATE));
-  const lines = ['[template]', 'src = "service.tmpl"', `dest = "${path}"`, 'keys = ["/web", "/more"]'];
-  await writeFile(join(directory, 'conf.d/service.toml'), `${[...lines, ...settings].join('\n')}\n`);
+  for (const { name, template, keys } of files) {
+    await writeFile(join(directory, `templates/${name}.tmpl`), template);
+    const lines = [
+      '[template]',
+      `src = "${name}.tmpl"`,
+      `dest = "${directory}/${name}"`,
+      `keys = ${JSON.stringify(keys)}`,
+    ];
+    await writeFile(join(directory, `conf.d/${name}.toml`), `${[...lines, ...settings].join('\n')}\n`);
+  }
 }
 
 async function fill(endpoint: string, keys: ReadonlyMap<string, string>): Promise<LoadClient> {
@@ -52,12 +78,12 @@ async function fill(endpoint: string, keys: ReadonlyMap<string, string>): Promis
 
 const confetd: Program = {
   name: 'confetd',
-  async start(service, keys) {
+  async start(service, keys, dataFiles) {
     const { directory, kind, path } = service;
     const name = kind.name.toLowerCase();
     const files = `config = "${path}", pid_file = "${directory}/${name}.pid", unit = ""`;
     const more = name === 'nginx' ? `, log_file = "${directory}/error.log", options = "-p ${directory}"` : '';
-    await writeConfdir(service, [`service = { name = "${name}", ${files}${more} }`]);
+    await writeConfdir(service, [`service = { name = "${name}", ${files}${more} }`], dataFiles);
     const server = await Server.start('confetd', [`--confdir=${directory}`]);
     const client = await fill(server.endpoint, keys);
     return {
@@ -98,13 +124,13 @@ function withExternalStore(
 /** confd, with the commands of its quick start guide: a check of the new file, then a reload of the service. */
 const confd = (name: string, run: (node: string) => [string, string[]]): Program => ({
   name,
-  async start(service, keys) {
+  async start(service, keys, dataFiles) {
     const { directory, kind } = service;
     const inDirectory = (command: string): string => JSON.stringify(`cd ${directory} && ${command}`);
-    await writeConfdir(service, [
-      `check_cmd = ${inDirectory(kind.check.replace('FILE', '{{.src}}'))}`,
-      `reload_cmd = ${inDirectory(kind.reload)}`,
-    ]);
+    const check = `check_cmd = ${inDirectory(kind.check.replace('FILE', '{{.src}}'))}`;
+    const reload = `reload_cmd = ${inDirectory(kind.reload)}`;
+    // A data file can't be checked alone. The reload command checks the whole configuration.
+    await writeConfdir(service, dataFiles === undefined ? [check, reload] : [reload], dataFiles);
     const server = await Server.start('etcd');
     const client = await fill(server.endpoint, keys);
     const [command, args] = run(`http://${server.endpoint}`);

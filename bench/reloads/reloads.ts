@@ -4,8 +4,9 @@ import type { Bench } from '../runner.js';
 import { programVersion } from '../servers.js';
 import { type BadChangeResult, tryBadChanges } from './bad-changes.js';
 import { changeServers, type Pace, type ReloadResult } from './changes.js';
+import { changeDataFiles, MAP_LINES, RENEWAL_EVERY } from './data-files.js';
 import { confetdAndConfd, debouncedConsulTemplate, type Program, programs } from './programs.js';
-import { nginx, SERVICES, type ServiceKind } from './services.js';
+import { haproxy, nginx, SERVICES, type ServiceKind } from './services.js';
 
 const FULL: Pace = {
   changes: 100,
@@ -26,6 +27,34 @@ export async function reloads(bench: Bench): Promise<void> {
 /** Replaces servers of nginx while no old worker can exit. */
 export function longRequests(bench: Bench): Promise<void> {
   return compare(bench, confetdAndConfd(), nginx, { ...(bench.quick ? QUICK : FULL), slow: LONG_REQUESTS });
+}
+
+/** Changes a large map and renews a certificate of HAProxy under load, with confetd and confd. */
+export async function mapsAndCertificates(bench: Bench): Promise<void> {
+  const pace = bench.quick ? QUICK : FULL;
+  const rows: string[][] = [];
+  for (const program of confetdAndConfd()) {
+    const result = await attempt(bench, program, haproxy, () => changeDataFiles(program, pace));
+    const cells = result && [
+      formatFailures(result),
+      String(result.reloads),
+      ...[result.map, result.certificate].flatMap(({ p50Ms, maxMs }) => [
+        `${format(p50Ms)} ms`,
+        `${format(maxMs)} ms`,
+      ]),
+    ];
+    rows.push([program.name, ...(cells ?? ['not measured'])]);
+  }
+  const header = [
+    `HAProxy ${programVersion(haproxy.program, '-v')}, ${pace.changes} changes of ${format(MAP_LINES)} lines, ${pace.changes / RENEWAL_EVERY} renewals`,
+    'failed requests',
+    'reloads',
+    'map in force, median',
+    'slowest',
+    'certificate in force, median',
+    'slowest',
+  ];
+  bench.report.addTable({ header, rows });
 }
 
 async function compare(bench: Bench, all: readonly Program[], kind: ServiceKind, pace: Pace): Promise<void> {
@@ -79,17 +108,20 @@ async function attempt<T>(
   }
 }
 
-function formatReloadResult(result: ReloadResult): string[] {
-  const { requests, failures, reloads, workers, workerBytes, p50Ms, p99Ms } = result;
+function formatFailures({ requests, failures }: Pick<ReloadResult, 'requests' | 'failures'>): string {
   const kinds = new Map<string, number>();
   for (const failure of failures) {
     const kind = failure.replace(/ 127\.0\.0\.1.*|\s+$/g, '') || 'no response';
     kinds.set(kind, (kinds.get(kind) ?? 0) + 1);
   }
   const details = [...kinds].map(([kind, count]) => `${count} × ${kind}`).join(', ');
-  const failed = `${failures.length} of ${format(requests)}${details === '' ? '' : ` (${details})`}`;
+  return `${failures.length} of ${format(requests)}${details === '' ? '' : ` (${details})`}`;
+}
+
+function formatReloadResult(result: ReloadResult): string[] {
+  const { reloads, workers, workerBytes, p50Ms, p99Ms } = result;
   return [
-    failed,
+    formatFailures(result),
     String(reloads),
     String(workers),
     `${format(workerBytes / 2 ** 20)} MiB`,

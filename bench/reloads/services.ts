@@ -28,7 +28,7 @@ export interface ServiceKind {
   badChanges(takenPort: number): Readonly<Record<string, string>>;
 }
 
-const haproxy: ServiceKind = {
+export const haproxy: ServiceKind = {
   name: 'HAProxy',
   file: 'haproxy.cfg',
   program: peer('haproxy') ?? 'haproxy',
@@ -103,8 +103,12 @@ export class Service {
     this.#process = this.#run();
   }
 
-  /** Starts the service with a file that contains these servers, by name. */
-  static async start(kind: ServiceKind, servers: Readonly<Record<string, string>>): Promise<Service> {
+  /** Starts the service with a file that contains these servers, by name, and with other files that it refers to. */
+  static async start(
+    kind: ServiceKind,
+    servers: Readonly<Record<string, string>>,
+    files: Readonly<Record<string, string>> = {},
+  ): Promise<Service> {
     const directory = await makeDirectory(kind.program.replace(/.*\//, ''));
     const port = await freePort();
     const syntax: Syntax = {
@@ -115,6 +119,7 @@ export class Service {
       more: '',
     };
     await writeFile(join(directory, kind.file), kind.text(port, syntax));
+    for (const [name, text] of Object.entries(files)) await writeFile(join(directory, name), text);
     return new Service(kind, directory, port);
   }
 

@@ -152,6 +152,8 @@ export interface HostFiles {
   read(path: string, maxBytes?: number): Promise<HostFile | undefined>;
   /** The paths that match wildcards in the last part of a path, in order. A path without any stands for itself. */
   expand(pattern: string): Promise<readonly string[]>;
+  /** The owner of a file, and an ID that is the same for all paths that lead to it. Undefined if it can't be found. */
+  identify(path: string): Promise<{ readonly id: string; readonly uid: number } | undefined>;
   /** Size in bytes, or 0 if there is no such file. */
   size(path: string): Promise<number>;
   /** The last 16 KiB, at most, of what follows the byte offset `from`; '' if the file can't be read. */

@@ -167,3 +167,18 @@ for (const proxy of [NGINX, HAPROXY]) {
     });
   });
 }
+
+test.skipIf(peer('haproxy') === undefined)(
+  'HAProxy gets a renewal without a reload, and the key is shown nowhere',
+  async () => {
+    const { port, daemon, load, put, untilUpToDate } = await startSite(HAPROXY);
+    const { crt, key, serial } = await issueKeyPair();
+    await put({ '/tls/crt': crt, '/tls/key': key });
+    await untilUpToDate();
+    expect(await servedSerial(port)).toBe(serial);
+    const { stdout } = await daemon.confetctl('render', 'why', FILES.crt);
+    expect(stdout).toContain('certificates without a reload: 1 replaced');
+    expect(`${stdout}${daemon.process.output}`).not.toContain(key.split('\n')[1]);
+    expect((await load.stop()).failures).toEqual([]);
+  },
+);

@@ -22,6 +22,30 @@ interface RunningServer {
 /** The bit of srv_admin_state that `set server … state` sets and clears, and `disabled` in the file sets too. */
 const FORCED_MAINTENANCE = 0x01;
 
+/** A request must fit into HAProxy's buffer, which has 16,384 bytes unless `tune.bufsize` is set. */
+export const MAX_REQUEST_BYTES = 8_000;
+
+/** Divides items into consecutive groups that each fit into one request. */
+export function* batches<T>(items: readonly T[], bytesOf: (item: T) => number): Generator<readonly T[]> {
+  let batch: T[] = [];
+  let bytes = 0;
+  for (const item of items) {
+    const size = bytesOf(item);
+    if (batch.length > 0 && bytes + size > MAX_REQUEST_BYTES) {
+      yield batch;
+      batch = [];
+      bytes = 0;
+    }
+    batch.push(item);
+    bytes += size;
+  }
+  if (batch.length > 0) yield batch;
+}
+
+function escapeWord(word: string): string {
+  return word.replace(/[ \t;<\\]/g, '\\$&');
+}
+
 /** Reads the list of processes. Resolves with undefined if the socket belongs to a worker, which has no such list. */
 export async function processList(
   path: string,
@@ -62,6 +86,24 @@ export class CommandSocket {
       signal,
     );
     return response.replace(/\n+/g, '\n').trim();
+  }
+
+  /**
+   * Sends commands whose words may be any text, and resolves with the response as it is. Each word reaches HAProxy as
+   * one argument, and each line of the payload as data of the last command.
+   */
+  async send(
+    commands: readonly (readonly string[])[],
+    signal: AbortSignal,
+    payload?: readonly string[],
+  ): Promise<string> {
+    // There is no escape for these, and an empty line would end the payload.
+    const isUnsafe = (text: string): boolean => text === '' || /[\0\r\n]/.test(text);
+    if (commands.some((words) => words.some(isUnsafe)) || payload?.some(isUnsafe))
+      throw new Error("it contains a character that can't be sent to HAProxy");
+    const line = commands.map((words) => words.map(escapeWord).join(' ')).join('; ');
+    const end = payload === undefined ? '\n' : ` <<\n${payload.join('\n')}\n\n`;
+    return this.#sockets.request(this.#path, `${this.#prefix}${line}${end}`, signal);
   }
 
   /** The servers of a backend by their names. */

@@ -2,6 +2,7 @@ import type { Host, ProcessInfo } from '../host.js';
 import { socketsOfTree } from '../process/tree.js';
 import { findMatchesInEach } from '../regex-search.js';
 import type { FileChange } from '../types.js';
+import { hasDataRole } from './data-files.js';
 
 /** The flags of a listening socket in /proc/net/unix. */
 const LISTENING_FLAGS = '00010000';
@@ -17,8 +18,9 @@ export async function findSocketConflicts(
   host: Host,
 ): Promise<ReadonlyMap<string, string>> {
   const found = new Map<string, string>();
-  const old = new Set(socketPaths(files, 'before').map(({ path }) => path));
-  const added = socketPaths(files, 'after').filter(({ path }) => !old.has(path));
+  const configurations = files.filter((file) => !hasDataRole(file));
+  const old = new Set(socketPaths(configurations, 'before').map(({ path }) => path));
+  const added = socketPaths(configurations, 'after').filter(({ path }) => !old.has(path));
   if (added.length === 0) return found;
   const table = (await host.files.read(`/proc/${main.pid}/net/unix`, MAX_TABLE_BYTES))?.text ?? '';
   const own = await socketsOfTree(main, host);

@@ -1,9 +1,11 @@
-import { systemCode } from '../../../lib/index.js';
+import { messageOf, systemCode } from '../../../lib/index.js';
 import { sleep, withDeadline } from '../../../lib/io/index.js';
 import type { Host, ProcessInfo, Sockets } from '../host.js';
-import type { ProofPoll, ProofStrategy } from '../proof/strategy.js';
-import { serverChanges } from './changes.js';
+import type { LiveUpdateResult, ProofPoll, ProofStrategy } from '../proof/strategy.js';
+import type { FileChange } from '../types.js';
+import { type BackendChange, serverChanges } from './changes.js';
 import { CommandSocket, type ProcessList, processList } from './command-socket.js';
+import { type DataPlan, DataUpdate, hasDataRole } from './data-files.js';
 import { DrainingServers } from './draining-servers.js';
 import { findSocketConflicts } from './socket-conflict.js';
 import { ServerUpdate } from './update.js';
@@ -27,6 +29,14 @@ interface SocketInfo {
   readonly path: string;
   readonly sockets: Pick<Sockets, 'request'>;
   readonly list: ProcessList | undefined;
+}
+
+interface UpdatePlan {
+  readonly socket: CommandSocket;
+  readonly dataUpdate: DataUpdate;
+  readonly data: DataPlan;
+  /** Undefined if no configuration has changed. */
+  readonly servers: readonly BackendChange[] | undefined;
 }
 
 /**
@@ -108,6 +118,45 @@ export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
     };
   }
 
+  /**
+   * Decides how the running process gets to the new files. A reload is needed if this resolves with undefined, as for
+   * most changes of a configuration, or if it rejects with a reason that the operator wouldn't expect.
+   */
+  async function planUpdate(
+    files: readonly FileChange[],
+    main: ProcessInfo,
+    signal: AbortSignal,
+  ): Promise<UpdatePlan | undefined> {
+    const changed = files.filter(({ before, after }) => after === undefined || !before?.equals(after));
+    // Without a change, the reload was requested explicitly.
+    if (changed.length === 0) return undefined;
+    const info = await waitForSocket(main, signal);
+    if (info === undefined && !changed.some(hasDataRole)) return undefined;
+    const { path, list, sockets } = info ?? (await querySocket(main, signal).catch(explainSocketError));
+    const socket = new CommandSocket(path, list === undefined ? 'worker' : 'master', sockets);
+    const dataUpdate = new DataUpdate({ socket, host, main, signal });
+    const data = await dataUpdate.plan(changed);
+    if (data.others.length === 0) return { socket, dataUpdate, data, servers: undefined };
+    const servers = serverChanges(data.others);
+    return servers && { socket, dataUpdate, data, servers };
+  }
+
+  async function runUpdate(
+    { socket, dataUpdate, data, servers }: UpdatePlan,
+    signal: AbortSignal,
+  ): Promise<LiveUpdateResult> {
+    const results = [await dataUpdate.run(data)];
+    if (servers !== undefined && results[0]?.complete) {
+      await draining.pause();
+      results.push(await new ServerUpdate(socket, draining, signal).run(servers));
+      draining.deleteInBackground(socket);
+    }
+    return {
+      complete: results.every(({ complete }) => complete),
+      text: results.flatMap(({ text }) => text || []).join('; '),
+    };
+  }
+
   return {
     async captureBaseline(main, signal) {
       // Draining servers stay behind in the old worker.
@@ -132,26 +181,33 @@ export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
     findConflicts: (files, main) => findSocketConflicts(files, main, host),
 
     async canUpdate(files, main, signal) {
-      const changes = serverChanges(files);
-      if (changes === undefined || (changes.length > 0 && lastFailedUpdate?.started === main.started))
-        return false;
-      return (await waitForSocket(main, signal)) !== undefined;
+      const plan = await planUpdate(files, main, signal).catch(() => undefined);
+      return plan !== undefined && !(needsCommands(plan) && lastFailedUpdate?.started === main.started);
     },
 
     async update(files, main, signal) {
-      const changes = serverChanges(files);
-      const info = changes && (await waitForSocket(main, signal));
-      if (changes === undefined || info === undefined) return undefined;
-      const socket = new CommandSocket(
-        info.path,
-        info.list === undefined ? 'worker' : 'master',
-        info.sockets,
-      );
-      await draining.pause();
-      const update = await new ServerUpdate(socket, draining, signal).run(changes);
-      draining.deleteInBackground(socket);
-      if (changes.length > 0) lastFailedUpdate = update.complete ? undefined : main;
+      let plan: UpdatePlan | undefined;
+      try {
+        plan = await planUpdate(files, main, signal);
+      } catch (error) {
+        return { complete: false, text: `it takes a reload: ${messageOf(error)}` };
+      }
+      if (plan === undefined) return undefined;
+      const update = await runUpdate(plan, signal);
+      if (needsCommands(plan)) lastFailedUpdate = update.complete ? undefined : main;
       return update;
     },
   };
+}
+
+function needsCommands({ data, servers = [] }: UpdatePlan): boolean {
+  return data.patterns.length + data.renewals.length + servers.length > 0;
+}
+
+function explainSocketError(error: unknown): never {
+  throw new Error(
+    systemCode(error) === 'EACCES'
+      ? "confetd has no permission to use HAProxy's socket"
+      : `confetd can't use HAProxy's socket (${messageOf(error)})`,
+  );
 }

@@ -40,6 +40,11 @@ export const hostFiles: HostFiles = {
       .map((name) => join(dirname(pattern), name));
   },
 
+  async identify(path) {
+    const stats = await stat(path, { bigint: true }).catch(() => undefined);
+    return stats && { id: `${stats.dev}:${stats.ino}`, uid: Number(stats.uid) };
+  },
+
   size: async (path) => (await stat(path).catch(() => undefined))?.size ?? 0,
 
   async tail(path, from) {

@@ -205,6 +205,8 @@ export class SimulatedHost implements Host {
       return text === undefined ? undefined : { text, changedMs, untrustedUid: this.owners.get(path) };
     },
     expand: (pattern) => Promise.resolve([pattern]),
+    identify: (path) =>
+      Promise.resolve(this.texts.has(path) ? { id: path, uid: this.owners.get(path) ?? 0 } : undefined),
     size: (path) => Promise.resolve(this.texts.get(path)?.length ?? 0),
     tail: (path, from) => Promise.resolve(this.texts.get(path)?.slice(from) ?? ''),
     lines: (path, from) => {

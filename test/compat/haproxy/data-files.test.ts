@@ -1,0 +1,341 @@
+import { execFileSync } from 'node:child_process';
+import { createPublicKey } from 'node:crypto';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import {
+  type ConnectionOptions,
+  connect as connectTls,
+  createSecureContext,
+  type DetailedPeerCertificate,
+} from 'node:tls';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { createCertificate, generatePrivateKey, privateKeyPem } from '../../../src/lib/node/x509.js';
+import { Prng } from '../../../src/lib/prng.js';
+import { scratch } from '../../support/daemon.js';
+import { NIGHTLY, SEED } from '../../support/nightly.js';
+import { compareWithReload } from './differential.js';
+import { type Files, Instance } from './instance.js';
+import { haproxyPrograms } from './programs.js';
+
+const DEFAULTS = 'defaults\n mode http\n timeout client 30s\n timeout connect 5s\n timeout server 30s\n';
+const frontend = (...lines: readonly string[]): string =>
+  `${DEFAULTS}frontend f\n bind unix@http.sock\n${lines.map((line) => ` ${line}\n`).join('')}`;
+const respond = (text: string): string =>
+  `http-request return status 200 content-type text/plain lf-string "${text}"`;
+
+/** The bodies of the responses to requests with these values in the header `x`. */
+async function lookUp(haproxy: Instance, values: readonly string[]): Promise<readonly string[]> {
+  const bodies: string[] = [];
+  for (const value of values) {
+    const socket = connect(haproxy.path('http.sock'));
+    socket.write(`GET / HTTP/1.0\r\nx: ${value}\r\n\r\n`);
+    bodies.push(
+      Buffer.concat(await socket.toArray())
+        .toString()
+        .split('\r\n\r\n')[1] ?? 'no response',
+    );
+  }
+  return bodies;
+}
+
+const entriesOf = async (haproxy: Instance, kind: string, name: string): Promise<string> =>
+  (await haproxy.command(`show ${kind} ${name}`)).replace(/^0x\w+ /gm, '');
+
+/** Words that overlap, and some that mean something on HAProxy's socket. */
+const WORDS = [
+  'a',
+  'A',
+  'ab',
+  'abc',
+  'b',
+  'bc',
+  'a.b',
+  'b.c',
+  'a/b',
+  '/a',
+  '/a/b',
+  'é',
+  'a;b',
+  '<<',
+  'a<<b',
+  '#a',
+  '@1',
+  'a\\;b',
+];
+const TEXTS = [...WORDS, 'a b', 'a\tb', 'a\\', 'a; shutdown frontend f', 'a <<', 'https://x/#one'];
+const KEYS = {
+  str: TEXTS,
+  beg: TEXTS,
+  end: TEXTS,
+  sub: TEXTS,
+  dir: TEXTS,
+  dom: TEXTS,
+  reg: ['^a', 'b$', 'a.*c', '\\.', '[;<]', '.'],
+  int: ['1', '2', '1:5', '3:', ':2'],
+  ip: ['10.0.0.1', '10.0.0.0/8', '10.0.0.0/24', '10.1.0.0/16', '::1', '::/0'],
+} as const;
+const QUERIES = {
+  int: ['0', '1', '2', '4', '9'],
+  ip: ['10.0.0.1', '10.0.0.2', '10.1.0.1', '11.0.0.1', '::1', '::2'],
+};
+type Match = keyof typeof KEYS;
+
+function randomPatterns(prng: Prng, match: Match, hasValues: boolean): string {
+  const pick = (items: readonly string[]): string => items[prng.below(items.length)] ?? '';
+  const isText = KEYS[match] === TEXTS;
+  const line = (): string => {
+    if (prng.chance(0.15)) return pick(['', ' ', '# comment', '\r']);
+    const value = hasValues ? pick(['', ` ${pick(TEXTS)}`, `\t ${pick(TEXTS)}`, ` ${prng.below(99)}`]) : '';
+    const blanks = hasValues || isText ? pick(['', '', '', ' ', '\t']) : '';
+    return `${pick(['', '', ' ', '\t'])}${pick(KEYS[match])}${value}${blanks}${pick(['', '', '\r'])}`;
+  };
+  return (
+    [...Array.from({ length: prng.below(12) }, line), ` ${pick(KEYS[match])}`].join('\n') + pick(['', '\n'])
+  );
+}
+
+interface KeyPair {
+  readonly crt: string;
+  readonly key: string;
+}
+
+async function issue(subject: string, hosts: readonly string[] = [], issuer = subject): Promise<KeyPair> {
+  const key = generatePrivateKey();
+  const crt = await createCertificate({
+    subject,
+    issuer,
+    publicKey: createPublicKey(key),
+    signer: key,
+    hosts,
+    validFromMs: Date.UTC(2020, 0, 1),
+    validToMs: Date.UTC(2049, 11, 31),
+  });
+  return { crt, key: privateKeyPem(key) };
+}
+
+function issueRsa(subject: string): KeyPair {
+  const directory = scratch();
+  const args = `req -x509 -newkey rsa:2048 -nodes -subj /CN=${subject} -keyout key -out crt`.split(' ');
+  execFileSync('openssl', args, { cwd: directory, stdio: 'ignore' });
+  return { crt: readFileSync(`${directory}/crt`, 'utf8'), key: readFileSync(`${directory}/key`, 'utf8') };
+}
+
+const pem = ({ crt, key }: KeyPair): string => `${crt}${key}`;
+const HOSTS = ['a.test', 'b.test', 'c.test', 'new.test', 'filter.test', 'other.test'];
+const CLIENTS: readonly ConnectionOptions[] = [
+  { secureContext: createSecureContext() },
+  { secureContext: createSecureContext({ maxVersion: 'TLSv1.2', ciphers: 'aRSA', sigalgs: 'RSA+SHA256' }) },
+];
+
+/** For each host and kind of client, the fingerprints of the chain that HAProxy presents. */
+async function presented(haproxy: Instance): Promise<unknown> {
+  const chains: Record<string, readonly string[]> = {};
+  for (const servername of HOSTS) {
+    for (const [index, client] of CLIENTS.entries()) {
+      const socket = connectTls({
+        ...client,
+        path: haproxy.path('tls.sock'),
+        servername,
+        rejectUnauthorized: false,
+      });
+      const chain: string[] = [];
+      await once(socket, 'secureConnect').then(
+        () => {
+          let next: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true);
+          for (; next !== undefined && !chain.includes(next.fingerprint); next = next.issuerCertificate)
+            chain.push(next.fingerprint);
+        },
+        () => chain.push('no handshake'),
+      );
+      socket.destroy();
+      chains[`${servername} ${index}`] = chain;
+    }
+  }
+  return chains;
+}
+
+const tls = (options: string, ...lines: readonly string[]): string =>
+  frontend(`bind unix@tls.sock ssl ${options}`, ...lines, respond('ok'));
+
+/** The versions that result from applying changes one after another. Undefined removes a file. */
+function versions(
+  first: Files,
+  ...changes: readonly Readonly<Record<string, string | undefined>>[]
+): readonly Files[] {
+  const all = [first];
+  for (const change of changes) {
+    const entries = Object.entries({ ...all.at(-1), ...change });
+    all.push(
+      Object.fromEntries(entries.filter((entry): entry is [string, string] => entry[1] !== undefined)),
+    );
+  }
+  return all;
+}
+
+describe.each(await haproxyPrograms())('data files of HAProxy $version', (program) => {
+  async function start(files: Files): Promise<Instance> {
+    const haproxy = await Instance.start(program, files);
+    onTestFinished(() => haproxy.stop());
+    return haproxy;
+  }
+  const updateStep = async (haproxy: Instance, files: Files): Promise<string | undefined> =>
+    (await haproxy.apply(files)).steps.find(({ type }) => type === 'update')?.text;
+
+  test('random maps and ACL files of all match types equal a reload, and need none', async () => {
+    const prng = new Prng(SEED);
+    const matches = Object.keys(KEYS) as Match[];
+    const config = frontend(
+      ...matches.flatMap((match) => {
+        const fetch = match === 'ip' ? 'req.hdr_ip(x)' : match === 'int' ? 'req.hdr_val(x)' : 'req.fhdr(x)';
+        return [
+          `http-request set-var(txn.${match}) ${fetch},map_${match}(${match}.map)`,
+          `http-request set-var(txn.${match}_acl) int(1) if { ${fetch} -m ${match} -f ${match}.acl }`,
+          `http-request set-var(txn.${match}_i) int(1) if { ${fetch} -i -m ${match} -f ./${match}.acl }`,
+        ];
+      }),
+      respond(
+        matches
+          .map((match) => `%[var(txn.${match})]|%[var(txn.${match}_acl)]|%[var(txn.${match}_i)]`)
+          .join(','),
+      ),
+    );
+    const random = (): (readonly [string, string])[] =>
+      matches.flatMap((match) => [
+        [`${match}.map`, randomPatterns(prng, match, true)] as const,
+        [`${match}.acl`, randomPatterns(prng, match, false)] as const,
+      ]);
+    const changes = Array.from({ length: NIGHTLY ? 10 : 1 }, (_, round) =>
+      random().map(([name, text]) => ({ [name]: `# ${round}\n${text}` })),
+    ).flat();
+    const methods = await compareWithReload(program, {
+      versions: versions({ 'haproxy.cfg': config, ...Object.fromEntries(random()) }, ...changes),
+      // These requests also fill the cache of lookups for the next change.
+      async observe(haproxy, files) {
+        const seen = [
+          ...(await lookUp(haproxy, [...TEXTS, 'x.a.b', '/a/b/c', ...QUERIES.int, ...QUERIES.ip])),
+        ];
+        for (const name of Object.keys(files).slice(1))
+          seen.push(await entriesOf(haproxy, name.slice(-3), name));
+        return seen;
+      },
+    });
+    expect(methods).not.toContain('reload');
+  }, 300_000);
+
+  test('maps and ACL files take a reload where the socket can’t do the same', async () => {
+    const lines = (count: number, text: string): string =>
+      Array.from({ length: count }, (_, at) => `k${at} ${text}\n`).join('');
+    const config = frontend(
+      'http-request set-var(txn.ip) int(1) if { req.hdr_ip(x) -f ip.acl }',
+      'http-request set-var(txn.acl) int(1) if { req.fhdr(x) -m beg -f big.acl }',
+      'http-request set-var(txn.m) int(1) if { req.fhdr(x) -M -f a.map }',
+      respond(
+        '%[req.fhdr(x),map_beg(a.map)] %[req.fhdr(x),map_end(./a.map)] %[var(txn.ip)] %[var(txn.acl)] %[var(txn.m)]',
+      ),
+    );
+    const steps = [
+      // D10: this isn't a configuration with a comment.
+      ['runtime', { 'a.map': 'cache be_cache\nk1 https://x/#two\n' }],
+      ['runtime', { 'a.map': lines(3_000, 'many') }],
+      ['runtime', { 'big.acl': lines(1_000, ';;;') }],
+      ['runtime', { 'a.map': '' }],
+      ['reload', { 'a.map': `k1 ${'long'.repeat(2_000)}\n` }],
+      ['reload', { 'ip.acl': 'localhost\n' }],
+      ['reload', { 'a.map': 'k1 both\n', 'big.acl': 'k1\n' }],
+      ['reload', { 'a.map': 'k1 again\n', 'haproxy.cfg': `${config}backend b\n` }],
+      ['reload', { 'unused.map': 'k1 two\n' }],
+    ] as const;
+    const first = {
+      'haproxy.cfg': config,
+      'a.map': 'cache be_cache\nk1 https://x/#one\n',
+      'ip.acl': '10.0.0.1\n',
+      'big.acl': 'a\n',
+      'unused.map': 'k1 one\n',
+    };
+    const methods = await compareWithReload(program, {
+      versions: versions(first, ...steps.map(([, change]) => change)),
+      observe: (haproxy) => lookUp(haproxy, ['k1', 'k2999', 'k999 ;;;', '127.0.0.1', '10.0.0.1']),
+    });
+    expect(methods).toEqual(steps.map(([method]) => method));
+  });
+
+  test('certificates equal a reload', async () => {
+    const ca = await issue('ca');
+    const chained = await issue('a.test', [], 'ca');
+    const [b, nextB] = [await issue('b.test'), await issue('b', ['b.test', 'new.test'])];
+    const first = {
+      'haproxy.cfg': tls('crt dir/ crt b.crt crt-list list crt both.pem ca-file ca.pem'),
+      'dir/a.pem': pem(await issue('a.test')),
+      'b.crt': b.crt,
+      'b.crt.key': b.key,
+      list: 'listed.pem [alpn http/1.1] filter.test\n',
+      'listed.pem': pem(await issue('listed.test')),
+      'both.pem.ecdsa': pem(await issue('c.test')),
+      'both.pem.rsa': pem(issueRsa('c.test')),
+      'ca.pem': ca.crt,
+    };
+    const steps = [
+      // The default certificate, with text and empty lines before its chain.
+      [
+        'runtime',
+        {
+          'dir/a.pem': `${chained.key}\n${chained.crt}\nshutdown frontend f\n\n${ca.crt}`.replaceAll(
+            '\n',
+            '\r\n',
+          ),
+        },
+      ],
+      ['runtime', { 'b.crt': nextB.crt, 'b.crt.key': nextB.key }],
+      ['runtime', { 'b.crt.key': `${nextB.key}\n` }],
+      ['runtime', { 'dir/a.pem': pem(issueRsa('a.test')), 'listed.pem': pem(await issue('listed.test')) }],
+      ['runtime', { 'both.pem.ecdsa': pem(await issue('c.test')) }],
+      // It would lose the name to the certificate behind it.
+      ['reload', { 'dir/a.pem': pem(await issue('a', ['a.test', 'B.test'])) }],
+      ['reload', { 'dir/a.pem': pem(await issue('a', ['filter.test'])) }],
+      ['reload', { 'dir/0.pem': pem(await issue('other.test')) }],
+      ['reload', { 'dir/0.pem': undefined }],
+      ['reload', { 'ca.pem': (await issue('another ca')).crt }],
+    ] as const;
+    const methods = await compareWithReload(program, {
+      versions: versions(first, ...steps.map(([, change]) => change)),
+      observe: presented,
+    });
+    expect(methods).toEqual(steps.map(([method]) => method));
+  });
+
+  test('a certificate with another key, or during somebody’s transaction, isn’t sent', async () => {
+    const [a, b, next] = [await issue('a.test'), await issue('b.test'), await issue('a.test')];
+    const files = { 'haproxy.cfg': tls('crt a.pem crt b.pem'), 'a.pem': pem(a), 'b.pem': pem(b) };
+    const haproxy = await start(files);
+    const before = await presented(haproxy);
+    const result = await haproxy.apply({ ...files, 'a.pem': `${next.crt}${a.key}` });
+    expect(result.status).toBe('rejected');
+    expect(result.steps[0]?.text).toBe('it takes a reload: a.pem: the private key is not the key of a.pem');
+    expect(JSON.stringify(result)).not.toContain(a.key.split('\n')[1]);
+    expect(await presented(haproxy)).toEqual(before);
+
+    expect(await haproxy.command(`set ssl cert b.pem <<\n${pem(b).replace(/\n+/g, '\n')}`)).toContain(
+      'Transaction created',
+    );
+    expect(await updateStep(haproxy, { ...files, 'a.pem': pem(next) })).toContain(
+      "a transaction that hasn't been committed",
+    );
+    expect(await presented(haproxy)).not.toEqual(before);
+  });
+
+  test('a map that doesn’t fit into a small buffer is never committed, and no line becomes a command', async () => {
+    const config = `global\n tune.bufsize 4096\n${frontend(respond('%[req.fhdr(x),map(a.map)]'))}`;
+    const haproxy = await start({ 'haproxy.cfg': config, 'a.map': 'disable old\n' });
+    // The reload that follows fails, which keeps the worker that has received the payload.
+    writeFileSync(haproxy.path('haproxy.cfg'), 'nonsense\n');
+    const result = await haproxy.apply({
+      'haproxy.cfg': config,
+      'a.map': 'disable frontend f\n'.repeat(2_000),
+    });
+    expect(result.status).toBe('rejected');
+    expect(result.steps[0]?.text).toMatch(/^can't change the running process: a\.map: /);
+    expect(await haproxy.command('show stat')).toMatch(/^f,FRONTEND,.*,OPEN,/m);
+    expect(await lookUp(haproxy, ['disable'])).toEqual(['old']);
+  });
+});

@@ -1,0 +1,198 @@
+import { beforeEach, describe, expect, test } from 'vitest';
+import { runToCompletion } from '../../../../../src/lib/sliced.js';
+import { CommandSocket } from '../../../../../src/render/service/haproxy/command-socket.js';
+import { parsePatterns } from '../../../../../src/render/service/haproxy/patterns.js';
+import { haproxyStrategy } from '../../../../../src/render/service/haproxy/strategy.js';
+import type { ProcessInfo } from '../../../../../src/render/service/host.js';
+import type { FileChange } from '../../../../../src/render/service/types.js';
+import { issueKeyPair, type KeyPair } from '../../../../e2e/services/tls.js';
+import { SimulatedHost, systemError } from '../simulated-host.js';
+
+// test/compat/haproxy compares the results with a real HAProxy. These are the failures that it can't produce at will.
+const forever = new AbortController().signal;
+const SOCKET = '/run/admin.sock';
+
+let host: SimulatedHost;
+let main: ProcessInfo;
+let requests: string[];
+/** The first pattern that matches a request decides the response. */
+let responses: [RegExp, string | Error][];
+
+beforeEach(() => {
+  host = new SimulatedHost();
+  main = host.start('haproxy');
+  requests = [];
+  responses = [];
+  host.unixSockets.set(SOCKET, (text) => {
+    requests.push(text);
+    const [, response = '\n'] = responses.find(([pattern]) => pattern.test(text)) ?? [];
+    if (response instanceof Error) throw response;
+    return response;
+  });
+});
+
+function replaced(dest: string, role: string, before: string, after: string): FileChange {
+  host.texts.set(dest, after);
+  return { dest, role, before: Buffer.from(before), after: Buffer.from(after) };
+}
+
+const update = (...files: readonly FileChange[]) =>
+  host.finish(Promise.resolve(haproxyStrategy(SOCKET, host).update?.(files, main, forever)));
+const sent = (verb: string): readonly string[] => requests.filter((text) => text.startsWith(verb));
+
+describe('maps', () => {
+  const listing = (name: string): string =>
+    `# id (file) description\n1 (${name}) pattern loaded from file '${name}' used by map. curr_ver=7 next_ver=7\n\n`;
+  const change = (): FileChange => replaced('/a.map', 'map', 'a 1\n', 'a 2\nb 3\n');
+
+  beforeEach(() => {
+    responses = [
+      [/^show map\n/, listing('/a.map')],
+      [/^show acl\n/, '# id (file) description\n\n'],
+      [/^prepare/, 'New version created: 7\n\n'],
+      [/^show map @7/, '0x1 a 2\n0x2 b 3\n\n'],
+    ];
+  });
+
+  test('a map is compared before its commit, and the cache of lookups is emptied after it', async () => {
+    expect(await update(change())).toEqual({ complete: true, text: 'map without a reload: 2 lines' });
+    expect(requests.slice(requests.indexOf('prepare map /a.map\n') + 1)).toEqual([
+      'add map @7 /a.map <<\na 2\nb 3\n\n',
+      'show map @7 /a.map\n',
+      'commit map @7 /a.map\n',
+      'show map\n',
+      'prepare map /a.map\n',
+      'add map @7 /a.map <<\na 2\n\n',
+      'clear map @7 /a.map\n',
+    ]);
+  });
+
+  test.each([
+    [/^add/, '', 'add map: no response'],
+    [/^add/, new Error('write EPIPE'), 'write EPIPE'],
+    [/^show map @7/, '0x1 a 2\n\n', 'differs from entry 2 on'],
+    [/^show map @7/, '0x1 a 2\n0x2 b 3', 'differs from entry 2 on'],
+    [/^show map @7/, '0x1 a 2\n0x2 b 3\n0x3 c 4\n\n', 'differs from entry 3 on'],
+  ])('an update that is cut off at %s is cleared and never committed', async (pattern, response, reason) => {
+    responses.unshift([pattern, response]);
+    expect(await update(change())).toEqual({ complete: false, text: expect.stringContaining(reason) });
+    expect(sent('commit')).toEqual([]);
+    expect(requests.at(-1)).toBe('clear map @7 /a.map\n');
+  });
+
+  test('a commit without effect is noticed', async () => {
+    responses.unshift([/^show map\n/, listing('/a.map').replace('curr_ver=7', 'curr_ver=0')]);
+    expect((await update(change()))?.text).toContain("HAProxy doesn't use the new entries");
+  });
+
+  test('a socket without permission takes a reload, and the reason says so', async () => {
+    responses = [[/./, systemError('EACCES')]];
+    expect(await update(change())).toEqual({
+      complete: false,
+      text: "it takes a reload: confetd has no permission to use HAProxy's socket",
+    });
+  });
+
+  test('a name that can’t be found, and may be a second one for the map, takes a reload', async () => {
+    responses.unshift([/^show acl\n/, listing('maps/a.map')]);
+    expect((await update(change()))?.text).toContain("maps/a.map, which confetd can't find");
+    expect(sent('prepare')).toEqual([]);
+  });
+
+  test('a map that HAProxy doesn’t list is never taken for a configuration', async () => {
+    const file = replaced('/b.map', 'map', 'cache c\n/a https://x/#one\n', 'cache c\n/a https://x/#two\n');
+    expect(await update(file)).toMatchObject({
+      complete: false,
+      text: expect.stringContaining("doesn't list /b.map"),
+    });
+  });
+
+  test('a process of another user is sent only files that this user owns', async () => {
+    main = host.start('haproxy', { user: 99 });
+    expect((await update(change()))?.text).toContain("user 99, who doesn't own /a.map");
+    expect(sent('add')).toEqual([]);
+    host.owners.set('/a.map', 99);
+    expect(await update(change())).toMatchObject({ complete: true });
+  });
+
+  test('a large map is parsed in slices', () => {
+    const slices = [...parsePatterns('map', Buffer.from('key value\n'.repeat(10_000)))];
+    expect(slices.length).toBeGreaterThanOrEqual(10);
+  });
+
+  test.each([
+    ['a\0b 1\n', "isn't text"],
+    ['\xff 1\n', "isn't text"],
+    [`\n${'a'.repeat(3_000)}\n`, 'line 2 is too long'],
+  ])('what the socket can’t carry is refused (%#)', (text, reason) => {
+    expect(() => runToCompletion(parsePatterns('map', Buffer.from(text, 'latin1')))).toThrow(reason);
+  });
+});
+
+test('nothing in a map, an ACL file or a certificate becomes a command', async () => {
+  const socket = new CommandSocket(SOCKET, 'worker', host.sockets);
+  await socket.send([['add', 'acl', 'a\\; help <<\tb']], forever);
+  expect(requests).toEqual(['add acl a\\\\\\;\\ help\\ \\<\\<\\\tb\n']);
+  for (const text of ['', 'a\n\nhelp', '\r', 'a\0']) {
+    await expect(socket.send([['add', 'acl', text]], forever)).rejects.toThrow("can't be sent");
+    await expect(socket.send([['add', 'map']], forever, ['a', text, 'help'])).rejects.toThrow(
+      "can't be sent",
+    );
+  }
+  expect(requests).toHaveLength(1);
+});
+
+describe('certificates', () => {
+  let pair: KeyPair;
+  const change = (text = `${pair.crt}${pair.key}`): FileChange =>
+    replaced('/a.pem', 'certificate', 'old', text);
+
+  beforeEach(async () => {
+    pair = await issueKeyPair();
+    responses = [
+      [/^show (map|acl|ssl ca-file)\n/, '# nothing\n\n'],
+      [/^show ssl cert\n/, '# filename\n/a.pem\n\n'],
+      [/^show ssl cert /, 'Filename: /a.pem\nSHA1 FingerPrint: 00\n\n'],
+      [/^set/, 'Transaction created for certificate /a.pem!\n\n'],
+      [/^commit/, 'Committing /a.pem.\nSuccess!\n\n'],
+    ];
+  });
+
+  test('the fingerprint is compared after the commit', async () => {
+    expect((await update(change()))?.text).toContain('HAProxy has another certificate after the update');
+  });
+
+  test('a failed commit is aborted', async () => {
+    responses.unshift([/^commit/, "Can't commit /a.pem!\n\n"]);
+    expect((await update(change()))?.text).toContain("Can't commit /a.pem!");
+    expect(requests.at(-1)).toBe('abort ssl cert /a.pem\n');
+  });
+
+  test('a certificate that has gone into another transaction isn’t committed', async () => {
+    responses.unshift([/^set/, 'Transaction updated for certificate /b.pem!\n\n']);
+    expect(await update(change())).toMatchObject({ complete: false });
+    expect(sent('commit')).toEqual([]);
+  });
+
+  test('a private key isn’t quoted, even if HAProxy repeats it', async () => {
+    const line = pair.key.split('\n')[1] ?? '';
+    responses.unshift([/^set/, `Unknown command: '${line}'\n`]);
+    expect(await update(change())).toEqual({ complete: false, text: expect.not.stringContaining(line) });
+  });
+
+  test('a socket below level admin is named as the reason', async () => {
+    responses.unshift([/^set/, 'Permission denied\n\n']);
+    expect((await update(change()))?.text).toContain('the socket lacks `level admin`');
+    responses.unshift([/^show ssl cert\n/, "Can't allocate memory!\n\n"]);
+    expect((await update(change()))?.text).toContain('may lack `level admin`');
+  });
+
+  test('an OCSP response, a large chain or an encrypted key takes a reload', async () => {
+    expect((await update(change(`${pair.key}${pair.crt.repeat(20)}`)))?.text).toContain('too large');
+    const encrypted = pair.key.replace('\n', '\nProc-Type: 4,ENCRYPTED\n\n');
+    expect((await update(change(`${pair.crt}${encrypted}`)))?.text).toContain('encrypted');
+    host.texts.set('/a.pem.ocsp', '');
+    expect((await update(change()))?.text).toContain('only a reload reads /a.pem.ocsp');
+    expect(sent('set')).toEqual([]);
+  });
+});
