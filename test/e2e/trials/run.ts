@@ -13,9 +13,9 @@ const REFUSED = ['CheckFailed', 'VerifyFailed', 'ServiceConflict'];
 
 /** The outcome that a status reports, or a description of it if it is none that a trial may have. */
 function outcomeOf(files: readonly FileStatus[], wasRestarted: boolean): string {
-  const codes = files
-    .flatMap(({ reason, warnings }) => [...(reason ? [reason] : []), ...warnings])
-    .map(({ code }) => code);
+  const codes = files.flatMap(({ reason, warnings }) =>
+    [reason, reason?.cause, ...warnings].flatMap((each) => each?.code ?? []),
+  );
   const isInForce = !codes.includes('NotInForce');
   if (codes.includes('ServiceFailed') || codes.includes('NotRunning')) return codes.join(', ');
   if (codes.includes('ServiceRejected')) return isInForce ? 'rolled back' : 'rolled back, not in force';
@@ -126,7 +126,13 @@ export class TrialRun {
     }
     const names = Object.keys(texts);
     const good = Object.fromEntries(names.map((name) => [name, this.#texts[name] ?? null]));
-    this.#expect('the files', await this.#host.onDisk(names), good);
+    // confetd puts a refused fragment in place again for a moment when it retries.
+    const onDisk = await poll(
+      () => this.#host.onDisk(names),
+      (each) => isDeepStrictEqual(each, good),
+      DELAY_MS,
+    );
+    this.#expect('the files', onDisk, good);
 
     if (outcome.endsWith('not in force')) {
       if ((await this.#host.ask()) === this.#serves)

@@ -4,7 +4,8 @@ import * as v from 'valibot';
 import type { BootedHost } from '../../support/booted-host.js';
 import type { Content, TrialFile, Trials } from './types.js';
 
-const Reason = v.looseObject({ code: v.string(), message: v.string() });
+const Cause = v.looseObject({ code: v.string(), message: v.string() });
+const Reason = v.looseObject({ ...Cause.entries, cause: v.optional(Cause) });
 const Status = v.object({
   config_errors: v.array(v.unknown()),
   resources: v.array(
