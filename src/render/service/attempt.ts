@@ -8,7 +8,7 @@ import { type ProbeResult, probe } from './probe.js';
 import { findMainProcess, findUnitProcess, type NotRunning, type ProcessLookup } from './process/find.js';
 import { describeUnresponsiveSystemd, findUnit, resetStartLimit, type Unit } from './process/systemd.js';
 import { describeObservationError, prove, STOPPING } from './proof/prove.js';
-import type { ProofPoll, ProofStrategy } from './proof/strategy.js';
+import type { LiveUpdateResult, ProofPoll, ProofStrategy } from './proof/strategy.js';
 import { reload, reloadByCommand } from './reload.js';
 import { type StartTask, startService } from './start.js';
 import type { StepRecorder } from './steps.js';
@@ -28,6 +28,12 @@ const RECOVERY_MS = 3_000;
  * isn't blamed on the new files.
  */
 const BASELINE_ATTEMPTS = 5;
+
+/** A live update can't be resumed: it isn't known how far it got. */
+const RESUMED: LiveUpdateResult = {
+  complete: false,
+  text: "it takes a reload: an earlier change wasn't completed, so the state of the running process isn't known",
+};
 
 /** The state of a service that is carried from one change to the next. */
 export interface ServiceState {
@@ -192,13 +198,45 @@ export class Attempt {
     if (change.purpose === 'rollback') return this.#rollBack(main);
     if (!this.#progress.hasBegun) await this.#recordBaseline(main);
     if (strategy.update === undefined || spec.reload === 'restart') return this.#reload(main);
-    const update = await this.#steps.record('update', async () => {
-      const updated = await this.#withTimeout((deadline) => strategy.update?.(change.files, main, deadline));
-      if (updated === undefined) return undefined;
-      return { ok: updated.complete, text: updated.complete ? updated.text : this.#redact(updated.text) };
-    });
-    if (update?.ok !== true) return this.#reload(main);
+    const update = await this.#recordUpdate((deadline) =>
+      change.isResumed === true ? Promise.resolve(RESUMED) : strategy.update?.(change.files, main, deadline),
+    );
+    if (update === undefined) return this.#reload(main);
+    // An incomplete update may have changed the process, so a rollback has to reload it even if this reload isn't sent.
+    if (!update.ok) return { ...(await this.#reload(main)), notified: true };
     return this.#probe({ status: 'active', reason: update.text, output: '', notified: true });
+  }
+
+  /** Runs a live update as a step. Resolves with undefined if it had nothing to do. */
+  #recordUpdate(
+    update: (deadline: AbortSignal) => Promise<LiveUpdateResult | undefined> | undefined,
+  ): Promise<{ readonly ok: boolean; readonly text: string } | undefined> {
+    return this.#steps.record('update', async () => {
+      const finished = await this.#withTimeout(async (deadline) => ({ result: await update(deadline) }));
+      if (finished === undefined) {
+        const timeout = `changing the running process didn't finish within ${formatSeconds(this.#timeoutMs)}`;
+        return { ok: false, text: this.#options.signal.aborted ? STOPPING : timeout };
+      }
+      const { result } = finished;
+      return (
+        result && { ok: result.complete, text: result.complete ? result.text : this.#redact(result.text) }
+      );
+    });
+  }
+
+  /** Corrects what a service has kept from before, although it has loaded the files. */
+  async #correct(result: AttemptResult, main: ProcessInfo): Promise<AttemptResult> {
+    const { spec, strategy, change } = this.#options;
+    if (strategy.correct === undefined || result.status !== 'active') return result;
+    const update = await this.#recordUpdate((deadline) =>
+      strategy.correct?.(change.files, spec.config, main, deadline),
+    );
+    if (update === undefined) return result;
+    return {
+      ...result,
+      status: update.ok ? 'active' : 'unverified',
+      reason: `${result.reason}; ${update.text}`,
+    };
   }
 
   /** Records how the service was before the change. */
@@ -405,7 +443,7 @@ export class Attempt {
     const result = { status, reason, output: `${output}${proof.output}`, notified: true };
     if (main === undefined) return this.#rejectedOrStopped(await this.#find(), result);
     state.lastMain = main;
-    return status === 'rejected' || signal.aborted ? result : this.#probe(result);
+    return status === 'rejected' || signal.aborted ? result : this.#probe(await this.#correct(result, main));
   }
 
   async #probe(result: AttemptResult): Promise<AttemptResult> {

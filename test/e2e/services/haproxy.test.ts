@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { Prng } from '../../../src/lib/prng.js';
 import { CommandSocket, processList } from '../../../src/render/service/haproxy/command-socket.js';
@@ -204,24 +204,88 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     connection.destroy();
   });
 
-  test('servers change under load without a reload and without a failed request', async () => {
-    await startWithMaster();
+  /** Starts a daemon that renders the key /file to HAProxy's file. */
+  async function startDaemon(socket: string) {
     const home = scratch();
-    const path = join(directory, 'master.sock');
     writeFiles(home, {
       'templates/haproxy.hbs': '{{{getv "/file"}}}',
       'conf.d/haproxy.toml': `[template]
 src = "haproxy.hbs"
 dest = "${file}"
 keys = ["/file"]
-service = { name = "haproxy", config = "${file}", pid_file = "${directory}/haproxy.pid", socket = "${path}" }
+service = { name = "haproxy", config = "${file}", pid_file = "${directory}/haproxy.pid", socket = "${socket}" }
 `,
     });
     const daemon = await Daemon.start({ cwd: home, args: ['--confdir', home] });
-    const put = async (...servers: readonly ServerLine[]): Promise<void> => {
-      const { code, stderr } = await daemon.confetctl('put', '--wait', '/file', configuration(...servers));
+    const put = async (text: string): Promise<void> => {
+      const { code, stderr } = await daemon.confetctl('put', '--wait', '/file', text);
       expect([code, stderr], daemon.process.output).toEqual([0, '']);
     };
+    return { daemon, put };
+  }
+
+  test('an update that is refused or cut off halfway ends with a reload, also if confetd is killed', async () => {
+    const admin = join(directory, 'admin.sock');
+    const limited = join(directory, 'limited.sock');
+    const withSockets = (...servers: readonly ServerLine[]): string =>
+      configuration(...servers).replace(
+        'global',
+        `global\n    stats socket ${admin} level admin\n    stats socket ${limited} level operator`,
+      );
+    writeFileSync(file, withSockets(['a', 0]));
+    await start('-W');
+    let target = admin;
+    /** Runs in place of the command that removes a server, when the new one is already in service. */
+    let interrupt: (() => unknown) | undefined;
+    const relay = createServer({ allowHalfOpen: true }, (client) => {
+      client.on('error', () => {});
+      client.once('data', (command) => {
+        if (interrupt === undefined || !command.includes('state maint'))
+          return void connect(target)
+            .on('error', () => client.end())
+            .end(command)
+            .pipe(client);
+        void Promise.resolve(interrupt()).then(() => client.end());
+        interrupt = undefined;
+      });
+    }).listen(join(directory, 'relay.sock'));
+    onTestFinished(() => void relay.close());
+    const { daemon, put } = await startDaemon(join(directory, 'relay.sock'));
+    const why = async (): Promise<string> =>
+      (await daemon.confetctl('render', 'why', '--reveal', file)).stdout;
+    const socket = new CommandSocket(admin, 'worker', linuxHost(new NodeClock()).sockets);
+    const servers = async (): Promise<readonly string[]> => [
+      ...(await socket.servers('web', forever)).keys(),
+    ];
+    await put(withSockets(['first', 0]));
+
+    interrupt = () => {};
+    await put(withSockets(['b', 1]));
+    expect(await why()).toContain("can't change the running process: it has a server web/first");
+    expect([await servers(), await fetchPage()]).toEqual([['b'], '1']);
+
+    target = limited;
+    await put(withSockets(['c', 2]));
+    expect(await why()).toContain('Permission denied (its socket needs "level admin")');
+    expect([await servers(), await fetchPage()]).toEqual([['c'], '2']);
+
+    target = admin;
+    interrupt = () => daemon.kill();
+    await daemon.confetctl('put', '/file', withSockets(['d', 3]));
+    await daemon.process.exited;
+    expect(await servers()).toEqual(['c', 'd']);
+    await daemon.restart();
+    await eventually(async () => expect(await why()).toContain('up to date'));
+    expect([await servers(), await fetchPage()]).toEqual([['d'], '3']);
+    expect(await why()).toContain("an earlier change wasn't completed");
+    await daemon.stop();
+  });
+
+  test('servers change under load without a reload and without a failed request', async () => {
+    await startWithMaster();
+    const path = join(directory, 'master.sock');
+    const { daemon, put: putFile } = await startDaemon(path);
+    const put = (...servers: readonly ServerLine[]): Promise<void> => putFile(configuration(...servers));
     const { sockets } = linuxHost(new NodeClock());
     const workers = async (): Promise<unknown> => (await processList(path, sockets, forever))?.workers;
     // confetd can't diff the first file, because it doesn't know yet which configuration HAProxy is running.
@@ -234,12 +298,12 @@ service = { name = "haproxy", config = "${file}", pid_file = "${directory}/hapro
     const start = performance.now();
     for (let round = 0; round < changes; round++) {
       const names = ['a', 'b', 'c', 'd', 'e'].filter(() => prng.chance(0.5));
-      // At least one server has to be there for the requests.
+      // At least one server has to be there for the requests. Addresses stay, because HAProxy 2.6 needs a reload for them.
       await put(
-        ['always', prng.below(ports.length)],
+        ['always', 0, `weight ${round + 2}`],
         ...names.map((name): ServerLine => {
           const options = ['', 'weight 5', 'disabled'][prng.below(3)] ?? '';
-          return [name, prng.below(ports.length), options];
+          return [name, name.charCodeAt(0) % ports.length, options];
         }),
       );
       if (NIGHTLY) await sleep(Math.max(0, start + (round + 1) * 600 - performance.now()));

@@ -1,16 +1,18 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { FileChange } from '../types.js';
 import { type Backend, parseConfiguration, parseServerLine, type ServerLine } from './configuration.js';
-import type { Server } from './server.js';
+import { formatEndpoint, type Server } from './server.js';
 
 /** The servers of one backend that differ between two files. */
 export interface BackendChange {
   readonly name: string;
+  /** Whether a connection to a server can serve several requests, as it can in every mode but `tcp`. */
+  readonly reusesConnections: boolean;
   readonly before: readonly ServerLine[];
   readonly after: readonly ServerLine[];
   readonly added: readonly Server[];
   readonly modified: readonly ServerModification[];
-  readonly removed: readonly ServerLine[];
+  readonly removed: readonly Server[];
 }
 
 /** A server of which only the address, the weight or `disabled` has changed. */
@@ -29,31 +31,45 @@ const MAX_CHANGES = 100;
 const ORDER_INDEPENDENT = /^(roundrobin|leastconn|random)\b/;
 
 /**
- * When a server with such a keyword goes down or up, also because of a command, HAProxy closes connections that a
- * reload would keep.
- */
-const CLOSES_CONNECTIONS = /\bon-marked-(?:down|up)\b/;
-
-/**
- * Returns the changes of servers between the loaded files and the new ones. Returns undefined if a reload is needed:
- * because something else has changed, or because nothing has, in which case the reload was requested explicitly.
+ * Returns the changes of servers between the loaded files and the new ones, if the runtime API is known to have the
+ * same effect as a reload. Returns undefined otherwise, and also if no server has changed: a reload is then what was
+ * asked for, for example by a new comment, to load other files again.
  */
 export function serverChanges(files: readonly FileChange[]): readonly BackendChange[] | undefined {
-  const changedFiles = files.filter(({ before, after }) => after === undefined || !before?.equals(after));
-  if (changedFiles.length === 0) return undefined;
   const changes: BackendChange[] = [];
-  for (const file of changedFiles) {
-    const before = file.before && parseConfiguration(file.before);
-    const after = file.after && parseConfiguration(file.after);
+  for (const { before, after } of files) {
     if (before === undefined || after === undefined) return undefined;
-    if (before.otherLines.join('\n') !== after.otherLines.join('\n')) return undefined;
-    for (const [index, backend] of after.backends.entries()) {
-      const change = compareBackend(before.backends[index]?.servers ?? [], backend);
-      if (change === undefined) return undefined;
-      if (countChanges(change) > 0) changes.push(change);
-    }
+    if (before.equals(after)) continue;
+    const found = compareFiles(before, after);
+    if (found === undefined || found.length === 0) return undefined;
+    changes.push(...found);
   }
-  return changes.reduce((sum, change) => sum + countChanges(change), 0) > MAX_CHANGES ? undefined : changes;
+  const count = changes.reduce((sum, change) => sum + countChanges(change), 0);
+  return count === 0 || count > MAX_CHANGES ? undefined : changes;
+}
+
+/** The names of the servers that are, or may be, backup servers. Of those, the first that is up gets the requests. */
+function backupNames(lines: readonly ServerLine[]): readonly string[] {
+  return lines
+    .filter(({ text, settings }) => /\sbackup\b|["'\\]/.test(` ${settings.defaultServer} ${text}`))
+    .map(({ name }) => name);
+}
+
+function compareFiles(oldFile: Buffer, newFile: Buffer): readonly BackendChange[] | undefined {
+  const before = parseConfiguration(oldFile);
+  const after = parseConfiguration(newFile);
+  if (before === undefined || after === undefined || before.dependsOnServers || after.dependsOnServers)
+    return undefined;
+  if (!isDeepStrictEqual(before.otherLines, after.otherLines)) return undefined;
+  const changes: BackendChange[] = [];
+  for (const [index, backend] of after.backends.entries()) {
+    const old = before.backends[index]?.servers ?? [];
+    if (isDeepStrictEqual(old, backend.servers)) continue;
+    const change = compareBackend(old, backend);
+    if (change === undefined || !keepsOrder(change, backend) || strandsQueue(change)) return undefined;
+    if (countChanges(change) > 0) changes.push(change);
+  }
+  return changes;
 }
 
 function compareBackend(before: readonly ServerLine[], backend: Backend): BackendChange | undefined {
@@ -61,11 +77,10 @@ function compareBackend(before: readonly ServerLine[], backend: Backend): Backen
   const old = new Map(before.map((line) => [line.name, line]));
   const names = new Set(after.map((line) => line.name));
   // Duplicate names are ambiguous.
-  if (old.size < before.length || names.size < after.length) return undefined;
-  const isOrderSensitive = !ORDER_INDEPENDENT.test(settings.balance);
-  if (isOrderSensitive && [...old.keys()].join() !== [...names].join()) return undefined;
+  if (!settings.known || old.size < before.length || names.size < after.length) return undefined;
   const added: Server[] = [];
   const modified: ServerModification[] = [];
+  const removed: Server[] = [];
   for (const line of after) {
     const previous = old.get(line.name);
     if (previous !== undefined && isSame(previous, line)) continue;
@@ -73,33 +88,75 @@ function compareBackend(before: readonly ServerLine[], backend: Backend): Backen
     if (server === undefined) return undefined;
     if (previous === undefined) {
       // A server that was added without a reload gets no cookie.
-      if (settings.cookie || !server.canBeAdded) return undefined;
+      if (settings.cookie || !server.operations.includes('add')) return undefined;
       added.push(server);
     } else {
       const oldServer = parseServerLine(previous);
-      if (oldServer === undefined || !canModify(oldServer, server, isOrderSensitive)) return undefined;
-      // Unknown defaults may contain `on-marked-down` or `on-marked-up`.
-      if (oldServer.disabled !== server.disabled && !settings.known) return undefined;
+      if (oldServer === undefined || !canModify(oldServer, server)) return undefined;
       if (!isDeepStrictEqual(oldServer, server)) modified.push({ before: oldServer, after: server });
+      else if (previous.comment !== line.comment) return undefined;
     }
   }
-  const removed = before.filter((line) => !names.has(line.name));
-  for (const { text, settings } of removed)
-    if (!settings.known || CLOSES_CONNECTIONS.test(`${settings.defaultServer} ${text}`)) return undefined;
-  return { name, before, after, added, modified, removed };
+  for (const line of before.filter(({ name }) => !names.has(name))) {
+    const server = parseServerLine(line);
+    if (!server?.operations.includes('disable')) return undefined;
+    removed.push(server);
+  }
+  return { name, reusesConnections: settings.mode !== 'tcp', before, after, added, modified, removed };
 }
 
 function isSame(before: ServerLine, after: ServerLine): boolean {
-  return before.text === after.text && before.settings.defaultServer === after.settings.defaultServer;
+  return (
+    before.text === after.text &&
+    before.comment === after.comment &&
+    before.settings.defaultServer === after.settings.defaultServer
+  );
 }
 
-function canModify(before: Server, after: Server, isOrderSensitive: boolean): boolean {
-  const options = after.options.join(' ');
+function canModify(before: Server, after: Server): boolean {
+  const { operations } = after;
   return (
-    before.options.join(' ') === options &&
-    (before.weight === after.weight || (after.weight !== undefined && !isOrderSensitive)) &&
-    (!CLOSES_CONNECTIONS.test(options) || isDeepStrictEqual({ ...before, weight: after.weight }, after))
+    isDeepStrictEqual(before.options, after.options) &&
+    (formatEndpoint(before) === formatEndpoint(after) || operations.includes('move')) &&
+    (before.disabled === after.disabled || operations.includes(after.disabled ? 'disable' : 'enable'))
   );
+}
+
+/** Whether the process will have the order of the file wherever that matters. It puts an added server last. */
+function keepsOrder(
+  { before, after, added, modified, removed }: BackendChange,
+  { settings }: Backend,
+): boolean {
+  const names = (servers: readonly { readonly name: string }[]) => servers.map(({ name }) => name);
+  if (!ORDER_INDEPENDENT.test(settings.balance))
+    return (
+      isDeepStrictEqual(names(before), names(after)) &&
+      modified.every((server) => server.before.weight === server.after.weight)
+    );
+  const gone = new Set(names(removed));
+  const backups = backupNames(after);
+  const kept = backupNames(before).filter((name) => !gone.has(name));
+  return isDeepStrictEqual([...kept, ...names(added).filter((name) => backups.includes(name))], backups);
+}
+
+/**
+ * Whether requests that wait for a free server could be left without one, and time out. After a reload, the old worker
+ * would serve them. Only a server that keeps running is certain to take them over.
+ */
+function strandsQueue({ before, after }: BackendChange): boolean {
+  const hasLimit = ({ text, settings }: ServerLine): boolean =>
+    /\s(?:max|min)conn\s/.test(` ${settings.defaultServer} ${text}`);
+  if (!before.some(hasLimit)) return false;
+  const usable = (lines: readonly ServerLine[]): readonly Server[] =>
+    lines
+      .flatMap((line) => parseServerLine(line) ?? [])
+      .filter((server) => !server.disabled && server.weight > 0);
+  const old = usable(before);
+  const remaining = new Set(usable(after).map(({ name }) => name));
+  // Backup servers serve the queue only while there is no other.
+  const active = old.filter(({ options }) => !options.includes('backup'));
+  const serving = active.length > 0 ? active : old.slice(0, 1);
+  return serving.length > 0 && !serving.some(({ name }) => remaining.has(name));
 }
 
 function countChanges({ added, modified, removed }: BackendChange): number {

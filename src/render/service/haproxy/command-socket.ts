@@ -11,16 +11,28 @@ export interface ProcessList {
 }
 
 /** The state of a server in the running process. */
-interface RunningServer {
+export interface RunningServer {
   readonly address: string;
   readonly port: number;
   readonly weight: number;
   /** Whether the file or an operator has put the server into maintenance. */
   readonly disabled: boolean;
+  /** Whether an operator has set it to `drain`. */
+  readonly isDrained: boolean;
+  /** Whether it is down, but not in any kind of maintenance. */
+  readonly isStopped: boolean;
+  /** Whether its health check is configured and enabled. */
+  readonly isChecked: boolean;
+  /** 0 if checks go to `port`. */
+  readonly checkPort: number;
 }
 
 /** The bit of srv_admin_state that `set server … state` sets and clears, and `disabled` in the file sets too. */
 const FORCED_MAINTENANCE = 0x01;
+/** Further bits of srv_admin_state, and one of srv_check_state. */
+const ANY_MAINTENANCE = 0x63;
+const FORCED_DRAIN = 0x08;
+const CHECK_ENABLED = 0x04;
 
 /** A request must fit into HAProxy's buffer, which has 16,384 bytes unless `tune.bufsize` is set. */
 export const MAX_REQUEST_BYTES = 8_000;
@@ -118,13 +130,18 @@ export class CommandSocket {
     return new Map(
       rows.map((row) => {
         const field = (column: string): string => row[columns.indexOf(column)] ?? '';
+        const hasBits = (column: string, bits: number): boolean => (Number(field(column)) & bits) !== 0;
         return [
           field('srv_name'),
           {
             address: field('srv_addr'),
             port: Number(field('srv_port')),
             weight: Number(field('srv_uweight')),
-            disabled: (Number(field('srv_admin_state')) & FORCED_MAINTENANCE) !== 0,
+            disabled: hasBits('srv_admin_state', FORCED_MAINTENANCE),
+            isDrained: hasBits('srv_admin_state', FORCED_DRAIN),
+            isStopped: field('srv_op_state') === '0' && !hasBits('srv_admin_state', ANY_MAINTENANCE),
+            isChecked: hasBits('srv_check_state', CHECK_ENABLED),
+            checkPort: Number(field('srv_check_port')),
           },
         ];
       }),

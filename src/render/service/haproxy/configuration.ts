@@ -1,9 +1,12 @@
+import { dependsOnServers, isKnownDirective } from './directives.js';
 import { parseServer, type Server } from './server.js';
 
 /** A configuration file, split into the servers of its backends and everything else. */
 export interface Configuration {
-  /** All other lines, without comments. */
+  /** All other lines that aren't blank, including comments. */
   readonly otherLines: readonly string[];
+  /** Whether a line can depend on the servers of any backend in a way that the runtime API doesn't preserve. */
+  readonly dependsOnServers: boolean;
   readonly backends: readonly Backend[];
 }
 
@@ -16,6 +19,7 @@ export interface Backend {
 export interface ServerLine {
   readonly name: string;
   readonly text: string;
+  readonly comment: string;
   /** The settings in effect at this line: a `default-server` further down doesn't apply. */
   readonly settings: Settings;
 }
@@ -26,7 +30,10 @@ interface Settings {
   readonly defaultServer: string;
   readonly balance: string;
   readonly cookie: boolean;
+  readonly mode: string;
   /** False if some of the settings may come from another file. */
+  readonly hasDefaults: boolean;
+  /** Whether all settings are in this file, and their effect on the runtime API is known. */
   readonly known: boolean;
 }
 
@@ -53,8 +60,15 @@ const SECTIONS: ReadonlySet<string> = new Set([
   'userlist',
 ]);
 
-const DEFAULT_SETTINGS: Settings = { defaultServer: '', balance: 'roundrobin', cookie: false, known: true };
-const UNKNOWN_SETTINGS: Settings = { ...DEFAULT_SETTINGS, balance: 'unknown', known: false };
+const DEFAULT_SETTINGS: Settings = {
+  defaultServer: '',
+  balance: 'roundrobin',
+  cookie: false,
+  mode: 'tcp',
+  hasDefaults: true,
+  known: true,
+};
+const UNKNOWN_SETTINGS: Settings = { ...DEFAULT_SETTINGS, hasDefaults: false, known: false };
 
 const QUOTES = /["'\\]/;
 /** The characters that a section header can contain. */
@@ -62,7 +76,7 @@ const SECTION_HEADER = /^[\w.:\s-]+$/;
 
 /**
  * Parses a file that HAProxy accepts. Returns undefined if it contains conditions, which only HAProxy can evaluate, or
- * if it isn't a configuration but a map, a Lua script or an error page, where a `#` doesn't begin a comment.
+ * if it doesn't begin with a section, as a map, a Lua script or an error page usually doesn't.
  */
 export function parseConfiguration(file: Buffer): Configuration | undefined {
   const otherLines: string[] = [];
@@ -74,6 +88,7 @@ export function parseConfiguration(file: Buffer): Configuration | undefined {
   let section = '';
   let name = '';
   let servers: ServerLine[] = [];
+  let isDependent = false;
 
   const endSection = (): void => {
     if (section === 'defaults') {
@@ -82,17 +97,22 @@ export function parseConfiguration(file: Buffer): Configuration | undefined {
     }
     if (section === 'backend' || section === 'listen') backends.push({ name, settings, servers });
   };
-  for (const line of file.toString().split('\n')) {
-    const text = withoutComment(line);
-    if (text === '') continue;
+  // In Latin-1, different bytes are always different characters.
+  for (const line of file.toString('latin1').split('\n')) {
+    const [text, comment] = splitComment(line);
+    if (text === '') {
+      if (comment !== '') otherLines.push(line);
+      continue;
+    }
+    isDependent ||= dependsOnServers(text);
     const [, keyword = '', argument = ''] = /^(\S+)\s*(\S*)/.exec(text) ?? [];
     if (keyword.startsWith('.')) return undefined;
     if (section === '' && !(SECTIONS.has(keyword) && SECTION_HEADER.test(text))) return undefined;
     if (keyword === 'server' && (section === 'backend' || section === 'listen')) {
-      servers.push({ name: argument, text, settings });
+      servers.push({ name: argument, text, comment, settings });
       continue;
     }
-    otherLines.push(text);
+    otherLines.push(line);
     if (SECTIONS.has(keyword)) {
       endSection();
       section = keyword;
@@ -102,27 +122,34 @@ export function parseConfiguration(file: Buffer): Configuration | undefined {
       const base = from === undefined ? latest : defaults.get(from);
       // A defaults section inherits nothing unless it has `from`.
       settings = section === 'defaults' && from === undefined ? DEFAULT_SETTINGS : (base ?? UNKNOWN_SETTINGS);
-    } else if (keyword === 'balance') settings = { ...settings, balance: argument };
-    else if (keyword === 'cookie' || keyword === 'dynamic-cookie-key')
-      settings = { ...settings, cookie: true };
-    else if (keyword === 'default-server') {
-      const defaultServer = `${settings.defaultServer} ${text.slice(keyword.length).trim()}`.trim();
-      settings = { ...settings, defaultServer };
-    }
+    } else settings = applyDirective(settings, text, keyword, argument);
   }
   endSection();
-  return section === '' ? undefined : { otherLines, backends };
+  return section === '' ? undefined : { otherLines, dependsOnServers: isDependent, backends };
 }
 
 /** Parses a `server` line. Returns undefined if only HAProxy understands it. */
 export function parseServerLine({ text, settings }: ServerLine): Server | undefined {
-  const { defaultServer, known } = settings;
+  const { defaultServer } = settings;
   if (QUOTES.test(text) || QUOTES.test(defaultServer)) return undefined;
-  return parseServer(known ? defaultServer.split(/\s+/).filter(Boolean) : undefined, text.split(/\s+/));
+  return parseServer(defaultServer.split(/\s+/).filter(Boolean), text.split(/\s+/));
 }
 
-function withoutComment(line: string): string {
-  const comment = line.indexOf('#');
+function applyDirective(settings: Settings, text: string, keyword: string, argument: string): Settings {
+  if (!isKnownDirective(text)) return { ...settings, known: false };
+  if (keyword === 'balance') return { ...settings, balance: argument };
+  if (keyword === 'mode') return { ...settings, mode: argument };
+  if (keyword === 'cookie') return { ...settings, cookie: true };
+  if (keyword !== 'default-server') return settings;
+  return {
+    ...settings,
+    defaultServer: `${settings.defaultServer} ${text.slice(keyword.length).trim()}`.trim(),
+  };
+}
+
+function splitComment(line: string): readonly [text: string, comment: string] {
+  const start = line.indexOf('#');
   // In quotes or after a backslash, `#` may be an ordinary character.
-  return (comment < 0 || QUOTES.test(line.slice(0, comment)) ? line : line.slice(0, comment)).trim();
+  if (start < 0 || QUOTES.test(line.slice(0, start))) return [line.trim(), ''];
+  return [line.slice(0, start).trim(), line.slice(start)];
 }

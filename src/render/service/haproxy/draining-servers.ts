@@ -11,7 +11,7 @@ const DELETE_BACKOFF: Backoff = { initialMs: 50, maxMs: 10_000 };
  */
 export class DrainingServers {
   readonly #clock: Clock;
-  readonly #servers = new Map<string, Server | undefined>();
+  readonly #servers = new Map<string, Server>();
   #stop = new AbortController();
   #deleting = Promise.resolve();
 
@@ -27,8 +27,7 @@ export class DrainingServers {
     return this.#servers.has(name);
   }
 
-  /** `server` is undefined if its line isn't understood. */
-  add(name: string, server: Server | undefined): void {
+  add(name: string, server: Server): void {
     this.#servers.set(name, server);
   }
 
@@ -49,7 +48,7 @@ export class DrainingServers {
     for (const [name, server] of this.#servers) {
       const response = await socket.run([`del server ${name}`], signal);
       if (!response.includes('still has connections')) this.#servers.delete(name);
-      else if (server !== undefined) {
+      else {
         // Idle connections count too, and HAProxy keeps them for seconds. It closes them when the address changes.
         const address = `set server ${name} addr ${server.address} port`;
         await socket.run([`${address} ${server.port === 1 ? 2 : 1}`, `${address} ${server.port}`], signal);

@@ -6,101 +6,101 @@ export interface Server {
   /** An IP address in its shortest form, as HAProxy writes it. */
   readonly address: string;
   readonly port: number;
-  /** `weight` and `disabled` are undefined if this file doesn't set them and another file might. */
-  readonly weight: number | undefined;
-  readonly disabled: boolean | undefined;
+  readonly weight: number;
+  readonly disabled: boolean;
   /** All other keywords with their arguments, those of `default-server` first. */
   readonly options: readonly string[];
-  /** Whether HAProxy can add such a server without a reload. */
-  readonly canBeAdded: boolean;
+  /** What the runtime API does to such a server with the same effect as a reload. Changing the weight always is. */
+  readonly operations: readonly Operation[];
 }
+
+/** `move` changes the address or the port. `disable` is also the first step of a removal. */
+export type Operation = 'add' | 'move' | 'enable' | 'disable';
 
 const DEFAULT_WEIGHT = 1;
 
-/** Keywords that `add server` accepts with the same effect as in the file, each with its number of arguments. */
-const DYNAMIC_KEYWORDS: Readonly<Record<string, number>> = {
-  alpn: 1,
-  backup: 0,
-  'ca-file': 1,
-  check: 0,
-  'check-sni': 1,
-  'check-ssl': 0,
-  disabled: 0,
-  downinter: 1,
-  enabled: 0,
-  'error-limit': 1,
-  fall: 1,
-  fastinter: 1,
-  inter: 1,
-  maxconn: 1,
-  maxqueue: 1,
-  minconn: 1,
-  observe: 1,
-  'on-error': 1,
-  'on-marked-down': 1,
-  'pool-max-conn': 1,
-  'pool-purge-delay': 1,
-  port: 1,
-  proto: 1,
-  rise: 1,
-  'send-proxy': 0,
-  'send-proxy-v2': 0,
-  slowstart: 1,
-  sni: 1,
-  ssl: 0,
-  verify: 1,
-  weight: 1,
-};
+const ALL: readonly Operation[] = ['add', 'move', 'enable', 'disable'];
+const ALL_BUT_ADD: readonly Operation[] = ['move', 'enable', 'disable'];
 
-/**
- * Keywords that a server can only get through a reload. The address and weight of such a server can still be changed.
- */
-const RELOAD_ONLY_KEYWORDS: Readonly<Record<string, number>> = {
-  cookie: 1,
-  crt: 1,
-  id: 1,
-  'init-addr': 1,
-  'max-reuse': 1,
-  'no-check': 0,
-  'on-marked-up': 1,
-  redir: 1,
-  'resolve-prefer': 1,
-  resolvers: 1,
-  track: 1,
-  verifyhost: 1,
-};
+/** The known keywords, each with its number of arguments and the operations that it permits. */
+const KEYWORDS = new Map<string, readonly [count: number, operations: readonly Operation[]]>([
+  ['backup', [0, ALL]],
+  ['ca-file', [1, ALL]],
+  ['check', [0, ALL]],
+  ['check-sni', [1, ALL]],
+  ['check-ssl', [0, ALL]],
+  ['disabled', [0, ALL]],
+  ['downinter', [1, ALL]],
+  ['enabled', [0, ALL]],
+  ['error-limit', [1, ALL]],
+  ['fall', [1, ALL]],
+  ['fastinter', [1, ALL]],
+  ['inter', [1, ALL]],
+  ['maxconn', [1, ALL]],
+  ['maxqueue', [1, ALL]],
+  ['minconn', [1, ALL]],
+  ['observe', [1, ALL]],
+  ['on-error', [1, ALL]],
+  ['pool-max-conn', [1, ALL]],
+  ['pool-purge-delay', [1, ALL]],
+  ['port', [1, ALL]],
+  ['rise', [1, ALL]],
+  ['send-proxy', [0, ALL]],
+  ['send-proxy-v2', [0, ALL]],
+  ['sni', [1, ALL]],
+  ['ssl', [0, ALL]],
+  ['verify', [1, ALL]],
+  ['weight', [1, ALL]],
+  // `add server` refuses these, at least in some versions.
+  ['cookie', [1, ALL_BUT_ADD]],
+  ['crt', [1, ALL_BUT_ADD]],
+  ['id', [1, ALL_BUT_ADD]],
+  ['init-addr', [1, ALL_BUT_ADD]],
+  ['max-reuse', [1, ALL_BUT_ADD]],
+  ['no-check', [0, ALL_BUT_ADD]],
+  ['redir', [1, ALL_BUT_ADD]],
+  ['resolve-prefer', [1, ALL_BUT_ADD]],
+  ['resolvers', [1, ALL_BUT_ADD]],
+  ['verifyhost', [1, ALL_BUT_ADD]],
+  // In HAProxy 2.6, an added server never reuses an HTTP/2 connection.
+  ['alpn', [1, ALL_BUT_ADD]],
+  ['proto', [1, ALL_BUT_ADD]],
+  // A server that comes up at runtime starts slowly. After a reload, it has its full weight.
+  ['slowstart', [1, ['disable']]],
+  // When such a server goes down or up, also because of a command, HAProxy closes connections that a reload would keep.
+  ['on-marked-down', [1, ['add']]],
+  ['on-marked-up', [1, []]],
+]);
 
 /** Words that need no escaping in a command. HAProxy separates commands by semicolons and has its own escapes. */
 const SAFE_WORD = /^[\w.:/@%+,=()*[\]-]+$/;
 
 /**
  * Parses the words of a `server` line. Returns undefined if it has an unknown keyword, a host name or a special
- * character. `inherited` are the words of `default-server`, or undefined if they aren't known.
+ * character. `inherited` are the words of `default-server`.
  */
-export function parseServer(
-  inherited: readonly string[] | undefined,
-  words: readonly string[],
-): Server | undefined {
+export function parseServer(inherited: readonly string[], words: readonly string[]): Server | undefined {
   const [, name = '', endpoint = '', ...own] = words;
-  const [, host = '', port] = /^(.*):(\d+)$/.exec(endpoint) ?? [];
+  const [, host = '', port] = /^(.*):([1-9]\d*)$/.exec(endpoint) ?? [];
   const address = host.replace(/^\[(.*)\]$/, '$1');
   const family = isIP(address);
-  const keywords = [...(inherited ?? []), ...own];
+  const keywords = [...inherited, ...own];
   if (port === undefined || family === 0 || ![name, ...keywords].every((word) => SAFE_WORD.test(word)))
     return undefined;
-  let weight = inherited === undefined ? undefined : DEFAULT_WEIGHT;
-  let disabled = inherited === undefined ? undefined : false;
-  let canBeAdded = inherited !== undefined;
+  let weight = DEFAULT_WEIGHT;
+  let disabled = false;
+  let operations = ALL;
   const options: string[] = [];
   for (let index = 0; index < keywords.length; ) {
     const keyword = keywords[index] ?? '';
-    const count = DYNAMIC_KEYWORDS[keyword] ?? RELOAD_ONLY_KEYWORDS[keyword];
-    if (count === undefined) return undefined;
+    const known = KEYWORDS.get(keyword);
+    if (known === undefined) return undefined;
+    const [count, permitted] = known;
     const next = index + 1 + count;
     if (keyword === 'weight') weight = Number(keywords[index + 1]);
     else if (keyword === 'disabled' || keyword === 'enabled') disabled = keyword === 'disabled';
     else options.push(...keywords.slice(index, next));
-    canBeAdded &&= keyword in DYNAMIC_KEYWORDS;
+    operations = operations.filter((operation) => permitted.includes(operation));
     index = next;
   }
   return {
@@ -110,6 +110,10 @@ export function parseServer(
     weight,
     disabled,
     options,
-    canBeAdded,
+    operations,
   };
+}
+
+export function formatEndpoint({ address, port }: Pick<Server, 'address' | 'port'>): string {
+  return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
 }

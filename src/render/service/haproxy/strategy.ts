@@ -8,6 +8,7 @@ import { CommandSocket, type ProcessList, processList } from './command-socket.j
 import { type DataPlan, DataUpdate, hasDataRole } from './data-files.js';
 import { DrainingServers } from './draining-servers.js';
 import { findSocketConflicts } from './socket-conflict.js';
+import { correctLoadedState } from './state-file.js';
 import { ServerUpdate } from './update.js';
 
 const RETRY_INTERVAL_MS = 20;
@@ -96,6 +97,9 @@ export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
     });
   }
 
+  const connect = (main: ProcessInfo, signal: AbortSignal): Promise<CommandSocket> =>
+    querySocket(main, signal).then(commandSocket, explainSocketError);
+
   const listWorkers = async ({ pid, program }: ProcessInfo): Promise<readonly number[]> =>
     (await processes.children(pid)).filter((child) => child.program === program).map((child) => child.pid);
 
@@ -131,9 +135,9 @@ export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
     // Without a change, the reload was requested explicitly.
     if (changed.length === 0) return undefined;
     const info = await waitForSocket(main, signal);
-    if (info === undefined && !changed.some(hasDataRole)) return undefined;
-    const { path, list, sockets } = info ?? (await querySocket(main, signal).catch(explainSocketError));
-    const socket = new CommandSocket(path, list === undefined ? 'worker' : 'master', sockets);
+    if (info === undefined && !changed.some(hasDataRole) && serverChanges(changed) === undefined)
+      return undefined;
+    const socket = info === undefined ? await connect(main, signal) : commandSocket(info);
     const dataUpdate = new DataUpdate({ socket, host, main, signal });
     const data = await dataUpdate.plan(changed);
     if (data.others.length === 0) return { socket, dataUpdate, data, servers: undefined };
@@ -160,6 +164,7 @@ export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
   return {
     async captureBaseline(main, signal) {
       // Draining servers stay behind in the old worker.
+      await draining.pause();
       draining.clear();
       if (main === undefined) return () => Promise.resolve({ state: 'active', reason: 'it is running' });
       const before = (await waitForSocket(main, signal))?.list;
@@ -197,7 +202,14 @@ export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
       if (needsCommands(plan)) lastFailedUpdate = update.complete ? undefined : main;
       return update;
     },
+
+    correct: (files, config, main, signal) =>
+      correctLoadedState(files, config, { host, connect: () => connect(main, signal), signal }),
   };
+}
+
+function commandSocket({ path, list, sockets }: SocketInfo): CommandSocket {
+  return new CommandSocket(path, list === undefined ? 'worker' : 'master', sockets);
 }
 
 function needsCommands({ data, servers = [] }: UpdatePlan): boolean {

@@ -1,10 +1,18 @@
+import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../../lib/index.js';
 import type { LiveUpdateResult } from '../proof/strategy.js';
-import type { BackendChange, ServerModification } from './changes.js';
-import type { CommandSocket } from './command-socket.js';
+import type { BackendChange } from './changes.js';
+import type { CommandSocket, RunningServer } from './command-socket.js';
 import { parseServerLine, type ServerLine } from './configuration.js';
 import type { DrainingServers } from './draining-servers.js';
-import type { Server } from './server.js';
+import { formatEndpoint, type Server } from './server.js';
+
+/** What has to be done in a backend. A server that returns while it is still draining counts as modified. */
+interface Plan {
+  readonly name: string;
+  readonly added: readonly Server[];
+  readonly modified: readonly { readonly server: Server; readonly running: RunningServer }[];
+}
 
 /** With more draining servers than this, HAProxy is reloaded instead. */
 const MAX_DRAINING = 200;
@@ -32,79 +40,108 @@ export class ServerUpdate {
       if (this.#draining.size > MAX_DRAINING)
         throw new Error('too many removed servers still have connections');
       await this.#draining.delete(this.#socket, this.#signal);
-      for (const { name, before } of changes) await this.#assertServers(name, before);
-      // Servers are removed last, so that a backend never has too few.
-      for (const { name, added } of changes) for (const server of added) await this.#add(name, server);
-      for (const { name, modified } of changes)
-        for (const modification of modified) await this.#modify(name, modification);
-      for (const { name, removed } of changes) for (const line of removed) await this.#remove(name, line);
+      const plans = [];
+      for (const change of changes) plans.push(await this.#plan(change));
+      for (const { name, added } of plans) for (const server of added) await this.#add(name, server);
+      // Servers are taken out of service last, so that a backend never has too few.
+      for (const isLeaving of [false, true]) {
+        for (const { name, modified } of plans)
+          for (const { server, running } of modified)
+            if (isLeaving === (server.disabled || server.weight === 0))
+              await this.#modify(name, server, running);
+      }
+      for (const { name, removed } of changes) for (const server of removed) await this.#remove(name, server);
       await this.#draining.delete(this.#socket, this.#signal);
-      for (const { name, after, added, modified } of changes)
-        await this.#assertServers(name, after, [
-          ...added,
-          ...modified.map((modification) => modification.after),
-        ]);
+      for (const change of changes) await this.#verify(change);
       return { complete: true, text: this.#describe(changes) };
     } catch (error) {
       return { complete: false, text: `can't change the running process: ${messageOf(error)}` };
     }
   }
 
+  /** Compares a change with the running process. Throws if the result could differ from that of a reload. */
+  async #plan(change: BackendChange): Promise<Plan> {
+    const { name: backend } = change;
+    const servers = await this.#readServers(backend, change.before);
+    const added: Server[] = [];
+    const kept = change.modified.map(({ after }) => after);
+    for (const server of change.added) {
+      const name = `${backend}/${server.name}`;
+      const previous = this.#draining.reclaim(name);
+      if (previous === undefined) added.push(server);
+      // A backup server would get its previous position back.
+      else if (isDeepStrictEqual(previous.options, server.options) && !server.options.includes('backup'))
+        kept.push(server);
+      else throw new Error(`the previous server ${name} still has connections`);
+    }
+    const modified = [];
+    for (const server of kept) {
+      const name = `${backend}/${server.name}`;
+      const running = servers.get(server.name);
+      if (running === undefined) throw new Error(`it has no server ${name}`);
+      if (!hasState(running, server) && !server.operations.includes(server.disabled ? 'disable' : 'enable'))
+        throw new Error(`the state of ${name} was set by hand, and its keywords let only a reload reset it`);
+      if (change.reusesConnections && formatEndpoint(running) !== formatEndpoint(server))
+        await this.#assertCanMove(name);
+      modified.push({ server, running });
+    }
+    return { name: backend, added, modified };
+  }
+
+  async #assertCanMove(name: string): Promise<void> {
+    const version = await this.#socket.run(['show version'], this.#signal);
+    if (!poolsByAddress(version))
+      throw new Error(`this version of HAProxy would reuse connections to the previous address of ${name}`);
+  }
+
   async #add(backend: string, server: Server): Promise<void> {
     const name = `${backend}/${server.name}`;
-    if (this.#draining.has(name)) {
-      const before = this.#draining.reclaim(name);
-      if (before?.options.join(' ') !== server.options.join(' '))
-        throw new Error(`the previous server ${name} still has connections`);
-      return this.#modify(backend, { before: { ...before, disabled: true }, after: server });
-    }
     const options = [...FILE_DEFAULTS, ...server.options, ...checkOptions(server), 'weight', server.weight];
     const command = `add server ${name} ${formatEndpoint(server)} ${options.join(' ')}`;
     await this.#command(command, 'New server registered.');
     if (server.options.includes('check')) await this.#command(`enable health ${name}`);
     // A new server is in maintenance. The keyword `enabled` would end that without giving it any requests.
-    if (server.disabled !== true) await this.#command(`set server ${name} state ready`);
+    if (!server.disabled) await this.#command(`set server ${name} state ready`);
   }
 
-  async #modify(backend: string, { before, after }: ServerModification): Promise<void> {
-    const server = `set server ${backend}/${after.name}`;
-    if (formatEndpoint(before) !== formatEndpoint(after)) {
-      // Success is verified afterwards, by `#assertServers`.
-      await this.#socket.run([`${server} addr ${after.address} port ${after.port}`], this.#signal);
-      // As after a reload, the new address counts as healthy until a check fails.
-      if (after.options.includes('check')) await this.#command(`${server} health up`);
+  /** Sets everything that differs from the server's line, including what an operator has set by hand. */
+  async #modify(backend: string, server: Server, running: RunningServer): Promise<void> {
+    const set = `set server ${backend}/${server.name}`;
+    if (formatEndpoint(running) !== formatEndpoint(server)) {
+      // Success is verified afterwards, because the wording of the response depends on the version.
+      await this.#socket.run([`${set} addr ${server.address} port ${server.port}`], this.#signal);
+      // As after a reload, the new address counts as healthy until checks fail.
+      if (running.isStopped) await this.#command(`${set} health up`);
     }
-    if (before.weight !== after.weight) await this.#command(`${server} weight ${after.weight}`);
-    if (before.disabled !== after.disabled)
-      await this.#command(`${server} state ${after.disabled === true ? 'maint' : 'ready'}`);
+    if (running.weight !== server.weight) await this.#command(`${set} weight ${server.weight}`);
+    if (!hasState(running, server))
+      await this.#command(`${set} state ${server.disabled ? 'maint' : 'ready'}`);
   }
 
-  async #remove(backend: string, line: ServerLine): Promise<void> {
-    const name = `${backend}/${line.name}`;
+  async #remove(backend: string, server: Server): Promise<void> {
+    const name = `${backend}/${server.name}`;
     await this.#command(`set server ${name} state maint`);
-    this.#draining.add(name, parseServerLine(line));
+    this.#draining.add(name, server);
   }
 
   async #command(command: string, expected = ''): Promise<void> {
     const response = await this.#socket.run([command], this.#signal);
-    if (response !== expected) throw new Error(`${command}: ${response || 'no response'}`);
+    if (response === expected) return;
+    const advice = response.startsWith('Permission denied') ? ' (its socket needs "level admin")' : '';
+    throw new Error(`${command}: ${response || 'no response'}${advice}`);
   }
 
-  /**
-   * Throws if the servers of the process differ from those in the file. Weight and state are compared only for the
-   * servers in `changed`: an operator may have set them for the others, and that is preserved.
-   */
-  async #assertServers(
+  /** Reads the servers of a backend. Throws unless they have the names and addresses of `lines`. */
+  async #readServers(
     backend: string,
     lines: readonly ServerLine[],
-    changed: readonly Server[] = [],
-  ): Promise<void> {
+  ): Promise<ReadonlyMap<string, RunningServer>> {
     const running = await this.#socket.servers(backend, this.#signal);
     const names = new Set(lines.map(({ name }) => name));
-    const extra = [...running.keys()].find(
-      (name) => !names.has(name) && !this.#draining.has(`${backend}/${name}`),
-    );
-    if (extra !== undefined) throw new Error(`it has a server ${backend}/${extra}, which isn't in the file`);
+    for (const [name, { disabled }] of running) {
+      if (!names.has(name) && !(disabled && this.#draining.has(`${backend}/${name}`)))
+        throw new Error(`it has a server ${backend}/${name}, which isn't in the file`);
+    }
     for (const line of lines) {
       const { name } = line;
       const server = parseServerLine(line);
@@ -113,17 +150,27 @@ export class ServerUpdate {
       if (server !== undefined && formatEndpoint(found) !== formatEndpoint(server))
         throw new Error(`the address of ${backend}/${name} is ${formatEndpoint(found)}`);
     }
-    for (const { name, weight, disabled } of changed) {
-      const found = running.get(name);
-      if (weight !== undefined && found?.weight !== weight)
-        throw new Error(`the weight of ${backend}/${name} is ${found?.weight}`);
-      if (disabled !== undefined && found?.disabled !== disabled)
-        throw new Error(`${backend}/${name} is ${disabled ? 'still' : 'not'} enabled`);
+    return running;
+  }
+
+  /**
+   * Throws if the process differs from the new file. Many commands have an empty response, as has a connection that is
+   * cut off. Weight and state are compared only for changed servers: an operator may have set those of the others.
+   */
+  async #verify({ name: backend, after, added, modified }: BackendChange): Promise<void> {
+    const running = await this.#readServers(backend, after);
+    for (const server of [...added, ...modified.map((modification) => modification.after)]) {
+      const name = `${backend}/${server.name}`;
+      const found = running.get(server.name);
+      if (found?.weight !== server.weight) throw new Error(`the weight of ${name} is ${found?.weight}`);
+      if (!hasState(found, server))
+        throw new Error(`${name} is ${server.disabled ? 'still' : 'not'} enabled`);
+      if (added.includes(server) && server.options.includes('check') && !found.isChecked)
+        throw new Error(`the health check of ${name} isn't enabled`);
     }
   }
 
   #describe(changes: readonly BackendChange[]): string {
-    if (changes.length === 0) return 'nothing that affects the running process has changed';
     const count = (kind: 'added' | 'modified' | 'removed', verb: string): readonly string[] => {
       const number = changes.reduce((sum, change) => sum + change[kind].length, 0);
       return number > 0 ? [`${number} ${verb}`] : [];
@@ -148,6 +195,16 @@ function checkOptions({ options }: Server): readonly string[] {
   ];
 }
 
-function formatEndpoint({ address, port }: { readonly address: string; readonly port: number }): string {
-  return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
+function hasState(running: RunningServer, { disabled }: Server): boolean {
+  return running.disabled === disabled && !running.isDrained;
+}
+
+/**
+ * Whether this version tells a server's connections apart by their address. In the others, a connection that is busy
+ * while the address changes returns to the pool, and takes requests to the previous address for as long as they keep
+ * coming. Versions that may have got the fix later aren't listed.
+ */
+function poolsByAddress(version: string): boolean {
+  const [major = 0, minor = 0, patch = 0] = /^(\d+)\.(\d+)\.(\d+)/.exec(version)?.slice(1).map(Number) ?? [];
+  return major > 3 || (major === 3 && (minor >= 2 || (minor === 0 && patch >= 11)));
 }

@@ -32,6 +32,16 @@ export interface ProofStrategy {
     main: ProcessInfo,
     signal: AbortSignal,
   ): Promise<LiveUpdateResult | undefined>;
+  /**
+   * Called after the service has loaded its files, of which `config` is the main one. Corrects what it has kept from
+   * before. Returns undefined if there was nothing. Unless the result is complete, the change is unverified.
+   */
+  correct?(
+    files: readonly FileChange[],
+    config: string | undefined,
+    main: ProcessInfo,
+    signal: AbortSignal,
+  ): Promise<LiveUpdateResult | undefined>;
 }
 
 /**

@@ -16,6 +16,7 @@ function changes(before: string, after: string): string | undefined {
 const file = (backend: string, defaults = 'mode http'): string =>
   `global\n maxconn 100\ndefaults\n ${defaults}\nfrontend f\n bind :80\nbackend web\n ${backend}\n`;
 const serverA = 'server a 10.0.0.1:80 check';
+const serverB = 'server b 10.0.0.2:80';
 const closes = 'on-marked-down shutdown-sessions';
 
 test.each([
@@ -25,8 +26,12 @@ test.each([
   ['another address, port and weight', serverA, 'server a 10.0.0.9:81 check weight 7', '~a'],
   ['a disabled server', serverA, `${serverA} disabled`, '~a'],
   ['the weight of a server with a cookie', `${serverA} cookie a`, `${serverA} cookie a weight 2`, '~a'],
-  ['another order', `${serverA}\n server b 10.0.0.2:80`, `server b 10.0.0.2:80\n ${serverA}`, ''],
-  ['comments and spaces', serverA, `# it's new\n\n  server   a 10.0.0.1:80\tcheck # "a"`, ''],
+  ['a weight and another order', `${serverA}\n ${serverB}`, `${serverB} weight 2\n ${serverA}`, '~b'],
+  ['spaces and a comment in a changed line', serverA, `\n  server   a 10.0.0.2:80\tcheck # "a"`, '~a'],
+  ['a backup server after the others', `${serverA} backup`, `${serverA} backup\n ${serverB} backup`, '+b'],
+  ['an active server before a backup server', `${serverA} backup`, `${serverB}\n ${serverA} backup`, '+b'],
+  ['a removed server with slowstart', `${serverA}\n ${serverB} slowstart 9s`, serverA, '-b'],
+  ['a removed server whose queue another takes over', `${serverA}\n ${serverB} maxconn 9`, serverA, '-b'],
   [
     'an added server that closes its connections when it goes down',
     serverA,
@@ -101,8 +106,44 @@ test.each([
     `.if defined(X)\n .endif\n ${serverA}\n server b 10.0.0.2:80`,
   ],
   ['nothing', serverA, serverA],
+  ['only another order', `${serverA}\n ${serverB}`, `${serverB}\n ${serverA}`],
+  ['a comment', `# serial 1\n ${serverA}`, `# serial 2\n ${serverA}`],
+  ['a comment together with a server', `# serial 1\n ${serverA}`, `# serial 2\n ${serverA}\n ${serverB}`],
+  ['a comment after a directive', `retries 1 # 1\n ${serverA}`, `retries 1 # 2\n ${serverA}\n ${serverB}`],
+  ['a comment after an unchanged server', `${serverA} # 1`, `${serverA} # 2\n ${serverB}`],
+  ['a backup server before another', `${serverA} backup`, `${serverB} backup\n ${serverA} backup`],
+  [
+    'another order of backup servers',
+    `${serverA} backup\n ${serverB} backup`,
+    `${serverB} backup weight 2\n ${serverA} backup`,
+  ],
+  ['an added HTTP/2 server', serverA, `${serverA}\n ${serverB} proto h2`],
+  ['an added server that may negotiate HTTP/2', serverA, `${serverA}\n ${serverB} ssl alpn h2`],
+  ['an added server with slowstart', serverA, `${serverA}\n ${serverB} slowstart 9s`],
+  ['an enabled server with slowstart', `${serverA} slowstart 9s disabled`, `${serverA} slowstart 9s`],
+  ['a removed server with an unknown keyword', `${serverA}\n ${serverB} agent-check`, serverA],
+  ['the last server for a queue', `${serverA} maxconn 9`, `${serverA} maxconn 9 weight 0`],
+  ['a keyword that is a property of every object', serverA, `${serverA}\n ${serverB} constructor`],
 ])('%s needs a reload', (_what, before, after) => {
   expect(changes(file(before), file(after))).toBeUndefined();
+});
+
+test.each([
+  'load-server-state-from-file global',
+  'dynamic-cookie-key secret',
+  'option persist',
+  'a-future-directive on',
+  'http-response set-header x-id %[srv_id]',
+  'server z 10.0.0.9:80 track a',
+])('every change of a backend with "%s" needs a reload', (line) => {
+  expect(changes(file(`${line}\n ${serverA}`), file(`${line}\n ${serverA} weight 2`))).toBeUndefined();
+});
+
+test('unknown directives are inherited from defaults, and don’t affect other backends', () => {
+  const heavier = `${serverA} weight 2`;
+  expect(changes(file(serverA, 'option persist'), file(heavier, 'option persist'))).toBeUndefined();
+  const other = 'backend other\n option persist\n';
+  expect(changes(file(serverA) + other, file(heavier) + other)).toBe('~a');
 });
 
 test('an added server inherits default-server from its defaults section and from preceding lines', () => {
@@ -125,19 +166,12 @@ test('a section can name its defaults', () => {
   expect(change?.added).toMatchObject([{ options: ['inter', '9s', 'fall', '1'] }]);
 });
 
-test('if the defaults are in another file, only addresses change without a reload', () => {
-  const backend = 'backend web\n server a 10.0.0.1:80\n';
-  expect(changes(backend, backend.replace('0.1:', '0.2:'))).toBe('~a');
+test('if the defaults are in another file, which may say anything, every change needs a reload', () => {
+  const backend = 'backend web\n balance roundrobin\n server a 10.0.0.1:80\n';
+  expect(changes(backend, backend.replace('0.1:', '0.2:'))).toBeUndefined();
   expect(changes(backend, `${backend} server b 10.0.0.2:80\n`)).toBeUndefined();
   expect(changes(`${backend} server b 10.0.0.2:80\n`, backend)).toBeUndefined();
-  // Its default-server may say that a server closes its connections when it goes down.
-  const balanced = backend.replace('web\n', 'web\n balance roundrobin\n');
-  expect(changes(balanced, balanced.replace('0.1:', '0.2:'))).toBe('~a');
-  expect(changes(`${balanced} server b 10.0.0.2:80\n`, balanced)).toBeUndefined();
-  expect(changes(balanced, balanced.replace(':80', ':80 disabled'))).toBeUndefined();
-  expect(
-    changes(balanced.replace(':80', ':80 enabled'), balanced.replace(':80', ':80 disabled')),
-  ).toBeUndefined();
+  expect(changes(backend, backend.replace(':80', ':80 disabled'))).toBeUndefined();
 });
 
 test('servers of peers and rings don’t count as backend servers', () => {
@@ -148,6 +182,7 @@ test('servers of peers and rings don’t count as backend servers', () => {
 test.each([
   ['a map', '# host URL\ndocs.example.com https://example.com/docs#', ''],
   ['a map whose first key is like a section', 'cache /docs\ndocs /docs#', ''],
+  ['a map whose first line is like a section', 'cache be_cache\n/a https://x/#', ''],
   ['a Lua script', 'cache = {}\nlocal count = #', ''],
   ['an error page', 'HTTP/1.0 503 Service Unavailable\r\n\r\n<a href=#', '>'],
   ['a list with comments only', '# ', ''],

@@ -4,6 +4,9 @@ export interface FakeServer {
   weight: number;
   maintenance: boolean;
   options: string;
+  isDrained?: boolean;
+  /** An added server's check is off until `enable health`. */
+  isCheckOff?: boolean;
   /** Connections that are still open. */
   connections: number;
 }
@@ -11,9 +14,10 @@ export interface FakeServer {
 /** The defaults that HAProxy applies to every server of a file. */
 const DEFAULTS = 'pool-purge-delay 5s pool-max-conn -1 on-error fail-check error-limit 10';
 
-/** HAProxy's runtime API with the servers of one backend, `web`. It behaves as version 2.6 does. */
+/** HAProxy's runtime API with the servers of one backend, `web`. It behaves as version 3.0 does. */
 export class FakeHaproxy {
   readonly servers = new Map<string, FakeServer>();
+  version = '3.0.11';
   readonly commands: string[] = [];
   /** A response that replaces the normal one for matching commands. */
   injectedError: { readonly command: RegExp; readonly response: string } | undefined;
@@ -31,7 +35,7 @@ export class FakeHaproxy {
     this.commands.push(command);
     if (this.injectedError?.command.test(command)) return this.injectedError.response;
     const [verb, noun, target = '', ...words] = command.split(' ');
-    if (verb === 'show') return this.#table();
+    if (verb === 'show') return noun === 'version' ? this.version : this.#table();
     const name = target.replace(/^web\//, '');
     const server = this.servers.get(name);
     if (verb === 'add') return this.#add(name, words);
@@ -42,11 +46,14 @@ export class FakeHaproxy {
       this.servers.delete(name);
       return 'Server deleted.';
     }
-    if (verb === 'enable') return '';
+    if (verb === 'enable') {
+      server.isCheckOff = false;
+      return '';
+    }
     const [setting, value = '', , port] = words;
     if (verb !== 'set' || noun !== 'server') return 'Unknown command';
     if (setting === 'weight') server.weight = Number(value);
-    if (setting === 'state') server.maintenance = value === 'maint';
+    if (setting === 'state') Object.assign(server, { maintenance: value === 'maint', isDrained: false });
     if (setting !== 'addr') return '';
     server.address = `${value}:${port}`;
     return `IP changed to '${value}' by 'stats socket command'`;
@@ -60,6 +67,7 @@ export class FakeHaproxy {
       address,
       weight: Number(weight ?? 1),
       maintenance: true,
+      isCheckOff: true,
       options: options.replace(/ ?weight \d+$/, ''),
       connections: 0,
     });
@@ -67,12 +75,14 @@ export class FakeHaproxy {
   }
 
   #table(): string {
-    const rows = [...this.servers].map(([name, { address, weight, maintenance }], index) => {
+    const rows = [...this.servers].map(([name, server], index) => {
+      const { address, weight, maintenance, isDrained, isCheckOff } = server;
+      const admin = (maintenance ? 1 : 0) + (isDrained ? 8 : 0);
       const [ip, port] = address.split(':');
-      return `2 web ${index + 1} ${name} ${ip} 2 ${maintenance ? 1 : 0} ${weight} 1 ${port}`;
+      return `2 web ${index + 1} ${name} ${ip} 2 ${admin} ${weight} 1 ${port} ${isCheckOff ? 2 : 6}`;
     });
     const columns =
       'be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state srv_uweight srv_iweight';
-    return ['1', `# ${columns} srv_port`, ...rows].join('\n');
+    return ['1', `# ${columns} srv_port srv_check_state`, ...rows].join('\n');
   }
 }

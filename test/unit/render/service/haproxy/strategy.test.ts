@@ -2,6 +2,8 @@ import { beforeEach, expect, test } from 'vitest';
 import { haproxyStrategy } from '../../../../../src/render/service/haproxy/strategy.js';
 import type { ProcessInfo } from '../../../../../src/render/service/host.js';
 import type { PollResult } from '../../../../../src/render/service/proof/strategy.js';
+import { createServices } from '../../../../../src/render/service/services.js';
+import { webSpec } from '../fake-web-server.js';
 import { SimulatedHost, systemError } from '../simulated-host.js';
 
 const forever = new AbortController().signal;
@@ -153,9 +155,9 @@ test('after a rejected command, changes count as reloads until HAProxy accepts o
   expect(await canUpdate()).toBe(true);
   expect(await strategy.update?.(heavier, main, forever)).toMatchObject({ complete: false });
   expect(await canUpdate()).toBe(false);
-  // This needs no command, so it doesn't show whether commands are allowed.
-  expect(await strategy.canUpdate?.(comment, main, forever)).toBe(true);
-  expect(await strategy.update?.(comment, main, forever)).toMatchObject({ complete: true });
+  // This is a reload, so it doesn't show whether commands are allowed.
+  expect(await strategy.canUpdate?.(comment, main, forever)).toBe(false);
+  expect(await strategy.update?.(comment, main, forever)).toBeUndefined();
   expect(await canUpdate()).toBe(false);
 
   const failedMain = main;
@@ -165,6 +167,50 @@ test('after a rejected command, changes count as reloads until HAProxy accepts o
   isAllowed = true;
   expect(await strategy.update?.(heavier, main, forever)).toMatchObject({ complete: true });
   expect(await canUpdate()).toBe(true);
+});
+
+test('a socket without permission is the reason for a reload, and for not trusting a state file', async () => {
+  host.unixSockets.set(MASTER, () => {
+    throw systemError('EACCES');
+  });
+  const change = (line: string) => {
+    const file = (weight: number) =>
+      Buffer.from(`defaults\n${line}\nbackend web\nserver a 10.0.0.1:80 weight ${weight}\n`);
+    return [{ dest: 'haproxy.cfg', before: file(1), after: file(2) }];
+  };
+  const strategy = haproxyStrategy(STATS, host);
+  const refusal = { complete: false, text: expect.stringContaining("no permission to use HAProxy's socket") };
+  expect(await strategy.canUpdate?.(change(''), main, forever)).toBe(false);
+  expect(await strategy.update?.(change(''), main, forever)).toEqual(refusal);
+  expect(await strategy.correct?.(change(''), undefined, main, forever)).toBeUndefined();
+  const withState = change('load-server-state-from-file global');
+  expect(await strategy.correct?.(withState, undefined, main, forever)).toEqual(refusal);
+});
+
+test('an update that hangs halfway says so, and makes a rollback reload even if nothing else reached HAProxy', async () => {
+  host.texts.set('/run/haproxy.pid', `${main.pid}`);
+  let isHanging = false;
+  host.sockets.request = async (_path, text) => {
+    isHanging ||= text.includes('set server');
+    if (isHanging) return new Promise(() => {});
+    if (text === 'show proc\n') return list(4, 0, 50);
+    return '1\n# be_id srv_name srv_addr srv_port srv_uweight srv_admin_state\n3 a 10.0.0.1 80 1 0\n';
+  };
+  const service = createServices(host)({
+    ...webSpec,
+    config: undefined,
+    programs: ['haproxy'],
+    pidFile: '/run/haproxy.pid',
+    proof: { type: 'haproxy', socket: STATS },
+    proofTimeoutMs: 5_000,
+  });
+  const file = (end: string): Buffer => Buffer.from(`defaults\nbackend web\nserver a 10.0.0.1:80 ${end}\n`);
+  const files = [{ dest: 'haproxy.cfg', before: file(''), after: file('weight 2') }];
+  expect(await host.finish(service.apply({ files, purpose: 'change', checkMs: 0 }, forever))).toMatchObject({
+    status: 'rejected',
+    notified: true,
+    steps: [{ type: 'update', ok: false, text: "changing the running process didn't finish within 5 s" }],
+  });
 });
 
 test('a Unix socket that another process listens on is a conflict', async () => {

@@ -161,6 +161,52 @@ test('an operator’s settings for other servers are preserved', async () => {
   expect(rig.haproxy.servers.get('a')).toMatchObject({ maintenance: true, weight: 9 });
 });
 
+test('a changed line resets what an operator has set for that server', async () => {
+  const rig = new Rig({ a });
+  Object.assign(rig.haproxy.servers.get('a') ?? {}, { isDrained: true, weight: 9 });
+  expect(await rig.change({ a: { ...a, port: 2 } })).toMatchObject({ complete: true });
+  expect(rig.haproxy.servers.get('a')).toMatchObject({ isDrained: false, weight: 1 });
+});
+
+test('a server that would start slowly is reset by a reload', async () => {
+  const slow = { ...a, options: 'slowstart 9s' };
+  const rig = new Rig({ a: slow });
+  Object.assign(rig.haproxy.servers.get('a') ?? {}, { maintenance: true });
+  expect((await rig.change({ a: { ...slow, weight: 2 } }))?.text).toContain('web/a was set by hand');
+});
+
+test.each([
+  ['2.6.12-1+deb12u4', false],
+  ['3.0.9', false],
+  ['3.0.11-1+deb13u4', true],
+  ['3.1.0', false],
+  ['3.2.0', true],
+  ['Unknown command', false],
+])('whether version %s can change an address: %s', async (version, complete) => {
+  const rig = new Rig({ a });
+  rig.haproxy.version = version;
+  expect(await rig.change({ a: { ...a, port: 2 } })).toMatchObject({ complete });
+});
+
+test('a server is enabled before another is disabled', async () => {
+  const off = { ...a, disabled: true };
+  const rig = new Rig({ a, b: off });
+  await rig.change({ a: off, b: a });
+  expect(rig.haproxy.commands.filter((command) => command.startsWith('set'))).toEqual([
+    'set server web/b state ready',
+    'set server web/a state maint',
+  ]);
+});
+
+test.each([/^enable health/, /state ready$/, /state maint$/, /^set .* weight/, /^set .* addr/])(
+  'a command that is lost without a response is noticed: %s',
+  async (command) => {
+    const rig = new Rig({ a, b: a });
+    rig.haproxy.injectedError = { command, response: '' };
+    expect(await rig.change({ b: { ...a, port: 2, weight: 2 }, c: a })).toMatchObject({ complete: false });
+  },
+);
+
 test('a process with other servers than the old file is reloaded without touching it', async () => {
   const rig = new Rig({ a });
   rig.haproxy.servers.set('x', { ...expectedState({ x: a }).x, connections: 0 } as FakeServer);

@@ -1,0 +1,187 @@
+import { once } from 'node:events';
+import { get, type IncomingMessage } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { expect } from 'vitest';
+import { eventually } from '../../support/daemon.js';
+import type { Scenario } from './differential.js';
+import type { Files, Instance } from './instance.js';
+import type { Answer, Upstreams } from './upstreams.js';
+
+type Row = Readonly<Record<string, string>>;
+
+/** The columns that describe a server's settings and state, as opposed to its counters and its ID. */
+const STATE_COLUMNS = ['srv_addr', 'srv_port', 'srv_op_state', 'srv_uweight', 'srv_check_port'];
+const STAT_COLUMNS = ['weight', 'act', 'bck', 'slim', 'qlimit', 'throttle', 'cookie', 'mode'];
+const POOL_COLUMNS = ['purge_delay', 'idle_lim'];
+
+/** In srv_admin_state. It only records that the file once said `disabled`, and has no effect. */
+const CONFIGURED_MAINTENANCE = 0x04;
+/** In srv_check_state. */
+const CHECK_CONFIGURED_AND_ENABLED = 0x06;
+
+const MIN_REQUESTS = 12;
+const MAX_REQUESTS = 600;
+
+/** A main file with these lines in its backend. `@0` to `@3` stand for the endpoints of the upstreams. */
+function configuration(backend: string, { endpoints }: Upstreams): string {
+  return `global
+  nbthread 1
+  maxconn 100
+defaults
+  mode http
+  timeout connect 30s
+  timeout client 60s
+  timeout server 60s
+  default-server inter 1h
+frontend front
+  bind unix@front.sock
+  default_backend web
+backend web
+  http-send-name-header x-name
+  use-server %[req.hdr(x-server)] if { req.hdr(x-server) -m found }
+${backend.replace(/@(\d)/g, (_, index) => endpoints[Number(index)] ?? '').replace(/^/gm, '  ')}
+`;
+}
+
+/** Takes a backend through these versions of its lines, with requests in flight during each change. */
+export function serverScenario(backends: readonly string[], upstreams: Upstreams): Scenario {
+  const versions: readonly Files[] = backends.map((backend) => ({
+    'haproxy.cfg': configuration(backend, upstreams),
+  }));
+  /** Idle connections to a previous address fill a server's pool for some seconds, so that it keeps no new ones. */
+  const hasMoved = (name: string, files: Files): boolean => {
+    const past = backends.slice(0, versions.indexOf(files) + 1);
+    return new Set(past.join('\n').match(new RegExp(`server ${name} \\S+`, 'g'))).size > 1;
+  };
+  return {
+    versions,
+
+    async before(haproxy, old, next) {
+      const gate = upstreams.gate();
+      let finished = 0;
+      const responses: Promise<Answer>[] = [];
+      const start = async (servers: readonly (string | undefined)[]): Promise<void> => {
+        for (const server of servers)
+          responses.push(request(haproxy, { server, gate: gate.id }).finally(() => finished++));
+        await eventually(async () => {
+          const queued = (await stats(haproxy)).reduce((sum, row) => sum + Number(row.qcur), 0);
+          expect(gate.waiting.length + finished + queued).toBe(responses.length);
+        });
+      };
+      const names = await runningNames(haproxy, old);
+      await start([...names, ...names]);
+      // With `maxconn 2`, this one waits in the backend's queue.
+      await start([undefined]);
+      const arrived = gate.waiting.length;
+      return async () => {
+        const isFull = /conn 2\b/.test(`${old['haproxy.cfg']}${next['haproxy.cfg']}`);
+        const meanwhile = isFull ? [] : await requestEach(haproxy, await runningNames(haproxy, next));
+        gate.release();
+        const inFlight = routes(await Promise.all(responses));
+        // Any server may take the last one.
+        const last = inFlight.pop()?.startsWith('failed') ? 'failed' : 'answered';
+        return { arrived, inFlight, last, meanwhile: routes(meanwhile) };
+      };
+    },
+
+    async observe(haproxy, files) {
+      const names = await runningNames(haproxy, files);
+      const first = await requestEach(haproxy, names);
+      const second = await requestEach(haproxy, names);
+      const third = await requestEach(haproxy, names);
+      return {
+        servers: await describeServers(haproxy, files),
+        routes: routes([...first, ...second, ...third]),
+        // HAProxy closes idle connections from time to time, so one of two reuses may fail.
+        reuses: names.filter(
+          (name, index) => !hasMoved(name, files) && (second[index]?.isReused || third[index]?.isReused),
+        ),
+        balancing: await describeBalancing(haproxy, files),
+      };
+    },
+  };
+}
+
+const routes = (answers: readonly Answer[]): string[] => answers.map(({ route }) => route);
+
+async function request(
+  haproxy: Instance,
+  { server, gate, path = '/' }: { server?: string | undefined; gate?: string; path?: string },
+): Promise<Answer> {
+  const headers = { ...(server && { 'x-server': server }), ...(gate && { 'x-gate': gate }) };
+  try {
+    const sent = get({ socketPath: haproxy.path('front.sock'), path, headers, agent: false });
+    const [response] = (await once(sent, 'response')) as [IncomingMessage];
+    const body = await text(response);
+    if (response.statusCode !== 200) return { route: `failed: ${response.statusCode}`, isReused: false };
+    const answer = JSON.parse(body) as Answer;
+    return { ...answer, route: [answer.route, ...(response.headers['set-cookie'] ?? [])].join(' ') };
+  } catch (error) {
+    return { route: `failed: ${String(error)}`, isReused: false };
+  }
+}
+
+function requestEach(haproxy: Instance, names: readonly string[]): Promise<readonly Answer[]> {
+  return Promise.all(names.map((server) => request(haproxy, { server })));
+}
+
+/** Where each path goes if that is determined, and otherwise the set of servers that get requests. */
+async function describeBalancing(haproxy: Instance, files: Files): Promise<readonly string[]> {
+  const file = files['haproxy.cfg'] ?? '';
+  const isDetermined = /balance (uri|first)/.test(file);
+  const usable = (await stats(haproxy)).filter((row) => isRunning(row) && row.weight !== '0');
+  const active = usable.filter((row) => row.act === '1').length;
+  const expected = isDetermined ? 0 : active || (file.includes('allbackups') ? usable.length : 1);
+  const seen: string[] = [];
+  while (seen.length < MIN_REQUESTS || (new Set(seen).size < expected && seen.length < MAX_REQUESTS))
+    seen.push((await request(haproxy, { path: `/${seen.length * 7919}` })).route);
+  return isDetermined ? seen : [...new Set(seen)].sort();
+}
+
+/** Leaves out servers that were removed and are in maintenance: a reload keeps those in the old worker. */
+async function describeServers(haproxy: Instance, files: Files): Promise<unknown> {
+  const states = parseTable(await haproxy.command('show servers state web'), ' ');
+  const pools = parseTable(await haproxy.command('show servers conn web'), ' ');
+  const pick = (row: Row | undefined, columns: readonly string[]): Row =>
+    Object.fromEntries(columns.map((column) => [column, row?.[column] ?? expect.fail(`no ${column}`)]));
+  const rows = (await stats(haproxy)).filter(
+    (row) => isInFile(row, files) || (row.svname !== 'BACKEND' && row.status !== 'MAINT'),
+  );
+  return Object.fromEntries(
+    rows.map((row) => {
+      const state = states.find(({ srv_name }) => srv_name === row.svname);
+      const pool = pools.find((one) => one['bkname/svname'] === `web/${row.svname}`);
+      const description = {
+        ...pick(row, [...STAT_COLUMNS, 'check_rise', 'check_fall']),
+        ...pick(state, STATE_COLUMNS),
+        ...pick(pool, POOL_COLUMNS),
+        admin: Number(state?.srv_admin_state) & ~CONFIGURED_MAINTENANCE,
+        check: Number(state?.srv_check_state) & CHECK_CONFIGURED_AND_ENABLED,
+      };
+      return [row.svname, description];
+    }),
+  );
+}
+
+const isRunning = ({ svname, status = '' }: Row): boolean =>
+  svname !== 'BACKEND' && /^(UP|no check|DRAIN)/.test(status);
+
+const isInFile = ({ svname }: Row, files: Files): boolean =>
+  files['haproxy.cfg']?.includes(`server ${svname} `) === true;
+
+async function runningNames(haproxy: Instance, files: Files): Promise<readonly string[]> {
+  const rows = (await stats(haproxy)).filter((row) => isRunning(row) && isInFile(row, files));
+  return rows.map(({ svname = '' }) => svname).sort();
+}
+
+async function stats(haproxy: Instance): Promise<readonly Row[]> {
+  return parseTable(await haproxy.command('show stat'), ',').filter(({ pxname }) => pxname === 'web');
+}
+
+function parseTable(response: string, separator: string): readonly Row[] {
+  const [header = '', ...lines] = response.slice(response.indexOf('# ') + 2).split('\n');
+  const columns = header.split(separator);
+  return lines
+    .filter(Boolean)
+    .map((line) => Object.fromEntries(line.split(separator).map((value, index) => [columns[index], value])));
+}

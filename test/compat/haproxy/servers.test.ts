@@ -1,0 +1,79 @@
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { Prng } from '../../../src/lib/prng.js';
+import { NIGHTLY, SEED } from '../../support/nightly.js';
+import { compareWithReload, type Method } from './differential.js';
+import { haproxyPrograms } from './programs.js';
+import { randomBackends } from './random-backends.js';
+import { serverScenario } from './server-scenario.js';
+import { Upstreams } from './upstreams.js';
+
+const BACKENDS = Number(process.env.TEST_BACKENDS ?? (NIGHTLY ? 150 : 6));
+const CHANGES_PER_BACKEND = 8;
+
+const reuse = (...lines: readonly string[]): string => ['http-reuse always', ...lines].join('\n');
+
+/** Changes at which the runtime API differs from a reload unless confetd takes care. */
+const KNOWN_TRAPS: Readonly<Record<string, readonly string[]>> = {
+  'the order of backup servers': [
+    'server a @0 backup\nserver b @1 backup',
+    'server b @1 backup\nserver a @0 backup weight 2',
+    'server c @2 backup\nserver b @1 backup\nserver a @0 backup weight 2',
+    'server b @1 backup\nserver a @0 backup weight 2',
+    'server b @1 backup\nserver a @0 backup weight 2\nserver c @2 backup',
+  ],
+  'an added HTTP/2 server': [
+    reuse('server a @0 proto h2'),
+    reuse('server a @0 proto h2', 'server b @1 proto h2'),
+  ],
+  slowstart: [
+    'default-server slowstart 1h weight 9\nserver a @0 disabled',
+    'default-server slowstart 1h weight 9\nserver a @0',
+    'default-server slowstart 1h weight 9\nserver a @0\nserver b @1',
+  ],
+  'connection limits of an added server': [
+    '',
+    'server a @0 maxconn 9',
+    'server b @1 minconn 9',
+    'server c @2',
+  ],
+  'queued requests that no server is left for': ['server a @0 maxconn 2', 'server a @0 maxconn 2 disabled'],
+  'busy connections to a previous address': [
+    reuse('server a @0'),
+    reuse('server a @2'),
+    reuse('server a @2 weight 2'),
+  ],
+  'a shared connection to a previous address': [reuse('server a @0 proto h2'), reuse('server a @2 proto h2')],
+  'IDs of servers': [
+    'http-response set-header set-cookie id=%[srv_id]\nserver a @0\nserver b @1',
+    'http-response set-header set-cookie id=%[srv_id]\nserver b @1',
+  ],
+  'a tracking server that closes its connections': [
+    'server a @0 check\nserver b @1 track a on-marked-down shutdown-sessions',
+    'server a @0 check disabled\nserver b @1 track a on-marked-down shutdown-sessions',
+  ],
+};
+
+describe.each(await haproxyPrograms())('HAProxy $version behaves as after a reload', (program) => {
+  let upstreams: Upstreams;
+  beforeAll(async () => {
+    upstreams = await Upstreams.start();
+  });
+  afterAll(() => upstreams.stop());
+
+  test.each(Object.entries(KNOWN_TRAPS))('%s', async (_name, backends) => {
+    await compareWithReload(program, serverScenario(backends, upstreams));
+  });
+
+  const methods: Method[] = [];
+  const seeds = Array.from({ length: BACKENDS }, (_, index) => SEED + index);
+  test.each(seeds)('random changes of servers, TEST_SEED=%i', async (seed) => {
+    const backends = randomBackends(new Prng(seed), CHANGES_PER_BACKEND);
+    methods.push(...(await compareWithReload(program, serverScenario(backends, upstreams))));
+  });
+
+  test('a good share of the random changes needs no reload', async ({ annotate }) => {
+    const updates = methods.filter((method) => method === 'runtime').length;
+    await annotate(`${updates} of ${methods.length} changes without a reload`);
+    expect(updates).toBeGreaterThan(methods.length / 3);
+  });
+});
