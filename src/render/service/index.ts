@@ -16,6 +16,7 @@
 
 export { UNIT_USER } from './check/context.js';
 export { type CommandSubject, commandService, runForFiles } from './command.js';
+export { compareFiles } from './compare.js';
 export type { Host, ProcessInfo } from './host.js';
 export { linuxHost } from './linux/host.js';
 export { linuxProcesses } from './linux/processes.js';
@@ -24,6 +25,7 @@ export { PROBE_ADDRESSES } from './probe-address.js';
 export { findMainProcess, type ProcessLookup } from './process/find.js';
 export { createProofStrategy } from './proof/select.js';
 export { findMatches } from './regex-search.js';
+export { loadingOf } from './roles.js';
 export { createServices } from './services.js';
 export { type ChildExit, childStarter, type StartChild, shellExitCode } from './supervisor/child.js';
 export { EXEC_DEFAULTS, type ExecSettings } from './supervisor/settings.js';

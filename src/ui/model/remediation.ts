@@ -15,6 +15,8 @@ export function findRemediation({
   badge,
   reason,
 }: Pick<Problem, 'badge' | 'reason'>): Remediation | undefined {
+  // That takes a restart of the service, as its message says.
+  if (reason.code === 'NotInForce') return undefined;
   if (badge === 'failed') return { action: 'retry', label: 'Try again', appliesToAll: false };
   switch (reason.code) {
     case 'Modified':

@@ -21,27 +21,72 @@ function recipes(): readonly Recipe[] {
   });
 }
 
-function row(recipe: Recipe): string {
+function withDefaults(recipe: Recipe): FilledRecipe {
   const values = new Map<string, string>();
   for (const [name, { fallback }] of recipe.settings)
     values.set(name, fillText(fallback ?? name.toUpperCase(), values));
-  const filled = fillRecipe(recipe, values);
+  return fillRecipe(recipe, values);
+}
+
+function row(recipe: Recipe): string {
+  const filled = withDefaults(recipe);
   const check = filled.checkCmd ?? filled.verifyCmd;
   return line([
     recipe.title,
     `[\`${recipe.name}\`](#${recipe.name})`,
-    check === undefined ? '' : code(substitute(check, { src: 'FILE', dest: 'FILE' }), recipe.programs),
+    describeCheck(check, filled),
     describeReload(filled),
-    describeProof(filled),
+    describeEvidence(filled),
     recipe.limits,
     recipe.tested.join(', '),
   ]);
 }
 
+function roleTable(recipe: Recipe): string {
+  const filled = withDefaults(recipe);
+  const rows = filled.roles.map(({ name, files, content, checkCmd, verifyCmd }) => {
+    const role = { ...filled, spec: { ...filled.spec, ...filled.spec.roles?.[name] } };
+    const selectors = [
+      ...files.map((glob) => `\`${glob}\``),
+      ...(content === undefined ? [] : ['by content']),
+    ];
+    const whole = name === 'main' ? filled.checkCmd : (filled.verifyCmd ?? filled.checkCmd);
+    return line([
+      `\`${name}\``,
+      recipe.roles.find((other) => other.name === name)?.help ?? '',
+      selectors.join(', '),
+      describeCheck(checkCmd ?? verifyCmd ?? whole, role),
+      describeReload(role),
+      describeEvidence(role),
+    ]);
+  });
+  if (rows.length === 0) return '';
+  return `\n| [role](#roles) | | files | checked by | loaded by | proof |\n|---|---|---|---|---|---|\n${rows.join('')}`;
+}
+
+function describeCheck(check: CommandSpec | undefined, { spec }: FilledRecipe): string {
+  return check === undefined ? '' : code(forAnyFile(check), spec.programs);
+}
+
+function forAnyFile(command: CommandSpec): CommandSpec {
+  return substitute(command, { src: 'FILE', dest: 'FILE' });
+}
+
+function describeEvidence(filled: FilledRecipe): string {
+  const { compareCmd, proof, reload } = filled.spec;
+  const hasNoProof =
+    proof.type === 'exit' && (reload === undefined || (reload !== 'restart' && 'signal' in reload));
+  const parts = [
+    ...(hasNoProof ? [] : [describeProof(filled)]),
+    ...(compareCmd === undefined ? [] : ['a [comparison](#comparisons) with the file']),
+  ];
+  return parts.join(', and ') || 'none';
+}
+
 function describeReload({ spec: { reload, programs } }: FilledRecipe): string {
   if (reload === undefined) return 'notices a change by itself';
   if (reload === 'restart') return 'restart';
-  return 'signal' in reload ? reload.signal : code(reload.command, programs);
+  return 'signal' in reload ? reload.signal : code(forAnyFile(reload.command), programs);
 }
 
 function describeProof({ spec: { proof, reload, programs } }: FilledRecipe): string {
@@ -75,13 +120,14 @@ function code(spec: CommandSpec, programs: readonly string[]): string {
   return program === undefined ? 'a script' : `a script with \`${program}\``;
 }
 
-function section({ name, settings }: Recipe): string {
+function section(recipe: Recipe): string {
+  const { name, settings } = recipe;
   const rows = [...settings].map(([setting, { fallback, help }]) => {
     const value = fallback === undefined ? 'required' : fallback === '' ? '' : `\`${fallback}\``;
     return line([`\`${setting}\``, value, help || (COMMON_SETTINGS[setting] ?? '')]);
   });
   if (rows.length === 0) return `### ${name}\nIt has no settings.\n`;
-  return `### ${name}\n| setting | default | |\n|---|---|---|\n${rows.join('')}`;
+  return `### ${name}\n| setting | default | |\n|---|---|---|\n${rows.join('')}${roleTable(recipe)}`;
 }
 
 function line(cells: readonly string[]): string {

@@ -11,8 +11,16 @@ const LATE_CRASH_MS = 2_000;
  * - `hanging`: its commands and reloads run into their timeouts.
  * - `unreachable`: it can't be notified.
  * - `blind`: nothing shows whether a service has loaded its files.
+ * - `ignoring`: a running service accepts reloads, but keeps the files that it has.
  */
-export const PROGRAM_FAULTS = ['failing', 'rejecting', 'hanging', 'unreachable', 'blind'] as const;
+export const PROGRAM_FAULTS = [
+  'failing',
+  'rejecting',
+  'hanging',
+  'unreachable',
+  'blind',
+  'ignoring',
+] as const;
 
 /** Something that reads files: a service, or what a `reload_cmd` reloads. It outlives confetd. */
 export class Program {

@@ -1,7 +1,9 @@
 import type {
   FileChange,
   Health,
+  NotInForce,
   Preparation,
+  Review,
   Service,
   ServiceChange,
   ServiceResult,
@@ -14,7 +16,16 @@ import type { World } from './world.js';
 
 const TIMEOUT_MS = 30_000;
 
-type Outcome = Pick<ServiceResult, 'status' | 'reason' | 'notified'>;
+type Outcome = Pick<ServiceResult, 'status' | 'reason' | 'notified' | 'notInForce'>;
+
+const IGNORED: NotInForce = {
+  cause: 'comparison',
+  reason: 'it has kept the old file',
+  role: '',
+  process: '',
+  settings: '',
+  content: '',
+};
 
 /** What one process of confetd sees of a service, and does to it. It keeps the promises of `Service`, and no others. */
 export class SimulatedService implements Service {
@@ -64,18 +75,42 @@ export class SimulatedService implements Service {
       const type = change.purpose === 'change' && this.#canUpdate(change.files) ? 'update' : 'reload';
       const first = await this.#process.effect(() => this.#notify(change, signal));
       const outcome = await this.#observe(first, change, signal);
-      const { status, reason, notified } = await this.#process.effect(() => outcome);
+      const { status, reason, notified, notInForce = new Map() } = await this.#process.effect(() => outcome);
       trace.add(name, `${status}: ${reason}`);
       this.#world.count(`${status} activations`);
+      if (notInForce.size > 0) this.#world.count('activations that are not in force');
       if (status !== 'active') checks.files.onFailure();
-      if (status !== 'rejected' && !signal.aborted)
-        for (const file of this.#filesOf(change)) file.isUnproven = status !== 'active';
-      end(status === 'active');
+      const isFinal = status !== 'rejected' && !signal.aborted;
+      if (isFinal) for (const file of this.#filesOf(change)) file.isUnproven = status !== 'active';
+      end(status === 'active' && notInForce.size === 0);
       if (status === 'rejected' && notified && change.purpose === 'change')
         checks.reloads.onRejected(this.#program);
       const step = { type, ok: status !== 'rejected', text: reason, durationMs: 1 } as const;
-      return { ...outcome, output: '', steps: notified ? [step] : [] };
+      return {
+        status,
+        reason,
+        notified,
+        output: '',
+        steps: notified ? [step] : [],
+        ...(isFinal && { notInForce }),
+      };
     });
+  }
+
+  review({ files }: Review): Promise<ReadonlyMap<string, NotInForce>> {
+    return this.#process.call('review', async () => {
+      this.#world.checks.rates.onOperation();
+      await this.#process.delay();
+      return new Map(
+        files.filter((file) => this.#isIgnored(file)).map(({ dest, notInForce }) => [dest, notInForce]),
+      );
+    });
+  }
+
+  /** Like `compare_cmd`. */
+  #isIgnored({ dest }: FileChange): boolean {
+    const { loaded, text } = this.#world.file(dest);
+    return loaded !== text;
   }
 
   #filesOf({ files }: ServiceChange) {
@@ -109,6 +144,11 @@ export class SimulatedService implements Service {
     if (change.purpose === 'change' && this.#canUpdate(change.files)) {
       for (const { dest, after } of change.files) this.#world.file(dest).load(after?.toString());
       return { status: 'active', reason: 'updated', notified: true };
+    }
+    if (fault === 'ignoring' && state === 'running') {
+      const ignored = change.files.filter((file) => this.#isIgnored(file));
+      const notInForce = new Map(ignored.map(({ dest }) => [dest, IGNORED]));
+      return { status: 'active', reason: 'reloaded', notified: true, notInForce };
     }
     const hasLoaded = !(fault === 'hanging' && this.#dice.chance(0.5)) && program.load(this.#filesOf(change));
     if (fault === 'blind') return { status: 'unverified', reason: 'there is no proof', notified: true };

@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { flag } from '../../../lib/flags/index.js';
 import { messageOf } from '../../../lib/index.js';
 import { withDeadline } from '../../../lib/io/index.js';
-import { commandTitle, describeExit } from '../../../lib/subprocess/index.js';
+import { type CommandSpec, commandTitle, describeExit } from '../../../lib/subprocess/index.js';
 import { oneLine } from '../../../lib/text/index.js';
 import {
   type FilledRecipe,
@@ -14,10 +14,12 @@ import {
 } from '../../../render/confdir/index.js';
 import {
   type CheckContext,
+  compareFiles,
   createProofStrategy,
   createServices,
   findMainProcess,
   type Host,
+  loadingOf,
   type ProcessLookup,
   probe,
   runForFiles,
@@ -71,7 +73,8 @@ function serviceLine(name: string, set: readonly string[]): string {
     const [, key, value] = /^(\w+)=(.*)$/s.exec(text) ?? [];
     if (key === undefined)
       throw badArguments(`--set ${text}: expected KEY=VALUE, such as config=/srv/nginx.conf`);
-    return `${key} = ${JSON.stringify(value)}`;
+    const isFlag = key === 'allow_restart' && (value === 'true' || value === 'false');
+    return `${key} = ${isFlag ? value : JSON.stringify(value)}`;
   });
   return `service = { ${[`name = ${JSON.stringify(name)}`, ...settings].join(', ')} }`;
 }
@@ -90,7 +93,7 @@ function parseServiceLine(line: string, recipes: Recipes, env: CliDeps['env']): 
 }
 
 interface Finding {
-  readonly about: 'installed' | 'running' | 'configuration' | 'proof' | 'probe';
+  readonly about: 'installed' | 'running' | 'configuration' | 'proof' | 'comparison' | 'probe';
   readonly ok: boolean;
   readonly text: string;
 }
@@ -101,12 +104,15 @@ async function runChecks(recipe: FilledRecipe, host: Host): Promise<readonly Fin
   const spec = { ...recipe.spec, reloadTimeoutMs: COMMAND_TIMEOUT_MS };
   const { signal } = new AbortController();
   const lookup = await findMainProcess(spec, host, undefined, signal);
+  const main = { ...spec, ...loadingOf(spec, { role: 'main' }) };
   const findings: Finding[] = [
     { about: 'installed', ...(await checkInstalled(recipe, host)) },
     { about: 'running', ...checkRunning(lookup) },
     { about: 'configuration', ...(await checkConfiguration(recipe, spec, host, signal)) },
-    { about: 'proof', ...(await checkProof(spec, host, lookup)) },
+    { about: 'proof', ...(await checkProof(main, host, lookup)) },
   ];
+  if (main.compareCmd !== undefined && main.config !== undefined && lookup.state === 'running')
+    findings.push({ about: 'comparison', ...(await compare(main.compareCmd, main.config, host, signal)) });
   if (spec.probe !== undefined) findings.push({ about: 'probe', ...(await probe(spec.probe, host, signal)) });
   return findings.map(({ about, ok, text }) => ({ about, ok, text: oneLine(text) }));
 }
@@ -161,6 +167,20 @@ async function checkConfiguration(
   return { ok, text: [`${subject} fails its check (${describeExit(exit)})`, ...lines].join('\n') };
 }
 
+/** Asks the service whether it runs with its main file. */
+async function compare(
+  command: CommandSpec,
+  dest: string,
+  host: Host,
+  signal: AbortSignal,
+): Promise<CheckResult> {
+  const question = { command, dest, previous: [], retryForMs: 0 };
+  const answer = (await compareFiles([question], host, COMMAND_TIMEOUT_MS, signal)).get(dest);
+  if (answer?.state === 'same') return { ok: true, text: `it runs with ${dest}` };
+  const problem = answer?.state === 'different' ? 'is not in force' : "can't be compared";
+  return { ok: false, text: `${dest} ${problem}: ${answer?.detail}` };
+}
+
 /**
  * Checks that the proof, the evidence that a service has loaded its configuration, can be read on this host. Normally
  * it is compared with a baseline from before the reload; without one, as after a start, it must show the configuration
@@ -170,6 +190,8 @@ async function checkProof(spec: ServiceSpec, host: Host, lookup: ProcessLookup):
   // For a oneshot unit, the exit code of the reload command is the proof.
   if (lookup.state === 'oneshot') return { ok: true, text: 'can be read' };
   if (lookup.state !== 'running') return { ok: false, text: 'can be read only while the service is running' };
+  if (spec.proof.type === 'exit' && spec.compareCmd !== undefined)
+    return { ok: true, text: 'is the comparison' };
   return withDeadline(host.clock, spec.proofTimeoutMs, undefined, async (signal) => {
     const strategy = createProofStrategy(spec, host);
     await strategy.captureBaseline(lookup.main, signal);

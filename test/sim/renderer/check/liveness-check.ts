@@ -17,6 +17,7 @@ const CHANGE_MS = 55_000;
 const NEED_OPERATOR: readonly ReasonName[] = [
   'ServiceRejected',
   'ServiceCrashed',
+  'NotInForce',
   'ReloadInterrupted',
   'Modified',
   'KeysMissing',

@@ -2,7 +2,9 @@ import { basename } from 'node:path';
 import type {
   FileChange,
   Health,
+  NotInForce,
   Preparation,
+  Review,
   Service,
   ServiceChange,
   ServiceResult,
@@ -29,6 +31,15 @@ export const SPEC: ServiceSpec = {
   healthyForMs: 500,
 };
 
+const NEEDS_RESTART: NotInForce = {
+  cause: 'comparison',
+  reason: 'the port is still 80',
+  role: 'main',
+  process: '100',
+  settings: '',
+  content: '',
+};
+
 type Contents = Readonly<Record<string, string>>;
 
 /**
@@ -46,7 +57,7 @@ export class SimulatedService implements Service {
   spec = SPEC;
   /** Number of reloads and starts. */
   reloads = 0;
-  status: 'runs' | 'is stopped' | 'shows nothing' = 'runs';
+  status: 'runs' | 'is stopped' | 'shows nothing' | 'needs a restart' = 'runs';
   endsWhenBad = false;
   refuses = (contents: Contents): boolean =>
     Object.values(contents).some((content) => content.includes('bad'));
@@ -99,7 +110,24 @@ export class SimulatedService implements Service {
     if (result.status === 'active') this.onTaken(files.map(({ dest }) => dest));
     await this.#files?.step('applied', purpose);
     this.calls--;
-    return result;
+    if (result.status !== 'active') return result;
+    const ignored = files.filter((file) => this.#isIgnored(file));
+    return { ...result, notInForce: new Map(ignored.map(({ dest }) => [dest, NEEDS_RESTART])) };
+  }
+
+  async review({ files }: Review): Promise<ReadonlyMap<string, NotInForce>> {
+    return new Map(
+      files.filter((file) => this.#isIgnored(file)).map(({ dest, notInForce }) => [dest, notInForce]),
+    );
+  }
+
+  /** A restart by an operator. */
+  restart(): void {
+    this.running = this.#read();
+  }
+
+  #isIgnored({ dest }: FileChange): boolean {
+    return this.status === 'needs a restart' && this.running?.[basename(dest)] !== this.#files?.text(dest);
   }
 
   #take(contents: Contents, type: ServiceStep['type'], signal: AbortSignal): ServiceResult {
@@ -114,6 +142,7 @@ export class SimulatedService implements Service {
       if (this.endsWhenBad) this.running = undefined;
       return answer('rejected', 'no new workers', 'web: [emerg] bad line');
     }
+    if (this.status === 'needs a restart') return answer('active', 'new workers');
     this.running = contents;
     return this.status === 'runs' ? answer('active', 'new workers') : answer('unverified', 'nothing to see');
   }

@@ -116,6 +116,31 @@ describe('service try', () => {
     expect(stdout).toContain('\nservice = "web"\n');
   });
 
+  it.each([
+    [0, 'ok      comparison     it runs with /etc/app.conf'],
+    [1, 'FAILED  comparison     /etc/app.conf is not in force: port 80'],
+    [2, "FAILED  comparison     /etc/app.conf can't be compared: port 80"],
+  ])('compares the service with its main file: exit %i', async (code, line) => {
+    await writeFile(
+      join(confdir, 'services/app.toml'),
+      `programs = ["web"]
+reload_signal = "SIGHUP"
+proof = { exit = true }
+compare_cmd = "compare {{dest}}"
+settings = { config = "/etc/app.conf" }`,
+    );
+    host.start('web');
+    host.commands.set('compare /etc/app.conf', () => ({
+      ok: code === 0,
+      exit: { type: 'exited', code },
+      output: 'port 80',
+    }));
+    const { exitCode, stdout } = await service('try', 'app', '--set', 'allow_restart=true');
+    expect(stdout).toContain(`${line}\n`);
+    expect(stdout).toContain('service = { name = "app", allow_restart = true }');
+    expect(exitCode).toBe(code === 0 ? 0 : 1);
+  });
+
   it('says that nothing is running', async () => {
     const { stdout } = await service('try', 'web', '-w', 'json');
     expect(JSON.parse(stdout)).toMatchObject({
