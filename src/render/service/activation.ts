@@ -71,6 +71,7 @@ export class Activation {
     if (change.purpose === 'change') state.wasRestarted = needsRestart;
     let result = await this.#loadAll(needsRestart ? [this.#restart()] : this.#loads());
     if (isRunning(result)) await this.#compare();
+    else if (change.purpose === 'rollback') result = await this.#explainFailedProbe(result);
     if (isRunning(result) && (await this.#shouldRestart())) {
       state.wasRestarted = true;
       result = merged(result, await this.#attempt(this.#restart()).run());
@@ -167,11 +168,22 @@ export class Activation {
 
   /** Some services complain at a reload about a setting that takes a restart. That is no fault of the file. */
   async #isExpectedRejection(load: Load, { status, notified }: AttemptResult): Promise<boolean> {
+    const isOfReload = status === 'rejected' && notified && this.steps.at(-1)?.type !== 'probe';
+    return isOfReload && this.#isPartial(load) && this.#hasSurvived();
+  }
+
+  /** The restored files aren't to blame for a probe that still fails if the service hasn't taken them. */
+  async #explainFailedProbe(result: AttemptResult): Promise<AttemptResult> {
+    if (this.steps.at(-1)?.type !== 'probe' || !(await this.#hasSurvived())) return result;
+    await this.#compare();
+    return this.#first('different') === undefined ? result : { ...result, status: 'unverified' };
+  }
+
+  /** Whether the main process from before the change still runs. */
+  async #hasSurvived(): Promise<boolean> {
     const { host, lookup } = this.#options;
-    if (status !== 'rejected' || !notified || lookup.state !== 'running' || !this.#isPartial(load))
-      return false;
-    const current = await host.processes.find(lookup.main.pid);
-    return current?.started === lookup.main.started && this.steps.at(-1)?.type !== 'probe';
+    if (lookup.state !== 'running') return false;
+    return (await host.processes.find(lookup.main.pid))?.started === lookup.main.started;
   }
 
   /** Whether the service has a new main process, which has read all files. A `reload_cmd` may have caused that too. */

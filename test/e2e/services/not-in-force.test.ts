@@ -35,7 +35,7 @@ beforeAll(async () => {
   writeFiles(directory, {
     'app.sh': SERVICE,
     'app.conf': 'alice\n',
-    'templates/app.hbs': '{{getv "/users" "alice"}}\n',
+    'templates/app.hbs': '{{{getv "/users" "alice"}}}\n',
     'services/app.toml': `programs = ["sh"]
 reload_signal = "SIGHUP"
 proof = { log = "^loaded", timeout = "1s" }
@@ -49,7 +49,7 @@ dest = "app.conf"
 keys = ["/users"]
 service = "app"
 min_reload_interval = "0s"
-probe = { command = "! grep -q bad ${path('app.conf')}", timeout = "200ms" }
+probe = { command = "! grep -q bad ${path('state')}", timeout = "200ms" }
 `,
   });
   await startService();

@@ -69,7 +69,7 @@ function interpret(world: World, words: readonly string[], named: readonly strin
     };
     return { kind: 'check', program: file.treatment && world.program(file.treatment.program.name), perform };
   }
-  const path = words.at(-1) ?? '';
+  const path = words[words.indexOf('-c') + 1] ?? '';
   const program = world.program(verb === 'nginx' ? basename(dirname(path)) : first);
   if (verb === 'reload') {
     const perform = (): boolean => {

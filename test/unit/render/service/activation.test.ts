@@ -273,8 +273,10 @@ describe('compare_cmd', () => {
     [true, []],
   ])('finds a rollback that the service doesn’t take; allow_restart: %s', async (allowsRestart, expected) => {
     await apply([write(CONFIG, 'first bad')]);
-    await apply([write(CONFIG, 'first', { allowsRestart })], { purpose: 'rollback' });
-    expect(reasons()).toEqual(expected);
+    setSpec({ ...spec, probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 500 } });
+    host.pages.set('http://web/', () => ({ status: kept.get(web.main)?.has('bad') ? 503 : 200 }));
+    const { status } = await apply([write(CONFIG, 'first', { allowsRestart })], { purpose: 'rollback' });
+    expect([status, reasons()]).toEqual([allowsRestart ? 'active' : 'unverified', expected]);
   });
 });
 
