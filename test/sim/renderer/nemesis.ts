@@ -223,6 +223,9 @@ export class Nemesis {
     this.#during(`${program.name} is ${fault}`, (isOn) => {
       program.fault = isOn ? fault : undefined;
     });
+    // Only a change shows that a service ignores its files.
+    const files = fault === 'ignoring' ? program.files() : [];
+    if (files.length > 0) this.#put({ [this.#dice.pick(files).key]: this.#newValue() });
   }
 
   #stopService(): void {
