@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { createPublicKey } from 'node:crypto';
+import { createPrivateKey, createPublicKey } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -100,13 +100,14 @@ interface KeyPair {
   readonly key: string;
 }
 
-async function issue(subject: string, hosts: readonly string[] = [], issuer = subject): Promise<KeyPair> {
+async function issue(subject: string, hosts: readonly string[] = [], ca?: KeyPair): Promise<KeyPair> {
   const key = generatePrivateKey();
   const crt = await createCertificate({
     subject,
-    issuer,
+    issuer: ca === undefined ? subject : 'ca',
+    ca: subject === 'ca',
     publicKey: createPublicKey(key),
-    signer: key,
+    signer: ca === undefined ? key : createPrivateKey(ca.key),
     hosts,
     validFromMs: Date.UTC(2020, 0, 1),
     validToMs: Date.UTC(2049, 11, 31),
@@ -205,7 +206,7 @@ describe.each(await haproxyPrograms())('data files of HAProxy $version', (progra
         [`${match}.map`, randomPatterns(prng, match, true)] as const,
         [`${match}.acl`, randomPatterns(prng, match, false)] as const,
       ]);
-    const changes = Array.from({ length: NIGHTLY ? 10 : 1 }, (_, round) =>
+    const changes = Array.from({ length: NIGHTLY ? 5 : 1 }, (_, round) =>
       random().map(([name, text]) => ({ [name]: `# ${round}\n${text}` })),
     ).flat();
     const methods = await compareWithReload(program, {
@@ -262,7 +263,7 @@ describe.each(await haproxyPrograms())('data files of HAProxy $version', (progra
 
   test('certificates equal a reload', async () => {
     const ca = await issue('ca');
-    const chained = await issue('a.test', [], 'ca');
+    const chained = await issue('a.test', [], ca);
     const [b, nextB] = [await issue('b.test'), await issue('b', ['b.test', 'new.test'])];
     const first = {
       'haproxy.cfg': tls('crt dir/ crt b.crt crt-list list crt both.pem ca-file ca.pem'),

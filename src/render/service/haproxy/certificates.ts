@@ -114,10 +114,11 @@ function parseDescription(text: string): Selector {
   };
 }
 
-function selectorOf({ subjectAltName = '', subject = '', publicKey }: X509Certificate): Selector {
+/** Contrary to its type, `subject` is undefined if it is empty. */
+function selectorOf({ subjectAltName = '', subject = '', publicKey }: Partial<X509Certificate>): Selector {
   return {
     hosts: [...groups(subjectAltName, /DNS:([^,]+)/g), ...groups(subject, /^CN=(.+)$/gm)],
-    isRsa: publicKey.asymmetricKeyType === 'rsa',
+    isRsa: publicKey?.asymmetricKeyType === 'rsa',
   };
 }
 

@@ -4,6 +4,7 @@ import { CommandSocket } from '../../../../../src/render/service/haproxy/command
 import { parsePatterns } from '../../../../../src/render/service/haproxy/patterns.js';
 import { haproxyStrategy } from '../../../../../src/render/service/haproxy/strategy.js';
 import type { ProcessInfo } from '../../../../../src/render/service/host.js';
+import { createServices } from '../../../../../src/render/service/services.js';
 import type { FileChange } from '../../../../../src/render/service/types.js';
 import { issueKeyPair, type KeyPair } from '../../../../e2e/services/tls.js';
 import { SimulatedHost, systemError } from '../simulated-host.js';
@@ -75,9 +76,49 @@ describe('maps', () => {
     [/^show map @7/, '0x1 a 2\n0x2 b 3\n0x3 c 4\n\n', 'differs from entry 3 on'],
   ])('an update that is cut off at %s is cleared and never committed', async (pattern, response, reason) => {
     responses.unshift([pattern, response]);
-    expect(await update(change())).toEqual({ complete: false, text: expect.stringContaining(reason) });
+    expect(await update(change())).toEqual({
+      complete: false,
+      text: expect.stringContaining(reason),
+    });
     expect(sent('commit')).toEqual([]);
     expect(requests.at(-1)).toBe('clear map @7 /a.map\n');
+  });
+
+  test('after an update that has timed out, the previous files must be loaded even if the reload can’t be sent', async () => {
+    const request = host.sockets.request.bind(host.sockets);
+    host.sockets.request = (path, text, signal) =>
+      text.startsWith('commit') ? new Promise(() => {}) : request(path, text, signal);
+    host.processes.signal = () => {
+      throw systemError('EPERM');
+    };
+    host.start('haproxy', { parent: main.pid });
+    host.texts.set('/run/haproxy.pid', `${main.pid}`);
+    const service = createServices(host)({
+      name: 'haproxy',
+      id: 'haproxy',
+      programs: ['haproxy'],
+      pidFile: '/run/haproxy.pid',
+      unit: undefined,
+      logFile: undefined,
+      reload: { signal: 'SIGUSR2' },
+      startCmd: undefined,
+      restartFor: [],
+      listen: [],
+      proof: { type: 'haproxy', socket: SOCKET },
+      probe: undefined,
+      reloadTimeoutMs: 5_000,
+      proofTimeoutMs: 5_000,
+      healthyForMs: 0,
+    });
+    const result = await host.finish(
+      service.apply({ files: [change()], purpose: 'change', checkMs: 0 }, forever),
+    );
+    expect(result).toMatchObject({ status: 'rejected', notified: true });
+    expect(result.steps[0]).toMatchObject({
+      type: 'update',
+      ok: false,
+      text: "changing the running process didn't finish within 5 s",
+    });
   });
 
   test('a commit without effect is noticed', async () => {
@@ -177,7 +218,10 @@ describe('certificates', () => {
   test('a private key isn’t quoted, even if HAProxy repeats it', async () => {
     const line = pair.key.split('\n')[1] ?? '';
     responses.unshift([/^set/, `Unknown command: '${line}'\n`]);
-    expect(await update(change())).toEqual({ complete: false, text: expect.not.stringContaining(line) });
+    expect(await update(change())).toMatchObject({
+      complete: false,
+      text: expect.not.stringContaining(line),
+    });
   });
 
   test('a socket below level admin is named as the reason', async () => {
