@@ -2,7 +2,7 @@
 import { isatty } from 'node:tty';
 import { packageVersion } from '../cli/index.js';
 import { codeOf, messageOf } from '../lib/index.js';
-import { writeStderr, writeStdout } from '../lib/node/index.js';
+import { logToStderr, writeStdout } from '../lib/node/index.js';
 import { type Config, readConfig } from './flags/config.js';
 import { PREVIEW_ALIASES } from './flags/settings.js';
 import { SUBCOMMANDS } from './subcommands.js';
@@ -49,7 +49,7 @@ async function run(): Promise<number> {
     // A setting that is well-formed but rejected is not a usage error: exit code 1, as in confd.
     const isRejected = codeOf(error) === 'config';
     const advice = (await import('./help.js')).referToConfetctl(first) ?? 'Try confetd --help.\n';
-    writeStderr(`confetd: ${messageOf(error)}\n${advice}`);
+    logToStderr(`confetd: ${messageOf(error)}\n${advice}`, 'error');
     return isRejected ? 1 : 2;
   }
   if (config === undefined) {
@@ -73,7 +73,7 @@ async function run(): Promise<number> {
     const { daemon } = await import('./daemon/daemon.js');
     return await daemon(config, removeEarlyListeners).finally(scheduleForcedExit);
   } catch (error) {
-    writeStderr(`confetd: ${messageOf(error)}\n`);
+    logToStderr(`confetd: ${messageOf(error)}\n`, 'error');
     return exitCodeForError(error);
   }
 }

@@ -28,7 +28,7 @@ export { type Entry, type OpenFile, openFile, renameFile, withEntry, withSocket 
 export { SdNotify } from './sd-notify.js';
 export { serverName } from './server-name.js';
 export type { ConnectionOwner } from './socket-owner.js';
-export { writeStderr, writeStdout } from './stdio.js';
+export { logToStderr, writeStderr, writeStdout } from './stdio.js';
 export { jsonLog, textLog } from './text-log.js';
 export { untrustedDirectoryWarning } from './untrusted-directory.js';
 export {

@@ -1,10 +1,12 @@
 import { openSync, write, writeSync } from 'node:fs';
 import { type Backoff, backoffMs } from '../backoff.js';
 import { ConfetdError, messageOf, systemCode } from '../errors.js';
+import type { Log } from '../io/log.js';
+import { journalFormat } from './journal.js';
 import { writeStderr } from './stdio.js';
 
 export interface LogDestination {
-  write(line: string): void;
+  write(line: string, level: keyof Log): void;
 }
 
 /**
@@ -19,11 +21,11 @@ export function logDestination(outputs: readonly string[]): LogDestination {
     };
     const writer = new LineWriter(fd, onError);
     process.on('exit', () => writer.end());
-    return writer;
+    return { writer, format: journalFormat(fd) };
   });
   return {
-    write: (line) => {
-      for (const writer of writers) writer.write(line);
+    write: (line, level) => {
+      for (const { writer, format } of writers) writer.write(format(line, level));
     },
   };
 }

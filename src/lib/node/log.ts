@@ -4,6 +4,8 @@ import type { Log, LogLevel } from '../io/log.js';
 import { printableData, printableJson } from '../text/printable.js';
 import { logDestination } from './log-destination.js';
 
+const PINO_LEVELS: Readonly<Record<number, keyof Log>> = { 20: 'debug', 30: 'info', 40: 'warn', 50: 'error' };
+
 /** Logs JSON lines to `outputs` (see {@link logDestination}), or readable lines to a terminal. */
 export async function createLog(level: LogLevel, outputs: readonly string[] | 'terminal'): Promise<Log> {
   const options = {
@@ -14,7 +16,14 @@ export async function createLog(level: LogLevel, outputs: readonly string[] | 't
   };
   if (outputs !== 'terminal') {
     const destination = logDestination(outputs);
-    return pino<never>(options, { write: (line) => destination.write(printableJson(line)) });
+    // pino sets `lastLevel` before each write, on a stream with this symbol.
+    const stream = {
+      [Symbol.for('pino.metadata')]: true,
+      lastLevel: 0,
+      write: (line: string) =>
+        destination.write(printableJson(line), PINO_LEVELS[stream.lastLevel] ?? 'info'),
+    };
+    return pino<never>(options, stream);
   }
   const { default: pretty } = await import('pino-pretty');
   const terminal = pretty({

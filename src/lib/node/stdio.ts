@@ -1,4 +1,6 @@
+import type { Log } from '../io/log.js';
 import { printable } from '../text/printable.js';
+import { journalFormat } from './journal.js';
 
 /**
  * Writes to standard output. A string is a message, whose control characters are replaced. A buffer is written as it
@@ -11,4 +13,9 @@ export function writeStdout(output: string | Buffer): void {
 /** Writes a message to standard error, with its control characters replaced. */
 export function writeStderr(message: string): void {
   process.stderr.write(printable(message));
+}
+
+/** Like {@link writeStderr}, for a message that has a priority in systemd's journal. */
+export function logToStderr(message: string, level: keyof Log): void {
+  writeStderr(journalFormat(2)(message, level));
 }

@@ -11,7 +11,7 @@ const LEVEL_NAMES = { debug: 'DEBUG', info: 'INFO', warn: 'WARNING', error: 'ERR
  */
 export function textLog(
   level: LogLevel,
-  write: (line: string) => void,
+  write: (line: string, level: keyof Log) => void,
   { isDaemon = false }: { readonly isDaemon?: boolean } = {},
 ): Log {
   const source = `${hostname()} confetd[${process.pid}]`;
@@ -20,7 +20,7 @@ export function textLog(
     const [first = '', ...rest] = `${message}${error}`.trimEnd().split('\n');
     const suffix = formatFields(fields, message, isDaemon ? OMITTED_FIELDS : OMITTED_FIELDS_ONETIME);
     const text = isDaemon ? [first, ...rest].join('\\n') + suffix : [first + suffix, ...rest].join('\n');
-    write(`${rfc3339(new Date())} ${source}: ${LEVEL_NAMES[entryLevel]} ${printable(text)}\n`);
+    write(`${rfc3339(new Date())} ${source}: ${LEVEL_NAMES[entryLevel]} ${printable(text)}\n`, entryLevel);
   }, level);
 }
 
@@ -63,9 +63,9 @@ export function rfc3339(date: Date): string {
 }
 
 /** Writes the daemon's JSON format, one entry per line, without a logging library. */
-export function jsonLog(minLevel: LogLevel, write: (line: string) => void): Log {
+export function jsonLog(minLevel: LogLevel, write: (line: string, level: keyof Log) => void): Log {
   return logTo((level, fields, msg) => {
     const time = new Date().toISOString();
-    write(`${printableJson(JSON.stringify({ level, time, pid: process.pid, ...fields, msg }))}\n`);
+    write(`${printableJson(JSON.stringify({ level, time, pid: process.pid, ...fields, msg }))}\n`, level);
   }, minLevel);
 }

@@ -1,17 +1,17 @@
 import type { Log } from '../../lib/io/index.js';
-import { jsonLog, textLog, writeStderr } from '../../lib/node/index.js';
+import { jsonLog, logToStderr, textLog } from '../../lib/node/index.js';
 import type { Config } from '../flags/config.js';
 
 /** The log of a command that runs once. It writes to standard error, without the cost of loading a logging library. */
 export function commandLog({ flags, logLevel }: Pick<Config, 'flags' | 'logLevel'>): Log {
-  return flags['log-format'] === 'json' ? jsonLog(logLevel, writeStderr) : textLog(logLevel, writeStderr);
+  return flags['log-format'] === 'json' ? jsonLog(logLevel, logToStderr) : textLog(logLevel, logToStderr);
 }
 
 /** A log that writes only warnings and errors, to standard error, without time or level. */
 export function messageLog(): Log {
   const write = (fields: object, message: string): void => {
     const error = 'error' in fields && typeof fields.error === 'string' ? `: ${fields.error}` : '';
-    writeStderr(`confetd: ${message}${error}\n`);
+    logToStderr(`confetd: ${message}${error}\n`);
   };
   const silent = (): void => undefined;
   return { debug: silent, info: silent, warn: write, error: write };

@@ -17,6 +17,7 @@ import { withSrvNodes } from '../flags/srv.js';
 import { Lifecycle } from './lifecycle.js';
 import { untrustedDirectoryWarnings } from './privilege-warnings.js';
 import { connectToSystemd, withStateDirectory } from './systemd.js';
+import { UnitReporter } from './unit-reporter.js';
 
 /** The configuration and the services that all components of the daemon share. */
 export interface DaemonContext {
@@ -32,6 +33,7 @@ export interface DaemonContext {
   readonly terminalFds: readonly number[];
   readonly progress: DaemonProgress;
   readonly systemd: SdNotify;
+  readonly unit: UnitReporter;
   readonly lifecycle: Lifecycle;
 }
 
@@ -64,6 +66,7 @@ export async function createContext(given: Config): Promise<DaemonContext> {
     terminalFds,
     progress,
     systemd,
+    unit: new UnitReporter({ notify: systemd, clock, log }),
     lifecycle: new Lifecycle(process, clock, { onTerminal: terminalFds.length > 0, log }),
   };
 }
@@ -76,5 +79,5 @@ async function openLog(flags: DaemonFlags, level: LogLevel): Promise<Log> {
   if (format === 'json')
     return await createLog(level, isTerminal && flags['log-format'] === '' ? 'terminal' : outputs);
   const destination = logDestination(outputs);
-  return textLog(level, (line) => destination.write(line), { isDaemon: true });
+  return textLog(level, (line, lineLevel) => destination.write(line, lineLevel), { isDaemon: true });
 }

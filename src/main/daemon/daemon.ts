@@ -1,4 +1,4 @@
-import { closeSync } from 'node:fs';
+import { closeSync, writeFileSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { openMetricsListeners } from '../../server/index.js';
 import type { Config } from '../flags/config.js';
@@ -11,7 +11,7 @@ import { metricsUrls } from './listeners.js';
 import { chooseMode, type DaemonMode, startServer } from './mode.js';
 import { createRenderer } from './renderer.js';
 import type { DaemonServer } from './server.js';
-import { isResponsive, unitStatus } from './systemd.js';
+import { isResponsive, rendererState } from './systemd.js';
 
 /**
  * Runs the daemon until a signal or the supervised command stops it, and returns the exit code. Each component
@@ -20,22 +20,35 @@ import { isResponsive, unitStatus } from './systemd.js';
  * @throws the error that made startup fail, or a fatal error of the member.
  */
 export async function daemon(config: Config, onSignalsHandled: () => void): Promise<number> {
+  nameProcess();
   const context = await createContext(config);
   onSignalsHandled();
   const exitCode = await runUntilStopped(await chooseMode(context), context);
   return context.lifecycle.replacedExitCode ?? exitCode;
 }
 
+/** Names the process for `ps` and `top`. `process.title` would overwrite its arguments too. */
+function nameProcess(): void {
+  try {
+    writeFileSync('/proc/self/comm', 'confetd');
+  } catch {
+    // Only Linux has this file.
+  }
+}
+
 async function runUntilStopped(mode: DaemonMode, context: DaemonContext): Promise<number> {
+  let renderer: RendererClient | undefined;
+  // The watchdog applies as soon as the unit is ready, which may be while the server still waits.
+  context.systemd.startWatchdog(() => isResponsive(renderer));
   try {
     const server = await startServer(mode, context);
-    const renderer = context.flags['no-render'] ? undefined : createRenderer(server, context);
+    context.unit.setConflicts(() => server.conflicts());
+    renderer = context.flags['no-render'] ? undefined : createRenderer(server, context);
     await serveMetrics(server, renderer, context);
     await waitUntilCaughtUp(server, context);
     // The ports are bound before the first file is written.
     await serveClients(server, renderer, context);
-    notifyStarted(server, renderer, context);
-    await startRenderer(server, renderer, context);
+    await startRenderer(renderer, context);
     return await context.lifecycle.exitCode;
   } catch (error) {
     if (error instanceof StartupInterruptedError) return error.exitCode;
@@ -48,15 +61,17 @@ async function runUntilStopped(mode: DaemonMode, context: DaemonContext): Promis
 /** A new member's client ports stay closed until it has the cluster's keys, so that clients turn to other members. */
 async function waitUntilCaughtUp(
   server: DaemonServer,
-  { log, progress, systemd, lifecycle }: DaemonContext,
+  { log, progress, unit, lifecycle }: DaemonContext,
 ): Promise<void> {
   const { member } = server;
   if (member === undefined || member.caughtUp) return;
   const status = 'this member is new: it serves clients and renders once it has caught up with its cluster';
   log.info({}, status);
-  void systemd.status(unitStatus(server, status), server.conflicts().length > 0);
+  unit.show(status);
+  unit.follow(() => ({ status, awaits: member.leader === 0n ? 'unreachable' : 'work' }));
   progress.catchingUp(member);
   await lifecycle.interruptibly(() => member.ready());
+  unit.follow(undefined);
 }
 
 async function serveClients(
@@ -82,34 +97,22 @@ async function serveMetrics(
   for (const listener of await openMetricsListeners(address, urls, options, tls)) lifecycle.add(listener);
 }
 
-/** Starts the keep-alives to systemd's watchdog, and sets the unit's status. */
-function notifyStarted(
-  server: DaemonServer,
-  renderer: RendererClient | undefined,
-  { systemd }: DaemonContext,
-): void {
-  systemd.startWatchdog(() => isResponsive(renderer));
-  void systemd.status(unitStatus(server, 'started'), server.conflicts().length > 0);
-}
-
 /** systemd learns that the daemon is ready after the first render (see renderer.ts), or here if there won't be one. */
-async function startRenderer(
-  server: DaemonServer,
-  renderer: RendererClient | undefined,
-  { systemd }: DaemonContext,
-): Promise<void> {
+async function startRenderer(renderer: RendererClient | undefined, { unit }: DaemonContext): Promise<void> {
+  unit.show('started');
   if (renderer === undefined) {
-    void systemd.ready(unitStatus(server, 'serving clients'));
+    unit.ready('serving clients');
     return;
   }
   const failure = await renderer.start();
-  // Clients are being served, and systemd would kill the daemon if it kept waiting for the first render.
-  if (failure !== undefined)
-    void systemd.ready(unitStatus(server, `serving clients; the renderer can't start: ${failure}`));
+  // Clients are being served, and the first render may never come.
+  if (failure !== undefined) unit.ready(`serving clients; the renderer can't start: ${failure}`);
+  unit.follow(() => rendererState(renderer));
 }
 
-async function shutDown({ progress, systemd, lifecycle, terminalFds }: DaemonContext): Promise<void> {
+async function shutDown({ progress, systemd, unit, lifecycle, terminalFds }: DaemonContext): Promise<void> {
   progress.done();
+  unit.close();
   const notified = systemd.stopping();
   await lifecycle.closeAll();
   systemd.close();

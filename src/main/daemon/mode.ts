@@ -38,12 +38,14 @@ export async function chooseMode({ config, flags, clock, log }: DaemonContext): 
 
 /** Waits for the network, starts the server of this mode, and registers it with the lifecycle. It serves no clients yet. */
 export async function startServer(mode: DaemonMode, context: DaemonContext): Promise<DaemonServer> {
-  const { config, flags, clock, log, lifecycle } = context;
+  const { config, flags, clock, log, lifecycle, unit } = context;
   const access = await createAccessPolicy(flags, clock);
   const addresses = listenAddresses(config, mode.kind === 'proxy');
+  unit.follow(() => ({ status: 'waiting for an address to listen on', awaits: 'unreachable' }));
   await lifecycle.interruptibly((signal) =>
     waitForAddresses(addresses, { clock, log, probe: probeAddress }, signal),
   );
+  unit.follow(undefined);
   switch (mode.kind) {
     case 'member':
       return lifecycle.add(await startAsMember(mode.member, access, context));

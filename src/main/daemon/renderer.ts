@@ -22,7 +22,7 @@ import { localClientUrl } from './listeners.js';
 import { localAccessWarningListener } from './privilege-warnings.js';
 import type { DaemonServer } from './server.js';
 import { SupervisedCommand } from './supervised-command.js';
-import { readyStatus, unitStatus } from './systemd.js';
+import { readyStatus } from './systemd.js';
 
 /**
  * Connects a renderer to the server, the coordination with other hosts, the supervised command, systemd and the
@@ -30,7 +30,7 @@ import { readyStatus, unitStatus } from './systemd.js';
  * running may need all the others.
  */
 export function createRenderer(server: DaemonServer, context: DaemonContext): RendererClient {
-  const { config, flags, clock, log, lifecycle, isInteractive, progress } = context;
+  const { config, flags, clock, log, lifecycle, isInteractive, progress, unit } = context;
   const { member } = server;
   const command =
     config.exec &&
@@ -67,11 +67,13 @@ export function createRenderer(server: DaemonServer, context: DaemonContext): Re
     reportedAs: () => reports?.reportedAs ?? '',
     slots,
     hooks,
+    onExit: () => unit.changed(),
     onEvent: (event) => {
       show?.(event);
       warnIfOpen(event);
       command?.onEvent(event);
       reports?.onEvent(event);
+      unit.changed();
       if (event.type !== 'ready') return;
       if (event.lacksKeys && backendNames(flags) === 'env') lifecycle.fail(missingVariablesError());
       else announceReady(event, server, context);
@@ -120,10 +122,10 @@ function createFleetComponents(
 function announceReady(
   event: RenderEvent & { type: 'ready' },
   server: DaemonServer,
-  { flags, isInteractive, progress, systemd }: DaemonContext,
+  { flags, isInteractive, progress, unit }: DaemonContext,
 ): void {
   progress.rendered();
-  void systemd.ready(unitStatus(server, readyStatus(event)));
+  unit.ready(readyStatus(event));
   if (isInteractive && flags.demo && server.member !== undefined)
     progress.write(
       demoHint(localClientUrl(flags), { argv: process.argv, env: process.env, cwd: process.cwd() }),

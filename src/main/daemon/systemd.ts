@@ -1,12 +1,12 @@
 import { join } from 'node:path';
-import { codeOf } from '../../lib/index.js';
+import { codeOf, messageOf } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
 import { SdNotify } from '../../lib/node/index.js';
 import type { RenderEvent } from '../../render/index.js';
 import type { Config } from '../flags/config.js';
 import { usesBackend } from '../flags/layers.js';
 import type { RendererClient } from '../threads/renderer/client.js';
-import type { DaemonServer } from './server.js';
+import type { UnitState } from './unit-reporter.js';
 
 /**
  * The variables of systemd's notification protocol. Child processes must not inherit them, or they could notify systemd
@@ -34,9 +34,15 @@ export function connectToSystemd(
   return notify;
 }
 
-/** The line that `systemctl status` shows: the server's conflicts, followed by `status`. */
-export function unitStatus(server: Pick<DaemonServer, 'conflicts'>, status: string): string {
-  return [...server.conflicts(), status].join('; ');
+/** Never rejects. */
+export async function rendererState(renderer: Pick<RendererClient, 'summary'>): Promise<UnitState> {
+  try {
+    const { text, awaitsKeys, awaitsReloads } = await renderer.summary();
+    if (awaitsKeys) return { status: text, awaits: 'unreachable' };
+    return { status: text, awaits: awaitsReloads ? 'reload' : 'work' };
+  } catch (error) {
+    return { status: messageOf(error), awaits: 'unreachable' };
+  }
 }
 
 /** Summarizes the first render of all files. */

@@ -46,4 +46,5 @@ export { encodeReason } from './status/encode.js';
 export type { Activity, RenderEvent } from './status/events.js';
 export { hookEvent, withHookOutcomes, withHooks } from './status/hooks.js';
 export { describeReason } from './status/messages.js';
+export type { RenderSummary } from './status/summary.js';
 export { terminal } from './status/terminal.js';

@@ -37,6 +37,7 @@ import { Redactions } from './sensitive/redactions.js';
 import type { RenderEvent } from './status/events.js';
 import { Progress } from './status/progress.js';
 import type { FileOutcome } from './status/reports.js';
+import { awaitsReloads, type RenderSummary, summaryText } from './status/summary.js';
 import { why } from './status/why.js';
 
 export interface RendererSettings {
@@ -228,6 +229,17 @@ export class Renderer {
   status(): RenderStatusResponse {
     const sensitiveSubtrees = this.#parts.sensitivity.subtrees(this.#loader.generation ?? NO_DEFINITIONS);
     return { ...this.#progress.status(), sensitiveSubtrees };
+  }
+
+  /** `status` is the renderer's own, with the hooks added. */
+  summary(status: RenderStatusResponse): RenderSummary {
+    const controller = this.#controller;
+    const nowMs = this.#deps.clock.monotonicMs();
+    return {
+      text: summaryText(status),
+      awaitsKeys: !status.filesKnown,
+      awaitsReloads: awaitsReloads([...controller.files], (file) => controller.groupOf(file), nowMs),
+    };
   }
 
   /**

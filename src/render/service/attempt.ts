@@ -174,7 +174,10 @@ export class Attempt {
 
   /** Starts a service that has crashed, but not one that was stopped on purpose. */
   async #startIfCrashed(lookup: NotRunning): Promise<AttemptResult> {
-    const { state, change } = this.#options;
+    const { state, change, signal } = this.#options;
+    // Otherwise the first client would find out whether the files are valid, when it is too late for a rollback.
+    if (lookup.state === 'stopped' && lookup.unit?.sockets !== undefined)
+      return this.#start(await this.#captureStartBaseline(), lookup, signal);
     return lookup.state === 'crashed' || state.hasCrashed || change.isRestarting === true
       ? this.#recover(lookup, lookup.reason)
       : leftStopped(lookup);
@@ -399,6 +402,7 @@ export class Attempt {
     };
     const started = await this.#steps.record('start', () => startService(task, signal));
     const { ok, main, launched, text: reason, output } = started;
+    if (started.isDenied === true) return { status: 'rejected', reason, output, notified: false };
     if (ok && main === undefined) return this.#probe({ status: 'active', reason, output, notified: true });
     if (main === undefined) {
       if (signal.aborted) return { status: 'unverified', reason: STOPPING, output, notified: true };

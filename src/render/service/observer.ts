@@ -65,7 +65,7 @@ export class ServiceObserver {
       case 'unknown':
         return { status: 'unknown', reason: lookup.reason };
       default:
-        return this.#crashLoopHealth() ?? { status: statusWithoutProcess(lookup), reason: lookup.reason };
+        return this.#crashLoopHealth() ?? healthWithoutProcess(lookup);
     }
   }
 
@@ -108,6 +108,14 @@ export class ServiceObserver {
   async #isAlive({ pid, started }: ProcessInfo): Promise<boolean> {
     return (await this.#host.processes.find(pid))?.started === started;
   }
+}
+
+function healthWithoutProcess(lookup: NotRunning): Health {
+  const socket =
+    lookup.state === 'stopped' ? lookup.unit?.sockets?.find(({ hasFailed }) => !hasFailed) : undefined;
+  return socket === undefined
+    ? { status: statusWithoutProcess(lookup), reason: lookup.reason }
+    : { status: 'running', reason: `${socket.name} starts it on demand` };
 }
 
 function statusWithoutProcess({ state, unit }: NotRunning): Health['status'] {

@@ -1,6 +1,7 @@
 import { messageOf, systemCode } from '../../lib/index.js';
 import type { CommandSpec } from '../../lib/subprocess/index.js';
 import { commandTitle, describeExit, hasPlaceholder, substituteDest } from '../../lib/subprocess/index.js';
+import { describeDenial } from './denial.js';
 import type { Host, ProcessInfo } from './host.js';
 import { pollUntil } from './poll.js';
 import { findMainProcess } from './process/find.js';
@@ -49,7 +50,7 @@ export async function reload(
   if (spec.reload === undefined)
     return { ok: true, text: 'the service reads the file by itself', output: '', notified: true };
   if (spec.reload === 'restart') return stop(main, spec, host);
-  if ('signal' in spec.reload) return sendSignal(main, spec.reload.signal, spec, host);
+  if ('signal' in spec.reload) return sendSignal(main, spec.reload.signal, spec, host, signal);
   const { command } = spec.reload;
   const [first = command, ...others] = hasPlaceholder(command)
     ? files.map(({ dest }) => substituteDest(command, dest))
@@ -70,9 +71,12 @@ export async function reloadByCommand(
     timeoutMs: spec.reloadTimeoutMs,
     signal,
   });
+  const text = `${commandTitle(command)}: ${describeExit(exit)}`;
+  const denial = ok ? undefined : describeDenial(output);
+  if (denial !== undefined) return { ok, text: `${text}: ${denial}`, output, notified: false };
   return {
     ok,
-    text: `${commandTitle(command)}: ${describeExit(exit)}`,
+    text,
     output,
     notified: exit.type !== 'notFound' && exit.type !== 'notExecutable',
   };
@@ -83,8 +87,10 @@ async function sendSignal(
   main: ProcessInfo,
   name: NodeJS.Signals,
   spec: ServiceSpec,
-  { processes, clock }: Host,
+  host: Host,
+  signal: AbortSignal,
 ): Promise<ReloadResult> {
+  const { processes, clock } = host;
   if (!(await pollUntil(() => processes.handles(main.pid, name), SIGNAL_HANDLER_TIMEOUT_MS, clock))) {
     const text = `${name} would terminate ${main.program} (process ${main.pid}), which has no handler for it`;
     return { ok: false, text, output: '', notified: false };
@@ -93,7 +99,11 @@ async function sendSignal(
     processes.signal(main, name);
     return signalled(main, name);
   } catch (error) {
-    return notSignalled(main, name, spec, error);
+    // Without root, a polkit rule may let confetd have systemd do the reload.
+    const unit = systemCode(error) === 'EPERM' ? await findUnit(spec, host, signal) : undefined;
+    return unit?.mainPid === main.pid
+      ? reloadByCommand(['systemctl', 'reload', '--', unit.name], spec, host, signal)
+      : notSignalled(main, name, spec, error);
   }
 }
 

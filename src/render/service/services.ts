@@ -17,6 +17,7 @@ import { canRestart } from './reload.js';
 import { ReplacedVersions } from './replaced-versions.js';
 import { review } from './review.js';
 import { loadKey, planLoads } from './roles.js';
+import { findSocketUnits, withIgnoredPorts, withSocketUnits } from './socket-activation.js';
 import type {
   CheckContext,
   FileChange,
@@ -166,8 +167,9 @@ class ManagedService implements Service {
   }
 
   async #prepare(files: readonly FileChange[], signal: AbortSignal): Promise<Preparation> {
-    const spec = this.#spec;
-    const lookup = await this.#observer.observe(spec, this.#state.lastMain, signal);
+    const configured = this.#spec;
+    const lookup = await this.#observer.observe(configured, this.#state.lastMain, signal);
+    const spec = withSocketUnits(configured, await findSocketUnits(configured, lookup, this.#host, signal));
     if (lookup.state === 'crashed')
       return { ...PLAIN_RELOAD, conflicts: await findPortConflicts(spec, this.#host, undefined, files) };
     if (lookup.state !== 'running') return PLAIN_RELOAD;
@@ -228,7 +230,8 @@ class ManagedService implements Service {
     try {
       const lookup = await this.#observer.observe(configured, state.lastMain, signal);
       const logFile = await this.#findLogFile(lookup).catch(() => configured.logFile);
-      const spec = { ...this.#observer.withUnit(configured), logFile };
+      const sockets = await findSocketUnits(configured, lookup, host, signal);
+      const spec = withSocketUnits({ ...this.#observer.withUnit(configured), logFile }, sockets);
       const isCrashLooping =
         this.#observer.isCrashLooping &&
         lookup.state === 'running' &&
@@ -247,7 +250,7 @@ class ManagedService implements Service {
         signal,
       });
       const readLogTail = await markLogEnd(spec, host);
-      const result = await activation.run();
+      const result = withIgnoredPorts(await activation.run(), configured, change.files, sockets);
       if (state.lastMain !== undefined && (result.status === 'active' || result.status === 'unverified'))
         await this.#observer.recordActivation(configured, state.lastMain, signal);
       const output = [result.output.trimEnd(), await readLogTail()].filter(Boolean).join('\n');

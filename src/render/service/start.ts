@@ -2,10 +2,11 @@ import { formatSeconds } from '../../lib/index.js';
 import type { CommandSpec } from '../../lib/subprocess/index.js';
 import { commandTitle, describeExit } from '../../lib/subprocess/index.js';
 import type { Address } from './addresses.js';
+import { describeDenial } from './denial.js';
 import type { Host, LaunchedCommand, ProcessInfo } from './host.js';
 import { pollUntil } from './poll.js';
 import { isWorker, runsProgram } from './process/search.js';
-import { findUnit, resetStartLimit, type Unit } from './process/systemd.js';
+import { findUnit, resetStartLimit, type Unit, unitsToStart } from './process/systemd.js';
 import { terminateProcesses } from './process/terminate.js';
 import type { ServiceSpec } from './types.js';
 
@@ -43,6 +44,8 @@ interface StartResult {
   /** Such as `nginx -c /etc/nginx/nginx.conf: process 123`. */
   readonly text: string;
   readonly output: string;
+  /** Whether confetd isn't allowed to start the service, so that nothing has happened to it. */
+  readonly isDenied?: boolean;
   /** Undefined if the service couldn't be started, or is a unit without a process. */
   readonly main?: ProcessInfo;
   /** The command that has started the service. It may still be running, and must be closed. */
@@ -83,9 +86,11 @@ async function waitForContainer(task: StartTask, signal: AbortSignal): Promise<S
 async function startUnit(unit: Unit, task: StartTask, signal: AbortSignal): Promise<StartResult> {
   const { host, spec } = task;
   await resetStartLimit(unit, host, signal);
-  const command = ['systemctl', 'restart', '--', unit.name];
+  const command = ['systemctl', 'restart', '--', ...unitsToStart(unit)];
   const { ok, exit, output } = await host.run(command, { timeoutMs: spec.reloadTimeoutMs, signal });
   const text = `${commandTitle(command)}: ${describeExit(exit)}`;
+  const denial = ok ? undefined : describeDenial(output);
+  if (denial !== undefined) return { ok, text: `${text}: ${denial}`, output, isDenied: true };
   if (!ok) return { ok, text, output };
   const main = await waitForMain(task, PID_FILE_TIMEOUT_MS, signal);
   if (main !== undefined) return { ok, text, output, main };

@@ -5,9 +5,7 @@ import { type Clock, sleep } from '../../lib/io/index.js';
 import { type ConfiguredAddress, hostPort, unavailableAddressReason } from './listen-url.js';
 
 const POLL_MS = 500;
-/**
- * The wait is bounded, because systemd delays the rest of the boot while a unit is starting, but restarts a failed one.
- */
+/** The wait is bounded, so that a wrong address shows as a failure. systemd then restarts the daemon. */
 const MAX_WAIT_MS = 120_000;
 
 export interface AddressWaitDeps {

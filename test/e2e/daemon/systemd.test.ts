@@ -23,6 +23,10 @@ test('notifies systemd of readiness after the first render, of liveness and of s
   expect(readFileSync(join(directory, 'a.out'), 'utf8')).toBe('text\n');
   await systemd.printed(/READY=1.*\n(?:.*\n)*WATCHDOG=1\nWATCHDOG=1\n/);
   expect(readFileSync(join(directory, 'environment'), 'utf8')).not.toMatch(/NOTIFY_SOCKET|WATCHDOG_USEC/);
+  expect(readFileSync(`/proc/${daemon.process.pid}/comm`, 'utf8')).toBe('confetd\n');
+  await systemd.printed('STATUS=files: 1 up to date ERRNO=0\n');
+  writeFiles(directory, { 'templates/a.hbs': '{{getv "/missing"}}\n' });
+  await systemd.printed('STATUS=files: 1 failed ERRNO=0\n');
   expect((await daemon.stop()).code).toBe(0);
   await systemd.printed('STOPPING=1\n');
 });

@@ -25,7 +25,8 @@ createServer((_request, response) => response.end('well')).listen(port, '127.0.0
 process.on('SIGTERM', () => {
   const files = ['nginx.conf', 'haproxy.cfg', 'slow.conf'];
   writeFileSync(saved, files.map((name) => readFileSync('out/' + name, 'utf8')).join(''));
-  process.exit(0);
+  // As Java does.
+  process.exit(143);
 });
 console.log(\`server \${process.pid}\`);
 `;

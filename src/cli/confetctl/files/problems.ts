@@ -17,6 +17,13 @@ export async function printProblems(
   for (const warning of warnings) await deps.stderr(`warning: ${describeProblem(warning)}\n`);
 }
 
+/** Cuts the problem of another file down to its first line, so that it doesn't bury the result of a change. */
+export function abridged(notice: RenderProblem): RenderProblem {
+  const [first, ...rest] = notice.reason?.message.trimEnd().split('\n') ?? [];
+  if (notice.reason === undefined || isWarning(notice) || rest.length === 0) return notice;
+  return { ...notice, reason: { ...notice.reason, message: `${first} (see confetctl render status)` } };
+}
+
 function describeProblem({ dest, state, reason }: RenderProblem): string {
   // The message of a failure or a pause says what the state is; that of a guard only says what it has found.
   const parts = [dest, state === Status_State.BLOCKED ? 'blocked' : '', reason?.message ?? ''];

@@ -7,7 +7,7 @@ import type { Invocation } from '../command.js';
 import type { Report } from '../report.js';
 import { ifImplemented } from '../request.js';
 import { deliveredLines } from './hooks.js';
-import { printProblems, problemJson } from './problems.js';
+import { abridged, printProblems, problemJson } from './problems.js';
 import { awaitRender, fileLines, filesJson } from './renderer.js';
 
 /** Waits until the daemon has rendered a revision, and prints the files that changed. */
@@ -24,7 +24,7 @@ export async function waitForRender(
   );
   await report(formatText(response, key.toString('utf8')), formatJson(response));
   // The notices may concern other keys, so they don't fail the command.
-  await printProblems(invocation, response.problems, response.notices);
+  await printProblems(invocation, response.problems, response.notices.map(abridged));
   if (response.moreNotices > 0)
     await invocation.deps.stderr(`warning: and ${response.moreNotices} more: see confetctl render status\n`);
   if (response.timedOut) {

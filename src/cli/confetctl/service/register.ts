@@ -1,3 +1,4 @@
+import { constants } from 'node:os';
 import {
   describeFailedRemoval,
   describeRegistration,
@@ -90,9 +91,10 @@ export const register = command({
     if (signal !== undefined) child.signal(signal);
     const exit = await exited;
     await child.killProcessGroup(PROCESS_GROUP_GRACE_MS);
-    // It counts as success if the command is killed by the signal that was forwarded to it.
-    const exitCode = signal !== undefined && exit.signal === signal ? 0 : shellExitCode(exit);
-    if (exitCode !== 0) throw new ExitError(exitCode, '');
+    // It counts as success if the forwarded signal has ended the command. Java and shells then exit with 128 + signal.
+    const exitCode = shellExitCode(exit);
+    const isStopped = signal !== undefined && exitCode === 128 + constants.signals[signal];
+    if (exitCode !== 0 && !isStopped) throw new ExitError(exitCode, '');
   },
 });
 

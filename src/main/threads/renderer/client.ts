@@ -12,6 +12,7 @@ import type {
   RenderStatusResponse,
 } from '../../../proto/generated/render.js';
 import { formatProblem } from '../../../render/confdir/index.js';
+import type { RenderSummary } from '../../../render/index.js';
 import { CurrentTemplate } from '../../../render/template/index.js';
 import type { CheckRequest, RenderControl } from '../../../server/index.js';
 import { confdirOptions, renderOptions } from '../../flags/config.js';
@@ -46,6 +47,8 @@ export interface RendererClientOptions
   readonly registrations?: Pick<Registrations, 'set' | 'status'>;
   /** The name under which this host reports to the cluster; '' if it doesn't. */
   readonly reportedAs?: () => string;
+  /** Called when the renderer's thread has exited. */
+  readonly onExit?: () => void;
   /** Replaces the worker thread in tests. */
   readonly startThread?: () => WorkerHandle;
 }
@@ -82,6 +85,7 @@ export class RendererClient implements RenderControl {
     await this.#requireConnection().call('accept', dest);
   readonly retry: RenderControl['retry'] = async (dest) =>
     await this.#requireConnection().call('retry', dest);
+  readonly summary = async (): Promise<RenderSummary> => await this.#requireConnection().call('summary');
   /** Reads conf.d and the templates again. */
   readonly reload = async (): Promise<void> => await this.#requireConnection().call('reload');
 
@@ -226,6 +230,7 @@ export class RendererClient implements RenderControl {
     const wasStable =
       this.#downReason === undefined && clock.monotonicMs() - this.#startedAtMs > STABLE_AFTER_MS;
     this.#downReason = reason;
+    this.#options.onExit?.();
     if (this.#isClosed || !this.#restartsOnExit) return;
     if (wasStable) this.#failures = 0;
     const delayMs = backoffMs(this.#failures++, RESTART_BACKOFF);

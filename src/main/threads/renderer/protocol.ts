@@ -2,7 +2,7 @@ import type { Log, LogLevel } from '../../../lib/io/index.js';
 import type { FeedMessage, FeedRequest, SourceSpec } from '../../../render/backends/index.js';
 import type { LoadOptions, Problem, RegistrationSpec } from '../../../render/confdir/index.js';
 import type { HookCoordinator } from '../../../render/hooks/index.js';
-import type { RenderEvent, RenderOptions, RolloutSlots } from '../../../render/index.js';
+import type { RenderEvent, RenderOptions, RenderSummary, RolloutSlots } from '../../../render/index.js';
 import type { QuarantineData } from '../../../render/template/index.js';
 import type { RenderControl } from '../../../server/index.js';
 
@@ -24,6 +24,8 @@ export interface RendererSettings extends Omit<LoadOptions, 'env'> {
 export interface RendererMethods extends Omit<RenderControl, 'preview' | 'check'> {
   /** Must be called first. Resolves with the problems of the initial configuration once that is loaded. */
   start(settings: RendererSettings, quarantine?: QuarantineData): Promise<readonly Problem[]>;
+  /** Unlike `status`, it examines no file and no service. */
+  summary(): Promise<RenderSummary>;
   /** Reads conf.d and the templates again, as on SIGHUP. */
   reload(): Promise<void>;
   /** Resolves when everything has stopped; a running reload command may take `reloadTimeoutMs`. */

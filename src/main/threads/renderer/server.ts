@@ -48,6 +48,10 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
       const { renderer, hooks } = await refreshedSession();
       return withHooks(renderer.status(), hooks.reports());
     },
+    summary: async () => {
+      const { renderer, hooks } = await session();
+      return renderer.summary(withHooks(renderer.status(), hooks.reports()));
+    },
     wait: async (revision, timeoutMs, key, reveal) => {
       const { renderer, hooks } = await refreshedSession();
       const results = await Promise.all([

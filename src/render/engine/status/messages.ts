@@ -261,5 +261,7 @@ function lines(...parts: readonly (string | undefined)[]): string {
 function writeAdvice(errno: string | undefined): string {
   if (errno === 'EACCES')
     return ': run confetd as a user who may write to the directory of dest, or change dest';
-  return errno === 'EROFS' ? ': mount a writable volume at the directory of dest, or change dest' : '';
+  return errno === 'EROFS'
+    ? ": mount a writable volume at the directory of dest, add it to ReadWritePaths= if confetd's unit protects it (as it does /home), or change dest"
+    : '';
 }

@@ -55,6 +55,6 @@ export class Milestones {
 }
 
 /** A file that waits for `min_reload_interval` or for a rollout counts too, since that may take hours. */
-function wasTried({ history, reason }: ManagedFile): boolean {
+export function wasTried({ history, reason }: ManagedFile): boolean {
   return !history.isEmpty || reason?.code === 'RateLimited' || reason?.code === 'RolloutWait';
 }

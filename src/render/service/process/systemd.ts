@@ -22,6 +22,15 @@ export interface Unit {
   readonly restarts?: number;
   /** How the operator has disabled the unit, if at all. A unit that is merely disabled can still be started by hand. */
   readonly disabledAs: 'masked' | 'disabled' | undefined;
+  /** The socket units that start it on demand, unless they were stopped; undefined if there are none. */
+  readonly sockets?: readonly SocketUnit[];
+}
+
+export interface SocketUnit {
+  readonly name: string;
+  readonly ports: readonly number[];
+  /** Whether systemd has closed the socket, because its service has failed too often. */
+  readonly hasFailed: boolean;
 }
 
 /**
@@ -35,7 +44,7 @@ export async function findUnit(
 ): Promise<Unit | undefined> {
   const { unit, pidFile, isUnitAssumed } = spec;
   if (unit === undefined || !(await host.hasSystemd())) return undefined;
-  const properties = 'LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts';
+  const properties = 'LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts,TriggeredBy';
   const { ok, output } = await host.run(['systemctl', 'show', `--property=${properties}`, '--', unit], {
     timeoutMs: SYSTEMCTL_TIMEOUT_MS,
     signal,
@@ -56,14 +65,44 @@ export async function findUnit(
     normalizeRunPath(unitPidFile) !== normalizeRunPath(pidFile);
   if (hasOtherFile && isUnitAssumed === true) return undefined;
   const mainPid = Number(values.get('MainPID'));
+  const disabledAs = DISABLED_AS.get(values.get('UnitFileState') ?? '');
+  const triggers = values.get('TriggeredBy')?.split(' ') ?? [];
+  const sockets = disabledAs === 'masked' ? [] : await readSocketUnits(triggers, host, signal);
   return {
     name: unit,
     state: values.get('ActiveState') ?? '',
     mainPid: mainPid > 0 ? mainPid : undefined,
     isAwaitingRestart: values.get('SubState')?.includes('auto-restart') === true,
     restarts: Number(values.get('NRestarts')) || 0,
-    disabledAs: DISABLED_AS.get(values.get('UnitFileState') ?? ''),
+    // With socket activation, it is usual to enable only the socket.
+    ...(sockets.length === 0 ? { disabledAs } : { disabledAs: undefined, sockets }),
   };
+}
+
+async function readSocketUnits(
+  triggers: readonly string[],
+  host: Host,
+  signal: AbortSignal,
+): Promise<readonly SocketUnit[]> {
+  const sockets: SocketUnit[] = [];
+  for (const name of triggers.filter((trigger) => trigger.endsWith('.socket'))) {
+    const { output } = await host.run(
+      ['systemctl', 'show', '--property=ActiveState,Result,Listen', '--', name],
+      {
+        timeoutMs: SYSTEMCTL_TIMEOUT_MS,
+        signal,
+      },
+    );
+    const hasFailed = /^Result=(?:service-start|trigger)-limit-hit$/m.test(output);
+    const ports = [...output.matchAll(/^Listen=.*:(\d+) \(/gm)].map(([, port]) => Number(port));
+    if (hasFailed || /^ActiveState=active$/m.test(output)) sockets.push({ name, ports, hasFailed });
+  }
+  return sockets;
+}
+
+/** The units to start for a service: its sockets that have failed with it, and its own. */
+export function unitsToStart({ name, sockets = [] }: Unit): readonly string[] {
+  return [...sockets.filter(({ hasFailed }) => hasFailed).map((socket) => socket.name), name];
 }
 
 /**
@@ -86,8 +125,11 @@ export async function findOwningUnit(
 }
 
 /** Clears the unit's count of starts. systemd rejects a start beyond its limit, by default the sixth in ten seconds. */
-export async function resetStartLimit({ name }: Unit, host: Host, signal: AbortSignal): Promise<void> {
-  await host.run(['systemctl', 'reset-failed', '--', name], { timeoutMs: SYSTEMCTL_TIMEOUT_MS, signal });
+export async function resetStartLimit(unit: Unit, host: Host, signal: AbortSignal): Promise<void> {
+  await host.run(['systemctl', 'reset-failed', '--', ...unitsToStart(unit)], {
+    timeoutMs: SYSTEMCTL_TIMEOUT_MS,
+    signal,
+  });
 }
 
 /** Such as `nginx.service is failed and disabled`. */

@@ -79,9 +79,10 @@ export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSig
 /** Describes an error in observing a service. A lack of permission is the usual one, if confetd doesn't run as root. */
 export function describeObservationError(error: unknown): string {
   const code = systemCode(error);
-  return code === 'EPERM' || code === 'EACCES'
-    ? `confetd has no permission to observe it (${messageOf(error)}): run confetd as root or as the user of the service`
-    : messageOf(error);
+  if (code !== 'EPERM' && code !== 'EACCES') return messageOf(error);
+  const path = error instanceof Error && 'path' in error ? error.path : undefined;
+  const action = typeof path === 'string' ? `read ${path}` : 'observe it';
+  return `confetd has no permission to ${action}: run confetd as root or as the user of the service`;
 }
 
 /** Polls until the result is final, the service has exited or the deadline has passed. */

@@ -57,8 +57,8 @@ function takeFrom(fd: number, room: Buffer): number {
 test('lines go to every output; a file is continued', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'confetd-log-'));
   const [a, b] = [join(directory, 'a.log'), join(directory, 'b.log')];
-  logDestination([a, b]).write('one\n');
-  logDestination([a]).write('two\n');
+  logDestination([a, b]).write('one\n', 'info');
+  logDestination([a]).write('two\n', 'info');
   await expect.poll(() => readFileSync(a, 'utf8').split('\n').sort()).toEqual(['', 'one', 'two']);
   await expect.poll(() => readFileSync(b, 'utf8')).toBe('one\n');
   expect(() => logDestination([join(directory, 'none/c.log')])).toThrow(

@@ -26,7 +26,10 @@ describe('destinations', () => {
 
   it.each([
     ['EACCES', 'run confetd as a user who may write to the directory of dest, or change dest'],
-    ['EROFS', 'mount a writable volume at the directory of dest, or change dest'],
+    [
+      'EROFS',
+      "mount a writable volume at the directory of dest, add it to ReadWritePaths= if confetd's unit protects it (as it does /home), or change dest",
+    ],
   ])('says what to do about %s', async (code, advice) => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
     rig.files.fail = (step, path) =>

@@ -96,7 +96,7 @@ describe('without systemd', () => {
 
 describe('with systemd', () => {
   const SHOW =
-    'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts -- web.service';
+    'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts,TriggeredBy -- web.service';
   let unit: Record<string, string | number>;
   beforeEach(() => {
     host.systemd = true;

@@ -264,7 +264,7 @@ describe('an unresponsive service', () => {
 
 describe('a unit without a process', () => {
   const show =
-    'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts -- rules.service';
+    'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts,TriggeredBy -- rules.service';
   let state: string;
   beforeEach(() => {
     host.systemd = true;

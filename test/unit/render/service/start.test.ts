@@ -80,7 +80,7 @@ describe('a service that isn’t running', () => {
     setSpec({ ...webSpec, unit: 'web.service' });
     let state = 'active';
     host.commands.set(
-      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts -- web.service',
+      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts,TriggeredBy -- web.service',
       () => ({ output: `MainPID=0\nLoadState=loaded\nActiveState=${state}\nPIDFile=\n` }),
     );
     host.clock.schedule(1_000, () => {
@@ -125,7 +125,7 @@ describe('a service that isn’t running', () => {
     setSpec({ ...webSpec, unit: 'web.service' });
     const state = { output: 'MainPID=0\nLoadState=loaded\nActiveState=failed\nPIDFile=\n' };
     host.commands.set(
-      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts -- web.service',
+      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts,TriggeredBy -- web.service',
       () => state,
     );
     host.commands.set('systemctl reset-failed -- web.service', () => ({}));
@@ -143,7 +143,7 @@ describe('a service that isn’t running', () => {
     host.systemd = true;
     setSpec({ ...webSpec, unit: 'web.service', reload: 'restart' });
     host.commands.set(
-      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts -- web.service',
+      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts,TriggeredBy -- web.service',
       () => new Promise(() => {}),
     );
     const expected = {

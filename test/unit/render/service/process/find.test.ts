@@ -156,7 +156,7 @@ describe('the main process', () => {
     const { pid } = host.start('web');
     host.start('web');
     const show =
-      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts -- web.service';
+      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts,TriggeredBy -- web.service';
     const unit = (pidFile: string) => ({
       output: `MainPID=${pid}\nPIDFile=${pidFile}\nLoadState=loaded\nActiveState=active\n`,
     });
@@ -215,7 +215,7 @@ describe('a service that isn’t running', () => {
     host.systemd = true;
     host.texts.set(PID_FILE, '4711');
     host.commands.set(
-      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts -- web.service',
+      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts,TriggeredBy -- web.service',
       () => ({ output: `MainPID=0\nLoadState=loaded\nActiveState=${state}\nPIDFile=\n` }),
     );
     expect(await find({ unit: 'web.service' })).toMatchObject({
@@ -230,7 +230,7 @@ describe('a service that isn’t running', () => {
   ])('isn’t a process of another account that imitates a unit which is %s', async (state, expected) => {
     host.systemd = true;
     host.commands.set(
-      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts -- web.service',
+      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts,TriggeredBy -- web.service',
       () => ({ output: `MainPID=0\nLoadState=loaded\nActiveState=${state}\nPIDFile=\n` }),
     );
     const impostor = host.start('web', { title: 'web -c /etc/web.conf', user: 1000 });

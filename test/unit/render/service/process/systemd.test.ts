@@ -3,7 +3,7 @@ import { webSpec } from '../fake-web-server.js';
 import { apply, host, newHost, setSpec, spec, web } from '../service-fixture.js';
 
 const SHOW =
-  'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts -- web.service';
+  'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts,TriggeredBy -- web.service';
 const RESET = 'systemctl reset-failed -- web.service';
 const RESTART = 'systemctl restart -- web.service';
 
@@ -100,4 +100,54 @@ test.each([
   setUnit('LoadState=loaded ActiveState=failed');
   expect(await apply('third')).toMatchObject({ status: 'active' });
   expect(actions()).toEqual(expected);
+});
+
+describe('with a socket unit', () => {
+  const setSocket = (properties: string): void => {
+    host.commands.set('systemctl show --property=ActiveState,Result,Listen -- web.socket', () => ({
+      output: `${properties.replaceAll(' ', '\n')}\nListen=[::]:80 (Stream)\n`,
+    }));
+  };
+
+  test.each([
+    ['ActiveState=active', 'active'],
+    ['ActiveState=inactive', 'stopped'],
+    ['ActiveState=failed Result=resources', 'stopped'],
+  ])('an inactive service whose socket has %s is %s after a change', async (socket, status) => {
+    web.main?.onSignal('SIGTERM');
+    setUnit(`${DISABLED} ActiveState=inactive TriggeredBy=web.socket`);
+    setSocket(socket);
+    expect(await apply('second')).toMatchObject({ status });
+  });
+
+  test('a socket that has failed with its service is started with it', async () => {
+    web.crash();
+    setUnit(`${DISABLED} ActiveState=failed TriggeredBy=web.socket`);
+    setSocket('ActiveState=failed Result=service-start-limit-hit');
+    const [reset, restart] = ['reset-failed', 'restart'].map(
+      (verb) => `systemctl ${verb} -- web.socket web.service`,
+    );
+    host.commands.set(reset ?? '', () => ({}));
+    host.commands.set(restart ?? '', () => {
+      web.start();
+      return {};
+    });
+    expect(await apply('second')).toMatchObject({ status: 'active' });
+    expect(actions()).toEqual([reset, restart]);
+  });
+});
+
+test('a restart that systemd denies says what to do, and needs no reload after the rollback', async () => {
+  setUnit('LoadState=loaded ActiveState=active');
+  setSpec({ ...spec, reload: 'restart' });
+  host.commands.set(RESTART, () => ({
+    ok: false,
+    exit: { type: 'exited', code: 1 },
+    output: 'Failed to restart web.service: Access denied\n',
+  }));
+  expect(await apply('second')).toMatchObject({
+    status: 'rejected',
+    reason: expect.stringContaining('add a polkit rule'),
+    notified: false,
+  });
 });

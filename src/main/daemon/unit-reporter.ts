@@ -1,0 +1,110 @@
+import type { Clock, Log, Timer } from '../../lib/io/index.js';
+import type { SdNotify } from '../../lib/node/index.js';
+
+/** The status line is updated at most this often. */
+const UPDATE_DELAY_MS = 1_000;
+/** How long the start waits for a source or a network that may be starting at the same time. */
+const MAX_UNREACHABLE_MS = 10_000;
+
+/** What the daemon is doing, and what its start is waiting for. */
+export interface UnitState {
+  /** The line that `systemctl status` shows. */
+  readonly status: string;
+  /**
+   * - `work`: the daemon's own work, which has timeouts of its own.
+   * - `unreachable`: something that may never come.
+   * - `reload`: a reload, while all files are in place. If the service is ordered after confetd, `systemctl reload`
+   *   waits until confetd is ready.
+   */
+  readonly awaits: 'work' | 'unreachable' | 'reload';
+}
+
+export interface UnitReporterDeps {
+  readonly notify: Pick<SdNotify, 'enabled' | 'status' | 'ready'>;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/**
+ * Keeps the status line of the daemon's unit current, and decides when the unit is ready, which starts the services
+ * that are ordered after it. Once it is ready, the state is read only after a change. Does nothing outside of systemd.
+ */
+export class UnitReporter {
+  readonly #deps: UnitReporterDeps;
+  readonly #startedAtMs: number;
+  #phase: 'starting' | 'ready' | 'closed' = 'starting';
+  #conflicts: () => readonly string[] = () => [];
+  #read: (() => UnitState | Promise<UnitState>) | undefined;
+  #shown = '';
+  #timer: Timer | undefined;
+
+  constructor(deps: UnitReporterDeps) {
+    this.#deps = deps;
+    this.#startedAtMs = deps.clock.monotonicMs();
+  }
+
+  /** Settings that contradict the data precede every status, and set the unit's StatusErrno. */
+  setConflicts(conflicts: () => readonly string[]): void {
+    this.#conflicts = conflicts;
+  }
+
+  /** Sets where the state comes from; undefined if there is nothing to report. */
+  follow(read: (() => UnitState | Promise<UnitState>) | undefined): void {
+    this.#read = read;
+    this.changed();
+  }
+
+  /** The state may have changed. */
+  changed(): void {
+    if (!this.#deps.notify.enabled || this.#phase === 'closed' || this.#read === undefined) return;
+    this.#timer ??= this.#deps.clock.schedule(UPDATE_DELAY_MS, () => {
+      this.#timer = undefined;
+      void this.#update();
+    });
+  }
+
+  show(status: string): void {
+    const line = this.#line(status);
+    if (line === this.#shown) return;
+    this.#shown = line;
+    void this.#deps.notify.status(line, this.#conflicts().length > 0);
+  }
+
+  ready(status: string): void {
+    if (this.#phase === 'closed') return;
+    this.#phase = 'ready';
+    this.#shown = this.#line(status);
+    void this.#deps.notify.ready(this.#shown);
+  }
+
+  close(): void {
+    this.#phase = 'closed';
+    this.#timer?.cancel();
+  }
+
+  async #update(): Promise<void> {
+    const { clock, log } = this.#deps;
+    const read = this.#read;
+    const state = await read?.();
+    if (state === undefined || read !== this.#read || this.#phase === 'closed') return;
+    const { status, awaits } = state;
+    const isOverdue = clock.monotonicMs() - this.#startedAtMs >= MAX_UNREACHABLE_MS;
+    if (this.#phase === 'ready') this.show(status);
+    else if (awaits === 'reload') this.ready(status);
+    else if (awaits === 'unreachable' && isOverdue) {
+      log.warn(
+        {},
+        `systemd no longer waits for confetd, so services start with their previous files: ${status}`,
+      );
+      this.ready(status);
+    } else {
+      this.show(status);
+      // No event says that a wait has lasted too long.
+      this.changed();
+    }
+  }
+
+  #line(status: string): string {
+    return [...this.#conflicts(), status].join('; ');
+  }
+}
