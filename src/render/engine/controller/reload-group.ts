@@ -171,7 +171,11 @@ export class ReloadGroup {
     const health = await reloader.service.health();
     // A reload has begun meanwhile.
     if (this.#isNotifying || this.#group.loop.beganAtMs !== before.loop.beganAtMs) return false;
-    const isChanged = health.status !== (this.#health?.status ?? 'running');
+    // A service that was stopped at its last change, as during a boot, may have started before the first check.
+    const hasStarted =
+      this.#health === undefined &&
+      [...this.members].some(({ record }) => record.value.service?.status === 'stopped');
+    const isChanged = hasStarted || health.status !== (this.#health?.status ?? 'running');
     this.#health = health;
     return isChanged;
   }
