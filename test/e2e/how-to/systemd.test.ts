@@ -114,7 +114,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the page on systemd, on %s', (sui
 
     test('without root, polkit lets confetd reload a service, and start it after a crash', async () => {
       await host.sh(
-        'systemctl stop confetd; rm -r /var/lib/confetd{,-render} /etc/confetd/conf.d/*; : >/etc/default/confetd',
+        'systemctl stop confetd; rm -rf /var/lib/confetd{,-render} /etc/confetd/conf.d/*; : >/etc/default/confetd',
       );
       await host.sh('systemctl start confetd; confetctl put /bind 127.0.0.1:8100');
       await declareHaproxy();

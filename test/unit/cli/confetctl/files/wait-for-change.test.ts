@@ -148,6 +148,15 @@ describe('a daemon that renders', () => {
     });
   });
 
+  test('the failure of another file takes one line', async () => {
+    response = RenderWaitResponse.fromPartial({
+      notices: [{ dest: '/b', state: Status_State.FAILED, reason: { message: 'check failed\nits output' } }],
+    });
+    expect(await run('put', '--wait', 'k', 'v')).toMatchObject({
+      stderr: 'warning: /b: check failed (see confetctl render status)\n',
+    });
+  });
+
   test('a file whose service gives no proof is a success, with a warning', async () => {
     response = RenderWaitResponse.fromPartial({
       notices: [{ dest: '/a', reason: UNVERIFIED }],
