@@ -9,10 +9,12 @@ export function commandLog({ flags, logLevel }: Pick<Config, 'flags' | 'logLevel
 
 /** A log that writes only warnings and errors, to standard error, without time or level. */
 export function messageLog(): Log {
-  const write = (fields: object, message: string): void => {
-    const error = 'error' in fields && typeof fields.error === 'string' ? `: ${fields.error}` : '';
-    logToStderr(`confetd: ${message}${error}\n`);
-  };
+  const writer =
+    (level: keyof Log) =>
+    (fields: object, message: string): void => {
+      const error = 'error' in fields && typeof fields.error === 'string' ? `: ${fields.error}` : '';
+      logToStderr(`confetd: ${message}${error}\n`, level);
+    };
   const silent = (): void => undefined;
-  return { debug: silent, info: silent, warn: write, error: write };
+  return { debug: silent, info: silent, warn: writer('warn'), error: writer('error') };
 }

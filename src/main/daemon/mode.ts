@@ -41,11 +41,12 @@ export async function startServer(mode: DaemonMode, context: DaemonContext): Pro
   const { config, flags, clock, log, lifecycle, unit } = context;
   const access = await createAccessPolicy(flags, clock);
   const addresses = listenAddresses(config, mode.kind === 'proxy');
-  unit.follow(() => ({ status: 'waiting for an address to listen on', awaits: 'unreachable' }));
   await lifecycle.interruptibly((signal) =>
-    waitForAddresses(addresses, { clock, log, probe: probeAddress }, signal),
+    unit.waitFor(
+      'waiting for an address to listen on',
+      waitForAddresses(addresses, { clock, log, probe: probeAddress }, signal),
+    ),
   );
-  unit.follow(undefined);
   switch (mode.kind) {
     case 'member':
       return lifecycle.add(await startAsMember(mode.member, access, context));
@@ -62,10 +63,13 @@ async function startAsMember(
   access: AccessPolicy,
   context: DaemonContext,
 ): Promise<DaemonServer> {
-  const { config, flags, log, progress, lifecycle } = context;
+  const { config, flags, log, progress, lifecycle, unit } = context;
   progress.starting();
   const found = await lifecycle.interruptibly((signal) =>
-    discoverMember(config, member, discoveryNetwork(context), signal),
+    unit.waitFor(
+      'discovering the cluster',
+      discoverMember(config, member, discoveryNetwork(context), signal),
+    ),
   );
   if (found.kind === 'member') return await startMemberServer(found.flags, found.member, access, context);
   if (flags['discovery-fallback'] === 'exit') throw clusterFullError(found, flags);
@@ -79,14 +83,17 @@ function startAsProxy(
   access: AccessPolicy,
   context: DaemonContext,
 ): Promise<DaemonServer> {
-  const { flags, log, lifecycle } = context;
+  const { flags, log, lifecycle, unit } = context;
   for (const warning of warnings) log.warn({}, warning);
   return lifecycle.interruptibly((signal) =>
-    startProxyServer(
-      directory,
-      () => findPeerUrls(flags, discoveryNetwork(context), signal),
-      access,
-      context,
+    unit.waitFor(
+      'looking for the members of the cluster',
+      startProxyServer(
+        directory,
+        () => findPeerUrls(flags, discoveryNetwork(context), signal),
+        access,
+        context,
+      ),
     ),
   );
 }

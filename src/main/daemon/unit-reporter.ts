@@ -54,6 +54,19 @@ export class UnitReporter {
     this.changed();
   }
 
+  /**
+   * Runs a step that precedes the server, and may wait for the network without a limit. Its status is shown only if it
+   * is overdue, because confetd-setup takes the first status for a sign that the settings were accepted.
+   */
+  async waitFor<T>(status: string, step: Promise<T>): Promise<T> {
+    const { notify, clock } = this.#deps;
+    if (!notify.enabled) return await step;
+    const timer = clock.schedule(MAX_UNREACHABLE_MS, () =>
+      this.#phase === 'starting' ? this.#giveUp(status) : this.show(status),
+    );
+    return await step.finally(() => timer.cancel());
+  }
+
   /** The state may have changed. */
   changed(): void {
     if (!this.#deps.notify.enabled || this.#phase === 'closed' || this.#read === undefined) return;
@@ -83,7 +96,7 @@ export class UnitReporter {
   }
 
   async #update(): Promise<void> {
-    const { clock, log } = this.#deps;
+    const { clock } = this.#deps;
     const read = this.#read;
     const state = await read?.();
     if (state === undefined || read !== this.#read || this.#phase === 'closed') return;
@@ -91,17 +104,18 @@ export class UnitReporter {
     const isOverdue = clock.monotonicMs() - this.#startedAtMs >= MAX_UNREACHABLE_MS;
     if (this.#phase === 'ready') this.show(status);
     else if (awaits === 'reload') this.ready(status);
-    else if (awaits === 'unreachable' && isOverdue) {
-      log.warn(
-        {},
-        `systemd no longer waits for confetd, so services start with their previous files: ${status}`,
-      );
-      this.ready(status);
-    } else {
+    else if (awaits === 'unreachable' && isOverdue) this.#giveUp(status);
+    else {
       this.show(status);
       // No event says that a wait has lasted too long.
       this.changed();
     }
+  }
+
+  #giveUp(status: string): void {
+    const message = `systemd no longer waits for confetd, so services start with their previous files: ${status}`;
+    this.#deps.log.warn({}, message);
+    this.ready(status);
   }
 
   #line(status: string): string {

@@ -53,3 +53,14 @@ test('once the unit is ready, the state is read once for a burst of changes, and
   await pass(60);
   expect([sent, daemon.reads]).toEqual([['ready: a', 'conflict; b'], 2]);
 });
+
+test('a step before the server holds up the start for 10 s at most', async () => {
+  const { unit, sent, pass } = follow({ status: '', awaits: 'work' });
+  unit.follow(undefined);
+  await unit.waitFor('quick', Promise.resolve());
+  void unit.waitFor('no address', new Promise(() => {}));
+  await pass(9);
+  expect(sent).toEqual([]);
+  await pass(1);
+  expect(sent).toEqual(['ready: no address']);
+});
