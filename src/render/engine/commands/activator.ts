@@ -157,7 +157,13 @@ export class Activator {
       const { notInForce } = record.value;
       return notInForce === undefined ? [] : { file, dest, notInForce, role: notInForce.role };
     });
-    const files = asked.map(({ file, ...change }) => ({ ...change, before: undefined, after: undefined }));
+    const files = asked.map(({ dest, role, notInForce }) => ({
+      dest,
+      role,
+      notInForce,
+      before: undefined,
+      after: undefined,
+    }));
     const request = { files, redact: sensitivity.outputRedactor(resources) };
     const remaining = await this.reloaderOf(resources)?.service.review?.(request, stopping);
     // A change may have brought newer knowledge meanwhile.
@@ -182,7 +188,7 @@ export class Activator {
     const managed = files.map(({ file }) => file);
     const records = managed.map(({ record }) => record.value);
     const change = {
-      files: files.map(({ file, revision, restoreOnFailure, ...fileChange }) => ({
+      files: files.map(({ file, revision: _revision, restoreOnFailure: _restore, ...fileChange }) => ({
         ...fileChange,
         notInForce: file.record.value.notInForce,
       })),
