@@ -1,6 +1,6 @@
 import { isIP, isIPv6 } from 'node:net';
 import type { Listener } from './host.js';
-import { findMatchesInEach } from './regex-search.js';
+import { findMatches, findMatchesInEach } from './regex-search.js';
 import { loadingOf } from './roles.js';
 import type { FileChange, ServiceSpec } from './types.js';
 
@@ -16,14 +16,22 @@ interface FileAddress extends Address {
   readonly dest: string;
 }
 
+export type Variables = Readonly<Record<string, string>>;
+
 const MAX_PORT = 65_535;
 /** Maximum number of addresses in one file, after port ranges are expanded. */
 const MAX_ADDRESSES = 65_536;
 
 /** Returns the addresses that the new files listen on and none of the old ones did. */
-export function addedAddresses(spec: ServiceSpec, files: readonly FileChange[]): readonly FileAddress[] {
-  const old = new Set(listenAddresses(spec, files, 'before').map(formatAddress));
-  return listenAddresses(spec, files, 'after').filter((address) => !old.has(formatAddress(address)));
+export function addedAddresses(
+  spec: ServiceSpec,
+  files: readonly FileChange[],
+  variables: Variables = {},
+): readonly FileAddress[] {
+  const old = new Set(listenAddresses(spec, files, 'before', variables).map(formatAddress));
+  return listenAddresses(spec, files, 'after', variables).filter(
+    (address) => !old.has(formatAddress(address)),
+  );
 }
 
 /** Returns the listen addresses in the old or the new version of the files. */
@@ -31,6 +39,7 @@ export function listenAddresses(
   spec: ServiceSpec,
   files: readonly FileChange[],
   version: 'before' | 'after',
+  variables: Variables = {},
 ): readonly FileAddress[] {
   const patterns = files.map((file) => loadingOf(spec, file).listen);
   const matches = [...new Set(patterns.flat())].map((pattern) =>
@@ -40,19 +49,46 @@ export function listenAddresses(
     ),
   );
   return files.flatMap(({ dest }, index) =>
-    parseAddresses(matches.flatMap((byFile) => byFile[index] ?? [])).map((address) => ({ ...address, dest })),
+    parseAddresses(
+      matches
+        .flatMap((byFile) => byFile[index] ?? [])
+        .map(([, list = '']) => expand(list, variables, files[index]?.[version])),
+    ).map((address) => ({ ...address, dest })),
   );
 }
 
+/** Whether an address in the new files refers to a variable, as `bind ":${PORT}"` does. */
+export function usesVariables({ listen }: ServiceSpec, files: readonly FileChange[]): boolean {
+  const contents = files.map(({ after }) => after).filter((content) => content?.includes('$'));
+  return listen.some((pattern) =>
+    findMatchesInEach(contents, pattern)
+      .flat()
+      .some(([, list]) => list?.includes('$')),
+  );
+}
+
+/** Removes quotes, and replaces variables, except for those that the file sets itself, as HAProxy and Apache allow. */
+function expand(list: string, variables: Variables, content: Buffer | undefined): string {
+  return list
+    .replace(/["']/g, '')
+    .replace(/\$\{(\w+)(?:-[^}]*)?\}|\$(\w+)/g, (reference, braced?: string, bare?: string) => {
+      const name = braced ?? bare ?? '';
+      const isKnown =
+        Object.hasOwn(variables, name) &&
+        findMatches(content, `^\\s*(?:setenv|Define)\\s+${name}\\s`).length === 0;
+      return (isKnown ? variables[name] : undefined) ?? reference;
+    });
+}
+
 /** Matches that aren't addresses, such as the path of a Unix socket, are skipped. */
-function parseAddresses(matches: readonly RegExpExecArray[]): readonly Address[] {
+function parseAddresses(lists: readonly string[]): readonly Address[] {
   let remaining = MAX_ADDRESSES;
-  return matches
-    .flatMap(([, list = '']) => list.split(','))
+  return lists
+    .flatMap((list) => list.split(','))
     .flatMap((item) => {
       const [, hostPart = '', first, last = first] =
         /^(?:(.*)[:@])?(\d+)(?:-(\d+))?$/.exec(item.trim()) ?? [];
-      const address = hostPart.replace(/^\[(.*)\]$/, '$1');
+      const address = hostPart.replace(/^(?:ipv|tcp)[46]?@/, '').replace(/^\[(.*)\]$/, '$1');
       const host = ['', '*', '0.0.0.0'].includes(address) ? undefined : address;
       const ports: Address[] = [];
       for (

@@ -1,5 +1,7 @@
-import { addedAddresses, conflicts, listenAddresses } from './addresses.js';
+import { addedAddresses, conflicts, listenAddresses, type Variables } from './addresses.js';
 import type { Host, Listener, ProcessInfo } from './host.js';
+import type { ProcessLookup } from './process/find.js';
+import { runsProgram } from './process/search.js';
 import { socketsOfTree } from './process/tree.js';
 import type { FileChange, ServiceSpec } from './types.js';
 
@@ -10,12 +12,14 @@ import type { FileChange, ServiceSpec } from './types.js';
 export async function findPortConflicts(
   spec: ServiceSpec,
   host: Host,
-  main: ProcessInfo | undefined,
+  lookup: ProcessLookup,
   files: readonly FileChange[],
+  variables: Variables,
 ): Promise<ReadonlyMap<string, string>> {
   const found = new Map<string, string>();
-  const added = addedAddresses(spec, files);
+  const added = addedAddresses(spec, files, variables);
   if (added.length === 0) return found;
+  const main = lookup.state === 'running' ? lookup.main : undefined;
   const listeners = await host.sockets.listeners(main?.pid);
   const own = main === undefined ? new Set<number>() : await socketsOfTree(main, host);
   const protocols = protocolsInUse(
@@ -24,13 +28,15 @@ export async function findPortConflicts(
     listeners.filter(({ inode }) => own.has(inode)),
   );
   const foreign = listeners.filter(({ protocol, inode }) => protocols.has(protocol) && !own.has(inode));
-  const owners = new Map<Listener, string>();
+  const owners = new Map<Listener, ProcessInfo | undefined>();
   for (const address of added) {
     const listener = found.has(address.dest) ? undefined : foreign.find((other) => conflicts(address, other));
     if (listener === undefined) continue;
-    const owner = owners.get(listener) ?? (await describeOwner(listener, host));
-    owners.set(listener, owner);
-    found.set(address.dest, `port ${address.port} is in use by ${owner}`);
+    if (!owners.has(listener)) owners.set(listener, await findOwner(listener, host));
+    const owner = owners.get(listener);
+    if (lookup.state === 'stopped' && mayBeOwnListener(spec, owner, lookup.unit !== undefined)) continue;
+    const name = owner === undefined ? 'another process' : `${owner.program} (process ${owner.pid})`;
+    found.set(address.dest, `port ${address.port} is in use by ${name}`);
   }
   return found;
 }
@@ -46,10 +52,18 @@ function protocolsInUse(
   return new Set(protocols.length > 0 ? protocols : ['tcp']);
 }
 
-async function describeOwner({ inode }: Listener, host: Host): Promise<string> {
-  for (const { pid, program } of await host.processes.all()) {
-    const sockets = await host.sockets.openedBy(pid).catch(() => new Set<number>());
-    if (sockets.has(inode)) return `${program} (process ${pid})`;
+/**
+ * Whether a listener may belong to a service that seems stopped. systemd listens for a service that a socket activates.
+ * Without a unit, the service may be running after all, as a process that confetd can't see or can't identify.
+ */
+function mayBeOwnListener(spec: ServiceSpec, owner: ProcessInfo | undefined, hasUnit: boolean): boolean {
+  return hasUnit ? owner?.pid === 1 : owner === undefined || runsProgram(spec, owner);
+}
+
+async function findOwner({ inode }: Listener, host: Host): Promise<ProcessInfo | undefined> {
+  for (const candidate of await host.processes.all()) {
+    const sockets = await host.sockets.openedBy(candidate.pid).catch(() => new Set<number>());
+    if (sockets.has(inode)) return candidate;
   }
-  return 'another process';
+  return undefined;
 }

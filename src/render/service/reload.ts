@@ -1,6 +1,15 @@
 import { messageOf, systemCode } from '../../lib/index.js';
 import type { CommandSpec } from '../../lib/subprocess/index.js';
-import { commandTitle, describeExit, hasPlaceholder, substituteDest } from '../../lib/subprocess/index.js';
+import {
+  commandText,
+  commandTitle,
+  describeExit,
+  hasPlaceholder,
+  substituteDest,
+} from '../../lib/subprocess/index.js';
+import { UNIT_USER } from './check/context.js';
+import { StartInspector } from './check/inspector.js';
+import { hideSecrets } from './check/secrets.js';
 import { describeDenial } from './denial.js';
 import type { Host, ProcessInfo } from './host.js';
 import { pollUntil } from './poll.js';
@@ -8,7 +17,7 @@ import { findMainProcess } from './process/find.js';
 import { findUnit } from './process/systemd.js';
 import { terminateProcesses } from './process/terminate.js';
 import { hasSupervisor } from './start.js';
-import type { ServiceChange, ServiceSpec } from './types.js';
+import type { CheckContext, ServiceChange, ServiceSpec } from './types.js';
 
 /** Time for a new process to install its signal handlers. nginx first spends 2.5 s retrying a port that is in use. */
 const SIGNAL_HANDLER_TIMEOUT_MS = 3_000;
@@ -51,13 +60,19 @@ export async function reload(
     return { ok: true, text: 'the service reads the file by itself', output: '', notified: true };
   if (spec.reload === 'restart') return stop(main, spec, host);
   if ('signal' in spec.reload) return sendSignal(main, spec.reload.signal, spec, host, signal);
-  const { command } = spec.reload;
+  const { command, asService } = spec.reload;
+  let context: CheckContext | undefined;
+  try {
+    if (asService === true) context = await new StartInspector(host).context(spec, UNIT_USER, main);
+  } catch (error) {
+    return { ok: false, text: messageOf(error), output: '', notified: false };
+  }
   const [first = command, ...others] = hasPlaceholder(command)
     ? files.map(({ dest }) => substituteDest(command, dest))
     : [];
-  let result = await reloadByCommand(first, spec, host, signal);
+  let result = await reloadByCommand(first, spec, host, signal, context);
   for (const next of others)
-    if (result.ok) result = { ...(await reloadByCommand(next, spec, host, signal)), notified: true };
+    if (result.ok) result = { ...(await reloadByCommand(next, spec, host, signal, context)), notified: true };
   return result;
 }
 
@@ -66,11 +81,18 @@ export async function reloadByCommand(
   spec: ServiceSpec,
   host: Host,
   signal: AbortSignal,
+  context?: CheckContext,
 ): Promise<ReloadResult> {
-  const { ok, exit, output } = await host.run(command, {
+  const {
+    ok,
+    exit,
+    output: printed,
+  } = await host.run(command, {
+    ...(context && { context }),
     timeoutMs: spec.reloadTimeoutMs,
     signal,
   });
+  const output = hideSecrets(printed, context?.secrets ?? {}, commandText(command));
   const text = `${commandTitle(command)}: ${describeExit(exit)}`;
   const denial = ok ? undefined : describeDenial(output);
   if (denial !== undefined) return { ok, text: `${text}: ${denial}`, output, notified: false };

@@ -4,11 +4,11 @@ import { unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { Activation } from './activation.js';
 import type { ServiceState } from './attempt.js';
 import { StartInspector } from './check/inspector.js';
+import { findConflicts } from './conflicts.js';
 import type { Host, ProcessInfo } from './host.js';
 import { markLogEnd } from './log-tail.js';
 import { ServiceObserver } from './observer.js';
 import { OldWorkers, seesWorkers } from './old-workers.js';
-import { findPortConflicts } from './port-conflict.js';
 import type { ProcessLookup } from './process/find.js';
 import { describeObservationError } from './proof/prove.js';
 import { createProofStrategy } from './proof/select.js';
@@ -170,13 +170,12 @@ class ManagedService implements Service {
     const configured = this.#spec;
     const lookup = await this.#observer.observe(configured, this.#state.lastMain, signal);
     const spec = withSocketUnits(configured, await findSocketUnits(configured, lookup, this.#host, signal));
-    if (lookup.state === 'crashed')
-      return { ...PLAIN_RELOAD, conflicts: await findPortConflicts(spec, this.#host, undefined, files) };
-    if (lookup.state !== 'running') return PLAIN_RELOAD;
+    const deps = { host: this.#host, inspector: this.#inspector };
+    const conflicts = await findConflicts(this.#observer.withUnit(spec), lookup, files, deps);
+    if (lookup.state !== 'running') return { ...PLAIN_RELOAD, conflicts };
     const { main } = lookup;
     // Each of these can fail by itself, as for lack of permission, and must not hide the results of the others.
-    const [ports, pressure, loads] = await Promise.all([
-      findPortConflicts(spec, this.#host, main, files).catch(() => undefined),
+    const [pressure, loads] = await Promise.all([
       this.#pressure(main).catch(() => undefined),
       this.#prepareLoads(files, main, signal),
     ]);
@@ -184,7 +183,7 @@ class ManagedService implements Service {
     return {
       method: loads.canUpdate ? 'runtime' : 'reload',
       pressure,
-      conflicts: new Map([...loads.conflicts, ...(ports ?? [])]),
+      conflicts: new Map([...loads.conflicts, ...conflicts]),
     };
   }
 

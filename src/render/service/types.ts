@@ -35,8 +35,8 @@ export interface ServiceSpec {
    * How to reload the service. A signal is sent to the main process. `restart` is for a service that reads its files
    * only at startup. Undefined if the service detects changed files by itself.
    */
-  readonly reload:
-    | { readonly command: CommandSpec }
+  readonly reload: // With `asService`, the command has the account and the variables of the service, like a check.
+    | { readonly command: CommandSpec; readonly asService?: boolean }
     | { readonly signal: NodeJS.Signals }
     | 'restart'
     | undefined;
@@ -49,6 +49,10 @@ export interface ServiceSpec {
   readonly checkArgs?: readonly string[];
   /** Undoes what the checks of a refused change have done to the running service. */
   readonly cleanupCmd?: CommandSpec | undefined;
+  /** Like `listen`, for the addresses that the service can bind only if the host has them. */
+  readonly localAddresses?: readonly string[];
+  /** A regular expression whose first group finds the path of the PID file in a file. */
+  readonly pidFilePattern?: string | undefined;
   /** Starts the service where systemd doesn't manage it; undefined if confetd can't. */
   readonly startCmd: CommandSpec | undefined;
   /**

@@ -57,6 +57,8 @@ export function fillRecipe(recipe: Recipe, values: SettingValues): FilledRecipe 
         recipe.roles.map((role) => [role.name, fillLoading(loadingOf(recipe, role), values)]),
       ),
       checkArgs: fillCheckArgs(recipe.checkArgs ?? [], values),
+      localAddresses: (recipe.localAddresses ?? []).map((pattern) => fillPattern(pattern, values)),
+      pidFilePattern: recipe.pidFilePattern && fillPattern(recipe.pidFilePattern, values),
       cleanupCmd: command(recipe.cleanupCmd),
       startCmd: command(recipe.startCmd),
       probe: recipe.probe && fillProbe(recipe.probe, values),
@@ -88,7 +90,7 @@ function fillLoading(loading: Loading, values: SettingValues): Loading {
   return {
     reload:
       typeof reload === 'object' && 'command' in reload
-        ? { command: fillCommand(reload.command, values) }
+        ? { ...reload, command: fillCommand(reload.command, values) }
         : reload,
     restartFor: restartFor.map((pattern) => fillPattern(pattern, values)),
     listen: listen.map((pattern) => fillPattern(pattern, values)),

@@ -49,6 +49,8 @@ export function readRecipe(bytes: Buffer, file: string, name: string, base?: Rec
     verifyCmd: reader.command(root, 'verify_cmd') ?? base?.verifyCmd,
     checkUser: reader.string(root, 'check_user') ?? base?.checkUser ?? UNIT_USER,
     checkArgs: reader.options(root, 'check_args') ?? base?.checkArgs ?? [],
+    localAddresses: reader.addresses(root, 'local_addresses') ?? base?.localAddresses ?? [],
+    pidFilePattern: reader.pattern(root, 'pid_file_pattern') ?? base?.pidFilePattern,
     cleanupCmd: reader.serviceCommand(root, 'cleanup_cmd') ?? base?.cleanupCmd,
     reload: readReload(root, reader.serviceCommand(root, 'reload_cmd')) ?? base?.reload,
     restartFor: reader.patterns(root, 'restart_for') ?? base?.restartFor ?? [],
@@ -171,7 +173,9 @@ function readReload(root: Fields, command: CommandSpec | undefined): Recipe['rel
   );
   if (first !== undefined && second !== undefined)
     return root.error(second, `${first} and ${second} both reload the service: keep one`);
-  if (command !== undefined) return { command };
+  const isLikeCheck = root.boolean('reload_as_service') === true;
+  if (command !== undefined) return { command, ...(isLikeCheck && { asService: true }) };
+  if (isLikeCheck) root.error('reload_as_service', 'reload_as_service needs a reload_cmd beside it');
   if (signal !== undefined) return { signal };
   return restart ? 'restart' : undefined;
 }

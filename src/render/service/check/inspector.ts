@@ -1,7 +1,8 @@
 import type { Host, ProcessInfo } from '../host.js';
+import { isSamePidFile } from '../process/systemd.js';
 import type { CheckContext, ServiceSpec } from '../types.js';
 import { contextOfProcess, contextOfUnit } from './context.js';
-import { isSamePidFile, readUnitSettings, type UnitSettings } from './unit-settings.js';
+import { readUnitSettings, type UnitSettings } from './unit-settings.js';
 
 /** The checks of one change share a query to systemd, but a unit that was edited counts for the next change. */
 const UNIT_SETTINGS_TTL_MS = 250;

@@ -64,9 +64,3 @@ function splitWords(list: string): readonly string[] {
       quoted?.replace(/\\(.)/g, (_all, escaped: string) => ESCAPES[escaped] ?? escaped) ?? word,
   );
 }
-
-/** /var/run is the old name of /run. */
-export function isSamePidFile(path: string, other: string): boolean {
-  const normalize = (text: string): string => text.replace(/^\/var\/run\//, '/run/');
-  return normalize(path) === normalize(other);
-}

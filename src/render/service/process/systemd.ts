@@ -59,10 +59,7 @@ export async function findUnit(
   if (!ok) return { name: unit, state: 'unknown', mainPid: undefined, disabledAs: undefined };
   if (values.get('LoadState') === 'not-found') return undefined;
   const unitPidFile = values.get('PIDFile') ?? '';
-  const hasOtherFile =
-    unitPidFile !== '' &&
-    pidFile !== undefined &&
-    normalizeRunPath(unitPidFile) !== normalizeRunPath(pidFile);
+  const hasOtherFile = unitPidFile !== '' && pidFile !== undefined && !isSamePidFile(unitPidFile, pidFile);
   if (hasOtherFile && isUnitAssumed === true) return undefined;
   const mainPid = Number(values.get('MainPID'));
   const disabledAs = DISABLED_AS.get(values.get('UnitFileState') ?? '');
@@ -144,6 +141,7 @@ export function describeUnresponsiveSystemd({ name }: Unit): string {
 }
 
 /** /var/run is the old name of /run. */
-function normalizeRunPath(path: string): string {
-  return path.replace(/^\/var\/run\//, '/run/');
+export function isSamePidFile(path: string, other: string): boolean {
+  const normalize = (text: string): string => text.replace(/^\/var\/run\//, '/run/');
+  return normalize(path) === normalize(other);
 }

@@ -361,13 +361,10 @@ describe('a port in use', () => {
     expect(scans.mock.calls.length).toBeLessThanOrEqual(2);
   });
 
-  test('is no conflict if the service listens on it itself, or isn’t running', async () => {
+  test('is no conflict if the service listens on it itself', async () => {
     await apply('listen 80');
     host.texts.set(CONFIG, '');
     expect(await findConflict('listen 80')).toBeUndefined();
-    host.listen(host.start('python3'), 8080);
-    web.main?.onSignal('SIGTERM');
-    expect(await findConflict('listen 8080')).toBeUndefined();
   });
 });
 

@@ -21,6 +21,7 @@ describe('a recipe', () => {
       name: 'web',
       checkUser: 'unit',
       checkArgs: [],
+      localAddresses: [],
       files: ['web.toml'],
       title: 'web',
       tested: [],

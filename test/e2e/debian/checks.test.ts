@@ -1,0 +1,205 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: services write variables like this
+// A recipe's check sees what the service sees under its own unit, and leaves nothing behind that harms it.
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../support/booted-host.js';
+import { NIGHTLY } from '../../support/nightly.js';
+
+const HAPROXY = `defaults
+  mode http
+  timeout client 5s
+  timeout connect 5s
+  timeout server 5s
+frontend web
+  bind ":\${WEBPORT}"`;
+
+/** One HAProxy for each name, with a user and a directory of files besides the main one. */
+const INSTANCE_UNIT = `[Service]
+Type=notify
+User=haproxy
+RuntimeDirectory=lb-%i
+EnvironmentFile=/etc/lb/%i.env
+ExecStart=/usr/sbin/haproxy -Ws -f /etc/lb/%i.cfg -S /run/lb-%i/master.sock $EXTRAOPTS
+`;
+
+const NGINX = `pid /run/nginx.pid;
+events {}
+http { server { listen 80; return 200 ok; } }`;
+
+describe.skipIf(!canBootHosts()).each(SUITES)('checks on %s', (suite) => {
+  let host: BootedHost;
+
+  /** The whole file is the value of a key. */
+  const declare = async (name: string, dest: string, service: string, text: string): Promise<void> => {
+    await host.write(`/etc/confetd/templates/${name}.tmpl`, `{{getv "/${name}"}}\n`);
+    const settings = `src = "${name}.tmpl"\ndest = "${dest}"\nkeys = ["/${name}"]\nservice = ${service}`;
+    await host.write(
+      `/etc/confetd/conf.d/${name}.toml`,
+      `[template]\n${settings}\nmin_reload_interval = "0s"\n`,
+    );
+    await host.sh(`confetctl put /${name} "$(cat)"`, text);
+    await host.sh(
+      `systemctl reload confetd; until confetctl render status | grep -qF ${dest}; do sleep 0.1; done`,
+    );
+    expect(await put(name, `${text}\n# declared`)).toBe('');
+  };
+  /** Returns the error, or '' if the file is in force. */
+  const put = async (name: string, text: string): Promise<string> => {
+    const { code, stdout } = await host.run(`confetctl put --wait /${name} "$(cat)" 2>&1`, text);
+    return code === 0 && !/warning/i.test(stdout) ? '' : stdout;
+  };
+  const get = (port: number): Promise<string> => host.sh(`curl -sS http://127.0.0.1:${port}/`);
+
+  beforeAll(async () => {
+    // Only the large tree has Caddy and Apache.
+    host = await BootedHost.boot({ suite, preinstalled: true, allDaemons: NIGHTLY });
+  }, FIRST_BOOT_TIMEOUT_MS);
+  afterAll(() => host?.stop());
+
+  describe('HAProxy', () => {
+    const main = `${HAPROXY}\n  default_backend extra`;
+    const backend = (text: string) =>
+      `backend extra\n  http-request return status 200 content-type text/plain string ${text}\n`;
+
+    it('has the variables and the further files of /etc/default/haproxy', async () => {
+      await host.write('/etc/haproxy/conf.d/extra.cfg', backend('extra'));
+      await host.write(
+        '/etc/default/haproxy',
+        'WEBPORT=8104\nLACKED=10.9.9.9\nPASSWORD=correct-horse\nEXTRAOPTS="-S /run/haproxy-master.sock -f /etc/haproxy/conf.d"\n',
+      );
+      await host.sh('systemctl restart haproxy');
+      await declare('lb', '/etc/haproxy/haproxy.cfg', '"haproxy"', main);
+      expect(await get(8104)).toBe('extra');
+      expect(await host.sh('confetctl service try haproxy')).toContain('passes its check');
+      await host.sh('confetctl put --check /lb "$(cat)"', `${main}\n# checked`);
+    });
+
+    it('the value of a variable is neither in the status nor in the log', async () => {
+      const error = await put('lb', `${main}\n  maxconn 1 "$PASSWORD"`);
+      expect(error).toContain('${PASSWORD}');
+      expect(
+        error + (await host.sh('confetctl render status -w json || true; journalctl -u confetd')),
+      ).not.toContain('correct-horse');
+    });
+
+    it('is not reloaded for an address that the host lacks, unless it can bind that', async () => {
+      const reloads = () => host.sh('systemctl show --property StateChangeTimestampMonotonic haproxy');
+      const before = await reloads();
+      expect(await put('lb', `${main}\n  bind "\${LACKED}:81"`)).toContain(
+        'no network interface of this host has the address 10.9.9.9',
+      );
+      expect(await reloads()).toBe(before);
+      expect(
+        await put('lb', `${main}\n  bind 10.9.9.8:81 transparent\n.if 0\n  bind 10.9.9.7:81\n.endif`),
+      ).toBe('');
+    });
+
+    it('has the account and the drop-ins of each instance of a unit', async () => {
+      await host.write('/etc/systemd/system/lb@.service', INSTANCE_UNIT);
+      for (const [name, port] of [
+        ['a', 8201],
+        ['b', 8202],
+      ] as const) {
+        await host.write(
+          `/etc/systemd/system/lb@${name}.service.d/more.conf`,
+          '[Service]\nEnvironment="EXTRAOPTS=-f /etc/lb/%i.d"\n',
+        );
+        await host.write(`/etc/lb/${name}.env`, `WEBPORT=${port}\n`);
+        await host.write(`/etc/lb/${name}.d/extra.cfg`, backend(name));
+        await host.write(`/etc/lb/${name}.cfg`, `${HAPROXY}\n`);
+        await host.sh(`systemctl daemon-reload; systemctl start lb@${name}`);
+        await declare(
+          name,
+          `/etc/lb/${name}.cfg`,
+          `{ name = "haproxy", config = "/etc/lb/${name}.cfg", unit = "lb@${name}.service" }`,
+          main,
+        );
+        expect(await get(port)).toBe(name);
+      }
+      await host.sh('install -m 600 /dev/null /etc/lb/private.acl');
+      expect(await put('a', `${main}\n  acl private src -f /etc/lb/private.acl`)).toMatch(
+        /check failed[\s\S]*private\.acl/,
+      );
+      expect(await put('a', main)).toBe('');
+    });
+
+    it('keeps its file while an environment file is missing', async () => {
+      await host.sh('mv /etc/lb/b.env /root');
+      expect(await put('b', `${main}\n# new`)).toContain(
+        "lb@b.service needs the environment file /etc/lb/b.env, which doesn't exist",
+      );
+      expect(await get(8202)).toBe('b');
+      await host.sh('mv /root/b.env /etc/lb; until grep -q new /etc/lb/b.cfg; do sleep 0.1; done');
+    });
+  });
+
+  describe('nginx', () => {
+    const main = `user www-data;\n${NGINX}`;
+    const taken = (text: string) => text.replace('listen 80;', 'listen 80; listen 8104;');
+
+    it('has the directives of -g', async () => {
+      await host.sh('systemctl start nginx');
+      await declare('web', '/etc/nginx/nginx.conf', '"nginx"', main);
+      expect(await put('web', `daemon off;\n${main}`)).toMatch(
+        /check failed[\s\S]*"daemon" directive is duplicate/,
+      );
+    });
+
+    it('keeps its directories if a change of its user is refused', async () => {
+      expect(await put('web', taken(`user daemon;\n${NGINX}`))).toContain('port 8104 is in use by haproxy');
+      expect(await host.sh('stat -c %U /var/lib/nginx/* | sort -u')).toBe('www-data\n');
+    });
+
+    it('keeps the PID file of its unit', async () => {
+      expect(await put('web', main.replace('nginx.pid', 'other.pid'))).toContain(
+        'nginx.service has PIDFile=/run/nginx.pid',
+      );
+    });
+
+    it('gets no taken port while it is stopped', async () => {
+      await host.sh('systemctl stop nginx');
+      expect(await put('web', taken(main))).toContain('port 8104 is in use by haproxy');
+      await host.sh('systemctl start nginx');
+      expect(await get(80)).toBe('ok');
+      expect(await put('web', main)).toBe('');
+    });
+  });
+
+  describe.skipIf(!NIGHTLY)('Caddy and Apache', () => {
+    const setVariable = async (unit: string, assignment: string): Promise<void> => {
+      await host.write(
+        `/etc/systemd/system/${unit}.service.d/variable.conf`,
+        `[Service]\nEnvironment=${assignment}\n`,
+      );
+      await host.sh(`systemctl daemon-reload; systemctl restart ${unit}`);
+    };
+
+    it('Caddy has its variables, and its check leaves nothing that belongs to root', async () => {
+      await host.write('/etc/caddy/Caddyfile', ':8300\n');
+      await setVariable('caddy', 'GREETING=hello');
+      const text =
+        '{\nauto_https disable_redirects\nskip_install_trust\n}\n:8300 {\nrespond {$GREETING}\nlog {\noutput file /var/log/caddy/app.log\n}\n}\nlocalhost:8301 {\ntls internal\n}';
+      await declare('caddy', '/etc/caddy/Caddyfile', '"caddy"', text);
+      expect(await get(8300)).toBe('hello');
+      expect(
+        await host.sh(
+          'find /var/log/caddy /var/lib/caddy -user root; find / /root -maxdepth 1 -name caddy -o -name .local',
+        ),
+      ).toBe('');
+      await host.sh('systemctl stop caddy');
+      expect(await put('caddy', `${text}\n:8104 {\n}`)).toContain('port 8104 is in use by haproxy');
+      await put('caddy', text);
+      await host.sh('systemctl start caddy');
+      expect(await put('caddy', `${text}\n# started`)).toBe('');
+    });
+
+    it('Apache has the variables of its unit and of envvars, and gets no address that the host lacks', async () => {
+      await host.write('/etc/apache2/ports.conf', 'Listen 8400\n');
+      await host.sh('echo "export SECOND=8402" >>/etc/apache2/envvars');
+      await setVariable('apache2', 'FIRST=8401');
+      const text = 'Listen ${FIRST}\nListen ${SECOND}';
+      await declare('apache', '/etc/apache2/ports.conf', '"apache2"', text);
+      await Promise.all([get(8401), get(8402)]);
+      expect(await put('apache', `${text}\nListen 10.9.9.9:8403`)).toContain('has the address 10.9.9.9');
+    });
+  });
+});

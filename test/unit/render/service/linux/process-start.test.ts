@@ -1,0 +1,51 @@
+import { type SpawnOptions, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { chmodSync, chownSync, copyFileSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { readProcessStart } from '../../../../../src/render/service/linux/process-start.js';
+
+const NOBODY = { uid: 65_534, gid: 65_534 };
+
+/** Starts a program that copies its input, as cat does. */
+async function startOf([program = '', ...args]: readonly string[], options: SpawnOptions = {}) {
+  const child = spawn(program, args, { ...options, stdio: 'pipe' });
+  onTestFinished(() => void child.kill('SIGKILL'));
+  child.stdin.write('\n');
+  await once(child.stdout, 'data');
+  return readProcessStart(child.pid ?? 0);
+}
+
+it('reads the variables, the arguments and the directory of a process', async () => {
+  expect(await startOf(['/bin/cat', '-u'], { env: { A: 'b' }, cwd: '/usr' })).toMatchObject({
+    uid: process.getuid?.(),
+    hasChangedUser: false,
+    environment: expect.arrayContaining(['A=b']),
+    commandLine: '/bin/cat -u',
+    directory: '/usr',
+  });
+});
+
+describe.skipIf(process.getuid?.() !== 0)('processes of other accounts', () => {
+  it('tells one that was started by its user from one that has dropped its privileges', async () => {
+    expect(await startOf(['/bin/cat'], NOBODY)).toMatchObject({ ...NOBODY, hasChangedUser: false });
+    const script = 'process.setuid(65534); process.stdin.pipe(process.stdout)';
+    expect(await startOf([process.execPath, '-e', script])).toMatchObject({
+      uid: 65_534,
+      hasChangedUser: true,
+    });
+  });
+
+  it('takes nothing from a set-user-ID program', async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'process-start-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    chmodSync(directory, 0o755);
+    const program = join(directory, 'cat');
+    copyFileSync('/bin/cat', program);
+    // It makes root run as nobody, so that nobody else gains anything from it.
+    chownSync(program, NOBODY.uid, NOBODY.gid);
+    chmodSync(program, 0o4500);
+    expect(await startOf([program])).toBeUndefined();
+  });
+});
