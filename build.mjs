@@ -83,6 +83,8 @@ await build({
           priority: 3,
         },
         { name: 'commands', test: /src\/cli\/confetctl\/(run|command|arguments)\.ts$/, priority: 2 },
+        // The renderer needs this too, and must not load the client for it.
+        { name: 'pem', test: /src\/lib\/node\/pem\.ts$/, priority: 2 },
         { name: 'client', test: /src\/(client\/(client|tls-options)|cli\/output\/simple)\.ts$/, priority: 1 },
       ],
     },
