@@ -62,6 +62,8 @@ export const hostFiles: HostFiles = {
   },
 
   async lines(path, from) {
+    // A service that logs only to the journal has no file, and an empty path would name the working directory.
+    if (path === '') return { text: '', end: 0 };
     let opened: OpenFile;
     try {
       opened = openLog(path);

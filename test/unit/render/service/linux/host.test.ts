@@ -119,6 +119,10 @@ test('the tail of a file is what was appended, or all of it after a rotation', a
   expect(await host.files.tail(path, 0)).toHaveLength(16_384);
 });
 
+test('a service without a log file has no lines in it', async () => {
+  expect(await host.files.lines('', 0)).toEqual({ text: '', end: 0 });
+});
+
 describe('a file that the user of a service has replaced', () => {
   test('by a named pipe blocks nothing', async () => {
     const pipe = join(directory, 'pipe');
