@@ -1,4 +1,4 @@
-import { basename, dirname } from 'node:path';
+import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
 import type { BootedHost } from '../../support/booted-host.js';
@@ -156,8 +156,9 @@ export class TrialHost {
     return file;
   }
 
+  /** An item of `for_each` names only the last character of its file, because no two resources may have the same `dest`. */
   #key(name: string): string {
-    return `/files/${name}/${basename(this.#file(name).dest)}`;
+    return `/files/${name}/${this.#file(name).dest.slice(-1)}`;
   }
 
   #isRemovable(name: string): boolean {
@@ -179,7 +180,7 @@ export class TrialHost {
         .filter(([, value]) => value !== undefined)
         .map(([key, value]) => `${key} = ${JSON.stringify(value)}`);
     const target = this.#isRemovable(name)
-      ? { dest: `${dirname(dest)}/{{name}}`, for_each: `/files/${name}/*`, min_entries: 0 }
+      ? { dest: `${dest.slice(0, -1)}{{name}}`, for_each: `/files/${name}/*`, min_entries: 0 }
       : { dest };
     const service = { name: recipe, ...settings, ...(allowRestart && { allow_restart: true }) };
     return [
