@@ -23,6 +23,7 @@ hostsdir=${dirname(file)}
     });
     return {
       settings: {
+        user: 'root',
         config_file: `${directory}/dnsmasq.conf`,
         pid_file: `${directory}/dnsmasq.pid`,
         log_file: `${directory}/dnsmasq.log`,

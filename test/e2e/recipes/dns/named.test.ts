@@ -13,6 +13,7 @@ describeRecipe({
     writeZones(directory);
     return {
       settings: {
+        user: 'root',
         config: file,
         pid_file: `${directory}/named.pid`,
         rndc: `rndc -k ${directory}/rndc.key -p ${control}`,

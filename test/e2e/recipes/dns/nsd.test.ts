@@ -8,7 +8,12 @@ describeRecipe({
   prepare: ({ directory, file, program }) => {
     writeZones(directory);
     return {
-      settings: { config: file, pid_file: `${directory}/nsd.pid`, log_file: `${directory}/nsd.log` },
+      settings: {
+        user: 'root',
+        config: file,
+        pid_file: `${directory}/nsd.pid`,
+        log_file: `${directory}/nsd.log`,
+      },
       start: [program, '-d', '-c', file],
       config: ({ serial, port, include }) => `
 server:

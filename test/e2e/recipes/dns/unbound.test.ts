@@ -5,7 +5,12 @@ describeRecipe({
   recipe: 'unbound',
   program: 'unbound',
   prepare: ({ directory, file, program }) => ({
-    settings: { config: file, pid_file: `${directory}/unbound.pid`, log_file: `${directory}/unbound.log` },
+    settings: {
+      user: 'root',
+      config: file,
+      pid_file: `${directory}/unbound.pid`,
+      log_file: `${directory}/unbound.log`,
+    },
     start: [program, '-d', '-c', file],
     config: ({ serial, port, include }) => `
 server:

@@ -10,6 +10,7 @@ describeRecipe({
     const socket = `${directory}/bird.ctl`;
     return {
       settings: {
+        user: 'root',
         config: file,
         pid_file: `${directory}/bird.pid`,
         log_file: `${directory}/bird.log`,

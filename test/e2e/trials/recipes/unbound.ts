@@ -1,0 +1,86 @@
+import { askHost, PROBE, UNHEALTHY, zone } from '../dns.js';
+import type { Trials } from '../types.js';
+
+const host = (name: string, number: number) => `  local-data: "www.${name}.test. A 10.0.0.${number}"\n`;
+const main = (lines: string) => `include-toplevel: "/etc/unbound/unbound.conf.d/*.conf"
+auth-zone:
+  name: z.example
+  zonefile: /etc/unbound/z.example.zone
+server:
+  interface: 127.0.0.1
+${lines}`;
+const SECOND_ADDRESS = '  interface: 127.0.0.2\n';
+
+export default (): Trials => ({
+  recipe: 'unbound',
+  unit: 'unbound.service',
+  version: "unbound -V | sed -n 's/^Version/Unbound/p'",
+  probe: PROBE,
+  files: {
+    main: { dest: '/etc/unbound/unbound.conf', content: main(host('a', 1)) },
+    part: { dest: '/etc/unbound/unbound.conf.d/part.conf', content: null },
+    secret: { dest: '/etc/unbound/unbound.conf.d/secret.conf', content: null, mode: '0600' },
+    zone: { dest: '/etc/unbound/z.example.zone', content: zone(1, 1) },
+  },
+  ask: [
+    ...['a.test', 'b.test', 'z.example'].map((name) => askHost(`www.${name}`)),
+    askHost('www.a.test', '127.0.0.2'),
+  ].join('\n'),
+  serves: '1 - 1 -',
+  trials: [
+    { kind: 'add', name: 'a host', change: { main: main(host('a', 1) + host('b', 1)) }, serves: '1 1 1 -' },
+    {
+      kind: 'change',
+      name: 'a host',
+      change: { main: main(host('a', 2) + host('b', 1)) },
+      serves: '2 1 1 -',
+    },
+    { kind: 'remove', name: 'a host', change: { main: main(host('a', 2)) }, serves: '2 - 1 -' },
+    {
+      kind: 'add',
+      name: 'a file in unbound.conf.d',
+      change: { part: `server:\n${host('b', 2)}` },
+      serves: '2 2 1 -',
+    },
+    {
+      kind: 'bad',
+      name: 'an unknown keyword in unbound.conf.d',
+      change: { part: 'bogus: yes\n' },
+      says: /bogus/,
+    },
+    { kind: 'remove', name: 'a file in unbound.conf.d', change: { part: null }, serves: '2 - 1 -' },
+    {
+      kind: 'role',
+      name: 'an auth-zone with the same serial',
+      change: { zone: zone(1, 2) },
+      serves: '2 - 2 -',
+    },
+    {
+      kind: 'bad',
+      name: 'an invalid address in an auth-zone',
+      change: { zone: zone(2, 999) },
+      outcome: { bookworm: 'refused', trixie: 'rolled back' },
+    },
+    { kind: 'bad', name: 'an invalid address', change: { main: main(host('a', 999)) } },
+    {
+      kind: 'bad',
+      name: 'a file that only root may read',
+      change: { secret: `server:\n${host('b', 3)}` },
+      says: /Permission denied/,
+    },
+    { kind: 'rollback', name: 'a host that fails the probe', change: { main: main(host('a', UNHEALTHY)) } },
+    {
+      kind: 'restart',
+      name: 'an address to listen on',
+      change: { main: main(host('a', 2) + SECOND_ADDRESS) },
+      serves: '2 - 2 2',
+    },
+    {
+      kind: 'restart',
+      name: 'an address less, with allow_restart',
+      allowRestart: true,
+      change: { main: main(host('a', 2)) },
+      serves: '2 - 2 -',
+    },
+  ],
+});
