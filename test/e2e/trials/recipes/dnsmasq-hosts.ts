@@ -38,7 +38,11 @@ export default (): Trials => ({
       says: /Permission denied/,
     },
     { kind: 'bad', name: 'an invalid address', change: { first: host('a', 999) }, says: /10\.0\.0\.999/ },
-    { kind: 'rollback', name: 'a host of addn-hosts that fails the probe', change: { more: host('a', UNHEALTHY) } },
+    {
+      kind: 'rollback',
+      name: 'a host of addn-hosts that fails the probe',
+      change: { more: host('a', UNHEALTHY) },
+    },
     {
       kind: 'add',
       name: "a file that dnsmasq doesn't read",
