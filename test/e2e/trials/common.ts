@@ -1,20 +1,26 @@
 /** What the trials of several recipes share. */
+import { generateKeyPairSync } from 'node:crypto';
 import { issueKeyPair, type KeyPair } from '../services/tls.js';
 import type { Script } from './types.js';
 
 /** Three certificates, each with a key of its own. */
 export const PAIRS = [await issueKeyPair(), await issueKeyPair(), await issueKeyPair()] as const;
 
+/** A key of another type than those of the certificates. */
+export const RSA_KEY = generateKeyPairSync('rsa', { modulusLength: 2048 })
+  .privateKey.export({ type: 'pkcs8', format: 'pem' })
+  .toString();
+
 /** How {@link askCertificate} prints the certificate of a pair. */
 export const presented = ({ serial }: KeyPair): string => `certificate=${serial.toString(16)}`;
 
 /** Prints the serial number of the certificate that an HTTPS server presents. */
 export const askCertificate = (port: number): Script =>
-  `curl -skm 5 -o /dev/null -w '%{certs}' https://localhost:${port}/ | sed -n 's/^Serial Number:[0:]*/certificate=/p'`;
+  `curl -skm 20 -o /dev/null -w '%{certs}' https://localhost:${port}/ | sed -n 's/^Serial Number:[0:]*/certificate=/p'`;
 
 /** Prints the body of the answer to a request, the status if that is 400 or more, or "-" if there is no answer. */
 export const askHttp = (curlArguments: string): Script =>
-  `status=$(curl -sm 5 -o /tmp/body -w '%{http_code}' ${curlArguments})
+  `status=$(curl -sm 20 -o /tmp/body -w '%{http_code}' ${curlArguments})
   case $status in 000) echo - ;; [45]*) echo $status ;; *) cat /tmp/body; echo ;; esac`;
 
 /** Has another program listen on a TCP port until the reboot. */

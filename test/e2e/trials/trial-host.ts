@@ -4,6 +4,9 @@ import * as v from 'valibot';
 import type { BootedHost } from '../../support/booted-host.js';
 import type { Content, TrialFile, Trials } from './types.js';
 
+/** Many hosts share a machine. */
+const CONFETCTL = 'confetctl --dial-timeout 60s --command-timeout 60s';
+
 const Cause = v.looseObject({ code: v.string(), message: v.string() });
 const Reason = v.looseObject({ ...Cause.entries, cause: v.optional(Cause) });
 const Status = v.object({
@@ -73,7 +76,7 @@ export class TrialHost {
       await this.#host.sh(script.join('\n'), texts[name] ?? '');
     }
     await this.#host.sh(`SYSTEMCTL_SKIP_SYSV=1 systemctl enable --now ${unit}`);
-    await this.#host.sh('confetctl txn', this.#transaction(texts));
+    await this.#host.sh(`${CONFETCTL} txn`, this.#transaction(texts));
     return texts;
   }
 
@@ -103,7 +106,7 @@ export class TrialHost {
 
   /** Stores the texts and waits for the files. Returns the exit code and the output of confetctl. */
   async put(texts: Texts): Promise<{ code: number | null; output: string }> {
-    const command = 'confetctl txn --wait --wait-timeout 100s 2>&1';
+    const command = `${CONFETCTL} txn --wait --wait-timeout 100s 2>&1`;
     const { code, stdout } = await this.#host.run(command, this.#transaction(texts));
     return { code, output: stdout };
   }
@@ -111,7 +114,7 @@ export class TrialHost {
   /** The status of the files, once none of them is pending. */
   status(): Promise<FileStatus[]> {
     const read = async () => {
-      const { stdout, stderr } = await this.#host.run('confetctl render status -w json');
+      const { stdout, stderr } = await this.#host.run(`${CONFETCTL} render status -w json`);
       if (stdout === '') throw new Error(stderr);
       const status = v.parse(Status, JSON.parse(stdout));
       if (status.config_errors.length > 0) throw new Error(JSON.stringify(status.config_errors));

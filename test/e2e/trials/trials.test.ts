@@ -12,7 +12,7 @@ import { TrialRun } from './run.js';
 
 const { TRIALS, SUITE } = process.env;
 const isFullRun = NIGHTLY || TRIALS !== undefined;
-const selected = TRIALS ?? (NIGHTLY ? 'all' : 'nginx');
+const selected = TRIALS ?? (NIGHTLY ? 'all' : 'nginx,haproxy');
 const names = selected === 'all' ? NAMES : selected.split(',');
 const suites = [...RELEASES.keys()].filter((suite) =>
   SUITE === undefined ? isFullRun || suite === 'trixie' : suite === SUITE,

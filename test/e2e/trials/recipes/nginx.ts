@@ -1,4 +1,4 @@
-import { askCertificate, askHttp, HTPASSWD, occupyPort, PAIRS, presented } from '../common.js';
+import { askCertificate, askHttp, HTPASSWD, occupyPort, PAIRS, presented, RSA_KEY } from '../common.js';
 import type { Trials } from '../types.js';
 
 const [first, second, third] = PAIRS;
@@ -98,6 +98,13 @@ export default (): Trials => ({
       says: /key values mismatch/,
     },
     {
+      kind: 'bad',
+      name: 'a key of another type than the certificate',
+      change: { key: RSA_KEY },
+      says: /belong/,
+      requires: 'openssl',
+    },
+    {
       kind: 'role',
       name: 'a password file',
       change: { users: HTPASSWD.alice + HTPASSWD.bob },
@@ -115,6 +122,13 @@ export default (): Trials => ({
       before: occupyPort(9999),
       change: { main: main(server(8080, 'two') + server(9999, 'taken')) },
       says: /9999/,
+    },
+    { kind: 'bad', name: 'a line without a password', change: { users: 'bob\n' }, says: /line 1/ },
+    {
+      kind: 'rollback',
+      name: 'a port that moves from all addresses to one',
+      change: { main: main(server('127.0.0.1:8080', 'three')) },
+      says: /Address already in use/,
     },
     {
       kind: 'rollback',
