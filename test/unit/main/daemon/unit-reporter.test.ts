@@ -20,7 +20,7 @@ function follow(state: UnitState) {
   });
   const pass = async (seconds: number): Promise<void> => {
     for (let second = 0; second < seconds; second++) {
-      await clock.advance(1_000);
+      clock.advance(1_000);
       await setImmediate();
     }
   };

@@ -32,7 +32,10 @@ it('finds each version until it is compacted, and compaction leaves no other row
         for (let count = 0; count < times; count++) {
           const value = `${store.revision}`;
           entry(store, (txn) => {
-            for (const isPut of puts) isPut ? txn.put(key, Buffer.from(value), 0n) : txn.delete(key);
+            for (const isPut of puts) {
+              if (isPut) txn.put(key, Buffer.from(value), 0n);
+              else txn.delete(key);
+            }
           });
           model.txn(puts.map((isPut) => (isPut ? { put: key, value, lease: 0n } : { remove: key, end: '' })));
         }
@@ -94,7 +97,7 @@ describe('rows read for a key with 100,000 versions', () => {
   it.each([2, 50_000, 99_999])('a read at revision %i', async (revision) => {
     const read = async (end: string) => {
       const { kvs } = await store.range(query('hot', end, { revision }));
-      expect(kvs.map(({ value }) => `${value}`)).toEqual([`${revision - 1}`]);
+      expect(kvs.map(({ value }) => value.toString())).toEqual([`${revision - 1}`]);
     };
     expect(await rowsRead(() => read(''))).toBeLessThanOrEqual(3);
     expect(await rowsRead(() => read('\0'))).toBeLessThan(50);
