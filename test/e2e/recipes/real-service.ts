@@ -14,8 +14,6 @@ export interface RealService {
   readonly except?: readonly BadChange[];
   /** Bad changes that the service ignores, so that it loads the rest of the file. */
   readonly harmless?: readonly BadChange[];
-  /** Set if changing the port needs a restart, which the recipe rejects as too disruptive. */
-  readonly keepsPort?: true;
   prepare(context: ServiceContext): Setup | Promise<Setup>;
 }
 

@@ -109,13 +109,10 @@ ${commands}`,
 
     test('applies a valid change', () => expectApplied(nextConfig()));
 
-    if (service.keepsPort === true)
-      test('rejects a change of port', async () => expectRejected(nextConfig({ port: await claimPort() })));
-    else
-      test.skipIf(!kinds.includes('port in use'))('applies a change of port', async () => {
-        port = await claimPort();
-        await expectApplied(nextConfig({ port }));
-      });
+    test.skipIf(!kinds.includes('port in use'))('applies a change of port', async () => {
+      port = await claimPort();
+      await expectApplied(nextConfig({ port }));
+    });
 
     test.each(kinds)('keeps serving after a bad change: %s', async (kind) => {
       const text = await badChanges[kind]();

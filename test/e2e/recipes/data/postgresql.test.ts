@@ -7,8 +7,7 @@ import { describeRecipe } from '../recipe-suite.js';
 describeRecipe({
   recipe: 'postgresql',
   program: 'postgres',
-  keepsPort: true,
-  prepare: async ({ directory, file, program, port }) => {
+  prepare: async ({ directory, file, program }) => {
     const as = asUser('postgres');
     const programs = dirname(realpathSync(program));
     const data = `${directory}/data`;
@@ -31,7 +30,7 @@ describeRecipe({
         programs,
         options: `-D ${data}`,
         as_user: as.join(' '),
-        psql: `psql -h ${directory} -p ${port} -U postgres`,
+        psql: `psql -h ${directory} -p "$(sed -n 4p ${data}/postmaster.pid)" -U postgres`,
       },
       start: [become, ...options, program, '-D', data, '-c', `config_file=${file}`],
       config: ({ serial, port, include }) => `

@@ -8,7 +8,6 @@ import { describeRecipe } from '../recipe-suite.js';
 describeRecipe({
   recipe: 'supervisor',
   program: 'supervisord',
-  keepsPort: true,
   // supervisorctl is written in Python, and slow to start.
   reloadTimeout: '10s',
   // An include is a glob, which may match no files.

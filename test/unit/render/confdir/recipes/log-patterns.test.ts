@@ -56,6 +56,8 @@ const LINES: Readonly<Record<string, { loaded: string[]; refused?: string[]; oth
       '2026-12-23 17:29:02.458 UTC [22055] ERROR syntax error in configuration (b.ini:3), stopping loading',
     ],
     others: [
+      "2026-12-23 17:29:05.560 UTC [22055] WARNING dropping database 'gone' as it does not exist anymore",
+      '2026-12-23 17:29:05.560 UTC [22055] WARNING losing forced user not supported, keeping old setting',
       '2026-12-23 17:29:05.560 UTC [22055] WARNING C-0x5588ecdbea70: (nodb)/(nouser)@10.0.0.1:5 pooler error: no such user',
       '2026-12-23 17:29:05.560 UTC [22055] ERROR S-0x5588ecdbea70: test/a@10.0.0.1:5 got packet from server',
       '2026-12-23 17:29:05.560 UTC [22055] LOG C-0x5588ecdbea70: test/[1] ERROR x@10.0.0.1:5 login attempt: got SIGHUP, re-reading config',

@@ -1,0 +1,61 @@
+import type { Trials } from '../types.js';
+
+const main = (...jobs: string[]) => `rule_files: [rules/*.yml]
+scrape_configs: [${jobs.map((job) => `{ ${job} }`).join(', ')}]
+`;
+const rules = (name: string, expression = 'up') =>
+  `groups: [{ name: all, rules: [{ record: ${name}, expr: "${expression}" }] }]\n`;
+
+export default (): Trials => ({
+  recipe: 'prometheus',
+  unit: 'prometheus.service',
+  version: `prometheus --version 2>&1 | awk 'NR == 1 { sub(/\\+.*/, "", $3); print "Prometheus", $3 }'`,
+  probe: '{ command = "curl -s localhost:9090/api/v1/status/config | grep -q job_name", timeout = "2s" }',
+  files: {
+    main: { dest: '/etc/prometheus/prometheus.yml', content: main('job_name: one') },
+    rules: { dest: '/etc/prometheus/rules/site.yml', content: null },
+    stray: { dest: '/etc/prometheus/stray/site.yml', content: null },
+  },
+  ask: `curl -sm 5 localhost:9090/api/v1/status/config | jq -r .data.yaml | sed -n 's/.*job_name: //p'
+    curl -sm 5 localhost:9090/api/v1/rules | jq -r '.data.groups[].rules[].name'`,
+  serves: 'one',
+  trials: [
+    {
+      kind: 'add',
+      name: 'a job',
+      change: { main: main('job_name: one', 'job_name: two') },
+      serves: 'one two',
+    },
+    {
+      kind: 'change',
+      name: 'a job',
+      change: { main: main('job_name: one', 'job_name: three') },
+      serves: 'one three',
+    },
+    { kind: 'remove', name: 'a job', change: { main: main('job_name: one') }, serves: 'one' },
+    { kind: 'role', name: 'a file of rules', change: { rules: rules('first') }, serves: 'one first' },
+    { kind: 'bad', name: 'an invalid expression', change: { rules: rules('second', 'sum(') }, says: /parse/ },
+    { kind: 'remove', name: 'a file of rules', change: { rules: null }, serves: 'one' },
+    {
+      kind: 'bad',
+      name: 'an unknown field',
+      change: { main: main('job_name: one, bogus: 1') },
+      says: /bogus/,
+    },
+    {
+      kind: 'bad',
+      name: 'a CA file that only root can read',
+      before: 'install -m 600 /etc/ssl/certs/ca-certificates.crt /etc/root.crt',
+      change: { main: main('job_name: secure, tls_config: { ca_file: /etc/root.crt }') },
+      says: /can't read/,
+    },
+    { kind: 'rollback', name: 'a file that fails the probe', change: { main: main() } },
+    {
+      kind: 'role',
+      name: "rules that rule_files doesn't name",
+      change: { stray: rules('stray') },
+      outcome: 'unverified',
+      says: /rule_files/,
+    },
+  ],
+});

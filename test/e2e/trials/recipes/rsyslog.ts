@@ -1,0 +1,83 @@
+import { occupyPort } from '../common.js';
+import type { Trials } from '../types.js';
+
+const input = (port: number, answer: string, address = '127.0.0.1') => `
+template(name="t${port}" type="string" string="${answer}\\n")
+ruleset(name="r${port}") { action(type="omfile" file="/var/log/answers-${port}" template="t${port}") }
+input(type="imtcp" address="${address}" port="${port}" ruleset="r${port}")
+`;
+const main = (answer: string, more = '') => input(5140, answer) + more;
+
+export default (): Trials => ({
+  recipe: 'rsyslog',
+  unit: 'rsyslog.service',
+  version: `rsyslogd -v | awk 'NR == 1 { print "rsyslog", $2 }'`,
+  probe: '{ tcp = "127.0.0.1:5140", timeout = "2s" }',
+  // Debian's file stays. In a container, rsyslog complains about its module imklog at each start.
+  setup: `echo 'module(load="imtcp")' >/etc/rsyslog.d/00-tcp.conf`,
+  files: {
+    main: { dest: '/etc/rsyslog.conf', append: true, content: main('one') },
+    fragment: { dest: '/etc/rsyslog.d/extra.conf', content: null },
+  },
+  ask: `for port in 5140 5141; do
+      : >/var/log/answers-$port
+      logger --tcp --server 127.0.0.1 --port $port question && sleep 0.2 && tail -n 1 /var/log/answers-$port || echo -
+    done`,
+  serves: 'one -',
+  trials: [
+    {
+      kind: 'change',
+      name: 'a template',
+      change: { main: main('two') },
+      serves: 'two -',
+      outcome: 'restarted',
+    },
+    {
+      kind: 'add',
+      name: 'an input in rsyslog.d',
+      change: { fragment: input(5141, 'extra') },
+      serves: 'two extra',
+      outcome: 'restarted',
+    },
+    {
+      kind: 'role',
+      name: 'a file in rsyslog.d',
+      change: { fragment: input(5141, 'other') },
+      serves: 'two other',
+      outcome: 'restarted',
+    },
+    {
+      kind: 'bad',
+      name: 'an unknown parameter in rsyslog.d',
+      change: { fragment: 'action(type="omfile" file="/var/log/a" bogus="1")\n' },
+      says: /bogus/,
+    },
+    { kind: 'remove', name: 'an input', change: { fragment: null }, serves: 'two -', outcome: 'restarted' },
+    {
+      kind: 'bad',
+      name: 'a missing module',
+      change: { main: main('three', 'module(load="missing")\n') },
+      says: /missing/,
+    },
+    {
+      kind: 'bad',
+      name: 'a port that is taken',
+      before: occupyPort(9999),
+      change: { main: main('three', input(9999, 'taken')) },
+      says: /9999/,
+    },
+    {
+      kind: 'rollback',
+      name: 'an address that the host lacks',
+      change: { main: main('three', input(5141, 'lost', '10.9.9.9')) },
+    },
+    { kind: 'rollback', name: 'a file that fails the probe', change: { main: input(5142, 'moved') } },
+    {
+      kind: 'add',
+      name: "a remote server that can't be reached",
+      change: { main: main('four', '*.* action(type="omfwd" target="127.0.0.1" port="9" protocol="tcp")\n') },
+      serves: 'four -',
+      outcome: 'restarted',
+    },
+  ],
+});
