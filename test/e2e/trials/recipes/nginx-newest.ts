@@ -1,9 +1,11 @@
 import { run } from '../../../support/child.js';
-import { askCertificate, PAIRS, presented } from '../common.js';
+import { issueKeyPair } from '../../services/tls.js';
+import { askCertificate, presented } from '../common.js';
 import type { Trials } from '../types.js';
 import nginx from './nginx.js';
 
-const [first, second, third] = PAIRS;
+// No other server presents these.
+const [first, second, third] = [await issueKeyPair(), await issueKeyPair(), await issueKeyPair()];
 
 const debian = nginx();
 const last = debian.trials.findLast(({ serves }) => serves !== undefined)?.serves;
