@@ -7,7 +7,7 @@ import { STOPPING } from './proof/prove.js';
 import type { ProofPoll, ProofStrategy } from './proof/strategy.js';
 import { canRestart } from './reload.js';
 import { contentDigest, type ReplacedVersions } from './replaced-versions.js';
-import { type Load, loadKey, planLoads, planStart } from './roles.js';
+import { type Load, loadingOf, loadKey, planLoads, planStart } from './roles.js';
 import { compareStartupSettings, type StartupSettings } from './startup-settings.js';
 import { StepRecorder } from './steps.js';
 import type { FileChange, NotInForce, ServiceResult, ServiceSpec, ServiceStep } from './types.js';
@@ -251,17 +251,22 @@ export class Activation {
       };
     if (doubt !== undefined)
       return { ...result, status: 'unverified', reason: `it can't be compared with the file: ${doubt}` };
-    const uncompared = this.#subjects.filter(({ comparison }) => comparison === undefined);
-    if (!this.#hasStarted && uncompared.some(({ settings }) => settings.state === 'unknown'))
+    if (!this.#hasStarted && this.#subjects.some(({ settings }) => settings.state === 'unknown'))
       return { ...result, status: 'unverified', reason: UNKNOWN_SETTINGS };
-    // A comparison is a proof too, but it doesn't make up for a probe that fails.
+    // A comparison doesn't make up for a probe that fails.
     const isProven =
       this.#subjects.length > 0 &&
-      uncompared.length === 0 &&
+      this.#subjects.every((subject) => this.#isProvenByComparison(subject)) &&
       this.steps.findLast(({ type }) => type === 'probe')?.ok !== false;
     return result.status === 'unverified' && isProven
       ? { ...result, status: 'active', reason: 'it runs with what the files say' }
       : result;
+  }
+
+  /** Where a recipe has a proof of its own, its comparison may look only for what that proof misses. */
+  #isProvenByComparison({ file, comparison }: Subject): boolean {
+    const { proof, reload } = loadingOf(this.#options.spec, file);
+    return comparison?.state === 'same' && (proof.type === 'exit' || reload === undefined);
   }
 
   #findNotInForce(result: AttemptResult): ReadonlyMap<string, NotInForce> {

@@ -128,6 +128,8 @@ export interface Sockets {
    * rejects with EACCES unless the socket belongs to that user.
    */
   request(path: string, text: string, signal: AbortSignal, owner?: number): Promise<string>;
+  /** The user ID of the owner of a Unix socket. */
+  owner(path: string): Promise<number>;
   /** Resolves when a TCP connection is accepted, and closes it. */
   connect(host: string, port: number, signal: AbortSignal): Promise<void>;
 }

@@ -144,6 +144,8 @@ export interface FileChange {
   readonly after: Buffer | undefined;
   /** Whether `before` is undefined because there was no file. */
   readonly isNew?: boolean | undefined;
+  /** Whether nothing has shown that the service has loaded `before`, as when confetd takes a file over. */
+  readonly isBeforeAssumed?: boolean | undefined;
   /** Set if the version before this one wasn't in force. */
   readonly notInForce?: NotInForce | undefined;
 }

@@ -27,7 +27,7 @@ import { groupKeyOf, type Members } from './members.js';
 import type { Pauses } from './pauses.js';
 import { slotFailure, slotRequest, swapWithinMs } from './rollout.js';
 import type { RolloutSlots } from './rollout-slots.js';
-import { failuresOf, loadedContent, type Transaction } from './transaction.js';
+import { failuresOf, isLoadAssumed, loadedContent, type Transaction } from './transaction.js';
 
 export interface ReconcileDeps {
   readonly files: RenderFiles;
@@ -216,6 +216,7 @@ export class Reconcile {
       role: resource.role,
       allowsRestart: resource.allowsRestart,
       before: spec && loadedContent(file, observed.file),
+      isBeforeAssumed: isLoadAssumed(file),
       after: desired.content,
     }));
     const { method, pressure, conflicts } = await service.prepare(files);
@@ -393,7 +394,7 @@ export class Reconcile {
     const before =
       record.value.dueReload === undefined ? loadedContent(file, draft.observed.file) : undefined;
     const isNew = draft.observed.file === undefined && !record.value.applied?.sha256;
-    return { ...common, before, isNew, after: draft.desired.content };
+    return { ...common, before, isBeforeAssumed: isLoadAssumed(file), isNew, after: draft.desired.content };
   }
 
   /** The resource of a file that is in place, with its role. A rollback has the role of the change. */

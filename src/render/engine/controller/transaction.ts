@@ -220,6 +220,14 @@ export function loadedContent(
   );
 }
 
+/** Whether nothing has shown that the service has read its `loadedContent`. It may have been edited without a reload. */
+export function isLoadAssumed({ record }: ManagedFile): boolean {
+  const { applied, service } = record.value;
+  return (
+    applied === undefined || service === undefined || (service.restored ?? service).status === 'unverified'
+  );
+}
+
 function entryOf({ file, change, desired, observed }: Draft): JournalEntry {
   const { dest, stageDir, inPlace, backup, item } = file.resource;
   const found = observed.file;

@@ -37,8 +37,9 @@ const ORDER_INDEPENDENT = /^(roundrobin|leastconn|random)\b/;
  */
 export function serverChanges(files: readonly FileChange[]): readonly BackendChange[] | undefined {
   const changes: BackendChange[] = [];
-  for (const { before, after } of files) {
-    if (before === undefined || after === undefined) return undefined;
+  for (const { before, after, isBeforeAssumed } of files) {
+    // HAProxy shows its servers, but not whether it has the other lines of the previous file.
+    if (before === undefined || after === undefined || isBeforeAssumed === true) return undefined;
     if (before.equals(after)) continue;
     const found = compareFiles(before, after);
     if (found === undefined || found.length === 0) return undefined;

@@ -40,6 +40,8 @@ export interface DataPlan {
 
 interface DataDeps {
   readonly socket: CommandSocket;
+  /** The user who controls the socket or the process. Undefined if that is root or confetd's own user. */
+  readonly recipient: number | undefined;
   readonly host: Host;
   readonly main: ProcessInfo;
   readonly signal: AbortSignal;
@@ -67,9 +69,10 @@ export class DataUpdate {
    * could differ from that of a reload.
    */
   async plan(files: readonly FileChange[]): Promise<DataPlan> {
+    const { host, recipient } = this.#deps;
     const patternFiles: (readonly Patterns[])[] = [];
     const others: FileChange[] = [];
-    const certificates = new CertificateFiles(this.#inventory, this.#deps.host);
+    const certificates = new CertificateFiles(this.#inventory, this.#deps);
     for (const file of files) {
       const { dest, before, after, role } = file;
       if (role === 'main' || before === undefined || after === undefined) {
@@ -80,7 +83,8 @@ export class DataUpdate {
       const copies = await this.#planPatterns({ dest, before, after });
       if (copies.length > 0) patternFiles.push(copies);
       const isCertificate = isPem(after) && (await certificates.add(dest, after));
-      if (copies.length > 0 || isCertificate) await this.#assertMayRead(dest);
+      if (copies.length > 0 || isCertificate)
+        assertMayReceive(recipient, dest, (await host.files.identify(dest))?.uid);
       else if (hasDataRole(file))
         throw new Error(`HAProxy doesn't list ${dest} as a map, an ACL file or a certificate`);
       else others.push(file);
@@ -134,28 +138,20 @@ export class DataUpdate {
     }
     return copies;
   }
-
-  /** Any user can start a process that looks like HAProxy and lists any file. It must not learn a secret that way. */
-  async #assertMayRead(dest: string): Promise<void> {
-    const { host, main } = this.#deps;
-    const user = await host.processes.untrustedUid(main.pid);
-    if (user !== undefined && (await host.files.identify(dest))?.uid !== user)
-      throw new Error(`HAProxy's master process runs as user ${user}, who doesn't own ${dest}`);
-  }
 }
 
 /** Collects the changed PEM files, and combines each certificate with its key. */
 class CertificateFiles {
   readonly #inventory: Inventory;
-  readonly #host: Host;
+  readonly #deps: DataDeps;
   /** The new contents, by HAProxy's name for the file. */
   readonly #texts = new Map<string, string>();
   /** For each affected certificate, all of HAProxy's names for it. */
   readonly #aliases = new Map<string, readonly string[]>();
 
-  constructor(inventory: Inventory, host: Host) {
+  constructor(inventory: Inventory, deps: DataDeps) {
     this.#inventory = inventory;
-    this.#host = host;
+    this.#deps = deps;
   }
 
   /** Returns whether HAProxy has loaded the file as a certificate or as the key of one. */
@@ -194,12 +190,22 @@ class CertificateFiles {
   }
 
   async #read(name: string): Promise<string> {
-    const text =
-      this.#texts.get(name) ??
-      (await this.#host.files.read(await this.#inventory.pathOf(name), MAX_PEM_BYTES))?.text;
-    if (text === undefined) throw new Error(`there is no ${name}`);
-    return text;
+    const changed = this.#texts.get(name);
+    if (changed !== undefined) return changed;
+    const { host, recipient } = this.#deps;
+    const file = await host.files.read(await this.#inventory.pathOf(name), MAX_PEM_BYTES);
+    if (file === undefined) throw new Error(`there is no ${name}`);
+    assertMayReceive(recipient, name, file.untrustedUid);
+    return file.text;
   }
+}
+
+/** Any user can start a process that looks like HAProxy and lists any file. It must not learn a secret that way. */
+function assertMayReceive(recipient: number | undefined, name: string, owner: number | undefined): void {
+  if (recipient !== undefined && owner !== recipient)
+    throw new Error(
+      `HAProxy's master process or its socket belongs to user ${recipient}, who doesn't own ${name}`,
+    );
 }
 
 function describeUnknown({ dest, after }: FileChange): string {

@@ -1,16 +1,19 @@
 import { messageOf } from '../../../lib/index.js';
-import type { Host } from '../host.js';
+import type { Host, ProcessInfo } from '../host.js';
 import type { LiveUpdateResult } from '../proof/strategy.js';
 import type { FileChange } from '../types.js';
 import type { CommandSocket, RunningServer } from './command-socket.js';
 import { type Backend, parseConfiguration, type ServerLine } from './configuration.js';
+import { hasDataRole } from './data-files.js';
+import { Inventory } from './inventory.js';
 
 const LOADS_STATE = /^[ \t]*load-server-state-from-file[ \t]+(?:global|local)\b/m;
 const HAS_CONDITIONS = /^[ \t]*\.if\s/m;
 const MAX_CONFIG_BYTES = 64 << 20;
 
 interface CorrectionDeps {
-  readonly host: Pick<Host, 'files'>;
+  readonly host: Pick<Host, 'files' | 'processes'>;
+  readonly main: ProcessInfo;
   readonly connect: () => Promise<CommandSocket>;
   readonly signal: AbortSignal;
 }
@@ -23,19 +26,28 @@ interface CorrectionDeps {
 export async function correctLoadedState(
   changes: readonly FileChange[],
   config: string | undefined,
-  { host, connect, signal }: CorrectionDeps,
+  { host, main, connect, signal }: CorrectionDeps,
 ): Promise<LiveUpdateResult | undefined> {
-  const files = changes.flatMap(({ after }) => after ?? []);
+  const texts = new Map<string, Buffer>();
+  for (const file of changes)
+    if (file.after !== undefined && !hasDataRole(file)) texts.set(file.dest, file.after);
   if (config !== undefined && !changes.some(({ dest }) => dest === config)) {
-    const main = await host.files.read(config, MAX_CONFIG_BYTES).catch(() => undefined);
-    if (main !== undefined) files.push(Buffer.from(main.text));
+    const file = await host.files.read(config, MAX_CONFIG_BYTES).catch(() => undefined);
+    if (file !== undefined) texts.set(config, Buffer.from(file.text));
   }
-  if (!files.some((file) => LOADS_STATE.test(file.toString()))) return undefined;
+  const anyMatches = (pattern: RegExp) => [...texts.values()].some((text) => pattern.test(text.toString()));
+  if (!anyMatches(LOADS_STATE)) return undefined;
   try {
-    if (files.some((file) => HAS_CONDITIONS.test(file.toString()))) throw new Error('a file has conditions');
     const socket = await connect();
+    // A map or an ACL file may have any name, and its entries may look like the lines of a backend.
+    const inventory = new Inventory({ socket, host, main, signal });
+    for (const dest of texts.keys())
+      for (const kind of dest === config ? [] : (['map', 'acl'] as const))
+        if ((await inventory.namesOf(kind, dest)).length > 0) texts.delete(dest);
+    if (!anyMatches(LOADS_STATE)) return undefined;
+    if (anyMatches(HAS_CONDITIONS)) throw new Error('a file has conditions');
     let count = 0;
-    for (const backend of files.flatMap((file) => parseConfiguration(file)?.backends ?? []))
+    for (const backend of [...texts.values()].flatMap((text) => parseConfiguration(text)?.backends ?? []))
       count += await correctBackend(backend, socket, signal);
     if (count === 0) return undefined;
     return { complete: true, text: `outdated values from its server state file: ${count} corrected` };

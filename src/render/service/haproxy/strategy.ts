@@ -30,6 +30,8 @@ interface SocketInfo {
   readonly path: string;
   readonly sockets: Pick<Sockets, 'request'>;
   readonly list: ProcessList | undefined;
+  /** See `DataDeps.recipient`. */
+  readonly recipient: number | undefined;
 }
 
 interface UpdatePlan {
@@ -66,12 +68,14 @@ export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
     // Any user can start a process that looks like HAProxy, and name any socket in its command line.
     const user = await processes.untrustedUid(main.pid);
     for (const path of await socketPaths(main)) {
-      const owner = path === configured ? undefined : user;
-      const sockets: SocketInfo['sockets'] = {
-        request: (to, text, deadline) => host.sockets.request(to, text, deadline, owner),
-      };
       try {
-        return { path, sockets, list: await processList(path, sockets, signal) };
+        // All requests go to a socket of this one user, even if the process exits or the socket is replaced.
+        const owner = (path === configured ? undefined : user) ?? (await host.sockets.owner(path));
+        const sockets: SocketInfo['sockets'] = {
+          request: (to, text, deadline) => host.sockets.request(to, text, deadline, owner),
+        };
+        const recipient = [0, host.accounts.ownUid].includes(owner) ? user : owner;
+        return { path, sockets, recipient, list: await processList(path, sockets, signal) };
       } catch (error) {
         failure = error;
       }
@@ -97,8 +101,8 @@ export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
     });
   }
 
-  const connect = (main: ProcessInfo, signal: AbortSignal): Promise<CommandSocket> =>
-    querySocket(main, signal).then(commandSocket, explainSocketError);
+  const requireSocket = (main: ProcessInfo, signal: AbortSignal): Promise<SocketInfo> =>
+    querySocket(main, signal).catch(explainSocketError);
 
   const listWorkers = async ({ pid, program }: ProcessInfo): Promise<readonly number[]> =>
     (await processes.children(pid)).filter((child) => child.program === program).map((child) => child.pid);
@@ -134,11 +138,12 @@ export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
     const changed = files.filter(({ before, after }) => after === undefined || !before?.equals(after));
     // Without a change, the reload was requested explicitly.
     if (changed.length === 0) return undefined;
-    const info = await waitForSocket(main, signal);
-    if (info === undefined && !changed.some(hasDataRole) && serverChanges(changed) === undefined)
+    const found = await waitForSocket(main, signal);
+    if (found === undefined && !changed.some(hasDataRole) && serverChanges(changed) === undefined)
       return undefined;
-    const socket = info === undefined ? await connect(main, signal) : commandSocket(info);
-    const dataUpdate = new DataUpdate({ socket, host, main, signal });
+    const info = found ?? (await requireSocket(main, signal));
+    const socket = commandSocket(info);
+    const dataUpdate = new DataUpdate({ socket, recipient: info.recipient, host, main, signal });
     const data = await dataUpdate.plan(changed);
     if (data.others.length === 0) return { socket, dataUpdate, data, servers: undefined };
     const servers = serverChanges(data.others);
@@ -204,7 +209,12 @@ export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
     },
 
     correct: (files, config, main, signal) =>
-      correctLoadedState(files, config, { host, connect: () => connect(main, signal), signal }),
+      correctLoadedState(files, config, {
+        host,
+        main,
+        connect: () => requireSocket(main, signal).then(commandSocket),
+        signal,
+      }),
   };
 }
 

@@ -32,19 +32,29 @@ export const linuxSockets: Sockets = {
     }
   },
 
-  async request(path, text, signal, owner) {
-    // Links below the root directory of a process are resolved as that process sees them.
-    const [, proc, start, rest = path] = /^(\/proc\/\d+)\/(root|cwd)(\/.*)$/s.exec(path) ?? [];
-    const inside = start === 'cwd' ? `${readlinkSync(`${proc}/cwd`)}${rest}` : rest;
-    return withSocket(inside, proc === undefined ? '' : `${proc}/root`, (handle, { uid }) => {
+  request: (path, text, signal, owner) =>
+    withSocketOfProcess(path, async (handle, name, uid) => {
       if (owner !== undefined && uid !== owner)
-        throw systemError('EACCES', `${inside} doesn't belong to ${describeUser(owner)}`);
-      return exchange(handle, inside, text, signal);
-    });
-  },
+        throw systemError('EACCES', `${name} doesn't belong to ${describeUser(owner)}`);
+      return exchange(handle, name, text, signal);
+    }),
+
+  owner: (path) => withSocketOfProcess(path, async (_handle, _name, uid) => uid),
 
   connect: (host, port, signal) => awaitEventAndClose(connect({ host, port }), 'connect', signal),
 };
+
+/** Links below the root directory of a process are resolved as that process sees them. */
+async function withSocketOfProcess<T>(
+  path: string,
+  use: (handle: string, name: string, uid: number) => Promise<T>,
+): Promise<T> {
+  const [, proc, start, rest = path] = /^(\/proc\/\d+)\/(root|cwd)(\/.*)$/s.exec(path) ?? [];
+  const inside = start === 'cwd' ? `${readlinkSync(`${proc}/cwd`)}${rest}` : rest;
+  return withSocket(inside, proc === undefined ? '' : `${proc}/root`, (handle, { uid }) =>
+    use(handle, inside, uid),
+  );
+}
 
 /** Anybody can compare these inodes, which differ between network namespaces. /proc/PID/ns is closed to other users. */
 function sharesNetwork(pid: number): boolean {

@@ -145,6 +145,30 @@ describe('a file that an operator has edited, which the service never read', () 
   );
 });
 
+it('a service is only assumed to run with a file that was taken over, or whose change is unverified', async () => {
+  const rig = await started();
+  const assumed: unknown[] = [];
+  const { service } = rig;
+  const apply = service.apply.bind(service);
+  service.apply = (change, signal) => {
+    assumed.push(change.files[0]?.isBeforeAssumed);
+    return apply(change, signal);
+  };
+  service.status = 'shows nothing';
+  await rig.put({ '/a': '2' });
+  service.status = 'runs';
+  await rig.put({ '/a': '3' });
+  await rig.put({ '/a': '4' });
+  expect(assumed).toEqual([false, true, false]);
+
+  // Without its records, confetd finds the file as it should be, and has no reason to reload.
+  await rig.renderer.shutdown();
+  const files = rig.files.reboot('all');
+  const again = await started({ source: rig.source, service, files, stateDirectory: '/other' });
+  await again.put({ '/a': '5' });
+  expect(assumed.slice(3)).toEqual([true]);
+});
+
 describe('a file that an operator edits while its service loads it', () => {
   it.each([0, 3])(
     'is restored if the service rejects it, with a backup of the edit (backup = %i)',

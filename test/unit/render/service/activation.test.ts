@@ -228,6 +228,18 @@ describe('compare_cmd', () => {
     expect(await apply([write(CONFIG, 'first second')])).toMatchObject({ status: 'active' });
   });
 
+  test('doesn’t stand in for a proof that can’t be observed', async () => {
+    setSpec({ ...spec, proof: { type: 'log', loaded: 'loaded', refused: undefined } });
+    host.files.lines = () => Promise.reject(new Error('permission denied'));
+    expect(await apply([write(CONFIG, 'first second')])).toMatchObject({ status: 'unverified' });
+  });
+
+  test('says nothing about the settings of restart_for', async () => {
+    setSpec({ ...spec, restartFor: ['second'] });
+    const file = write(CONFIG, 'first second', { before: undefined });
+    expect(await apply([file])).toMatchObject({ status: 'unverified' });
+  });
+
   test('finds what an earlier change has failed to remove, until that is back', async () => {
     await apply([write(CONFIG, 'second')]);
     expect(reasons()).toEqual(['first is still there']);

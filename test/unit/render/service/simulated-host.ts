@@ -186,10 +186,11 @@ export class SimulatedHost implements Host {
     },
     lacksAddress: (address) => Promise.resolve(this.foreignAddresses.has(address)),
     openedBy: (pid) => Promise.resolve(this.running.get(pid)?.sockets ?? new Set()),
+    owner: (path) => Promise.resolve(this.owners.get(path) ?? 0),
     request: async (path, text, _signal, owner) => {
       const respond = this.unixSockets.get(path);
       if (respond === undefined) throw systemError('ENOENT');
-      if (owner !== undefined && this.owners.get(path) !== owner) throw systemError('EACCES');
+      if (owner !== undefined && (this.owners.get(path) ?? 0) !== owner) throw systemError('EACCES');
       return respond(text);
     },
     connect: async (_host, port) => {

@@ -156,6 +156,30 @@ describe('maps', () => {
     expect(await update(change())).toMatchObject({ complete: true });
   });
 
+  test('so is a socket of another user, whatever has become of the process', async () => {
+    host.owners.set(SOCKET, 99);
+    expect((await update(change()))?.text).toContain("user 99, who doesn't own /a.map");
+    expect(sent('add')).toEqual([]);
+  });
+
+  test('a socket that another user replaces during an update gets nothing', async () => {
+    const respond = host.unixSockets.get(SOCKET) ?? String;
+    host.unixSockets.set(SOCKET, (text) => {
+      if (text.startsWith('prepare')) host.owners.set(SOCKET, 99);
+      return respond(text);
+    });
+    expect(await update(change())).toMatchObject({ complete: false });
+    expect(sent('add')).toEqual([]);
+  });
+
+  test.each(['map', 'fragment'])('a map with the role %s sets no server after a reload', async (role) => {
+    responses.unshift([/^show servers/, '1\n# be_id srv_name srv_addr srv_port\n3 a 10.0.0.1 80\n']);
+    const text = 'defaults\nload-server-state-from-file global\nbackend web\nserver a 10.0.0.1:81\n';
+    const files = [replaced('/a.map', role, '', text)];
+    expect(await haproxyStrategy(SOCKET, host).correct?.(files, undefined, main, forever)).toBeUndefined();
+    expect(sent('set')).toEqual([]);
+  });
+
   test('a large map is parsed in slices', () => {
     const slices = [...parsePatterns('map', Buffer.from('key value\n'.repeat(10_000)))];
     expect(slices.length).toBeGreaterThanOrEqual(10);
@@ -222,6 +246,14 @@ describe('certificates', () => {
       complete: false,
       text: expect.not.stringContaining(line),
     });
+  });
+
+  test('the owner of a certificate doesn’t get the key beside it', async () => {
+    main = host.start('haproxy', { user: 99 });
+    host.owners.set(SOCKET, 99).set('/a.pem', 99);
+    host.texts.set('/a.pem.key', pair.key);
+    expect((await update(change(pair.crt)))?.text).toContain("user 99, who doesn't own /a.pem.key");
+    expect(sent('set')).toEqual([]);
   });
 
   test('a socket below level admin is named as the reason', async () => {

@@ -135,6 +135,17 @@ test('a stats socket is enough to change servers', async () => {
   expect(requests.at(-1)).toMatch(/^add server web\/b 10\.0\.0\.1:80 /);
 });
 
+test('servers take a reload if HAProxy may never have loaded the previous file', async () => {
+  host.unixSockets.set(MASTER, () => list(4, 0, 50));
+  const file = (end: string): Buffer => Buffer.from(`defaults\nbackend web\nserver a 10.0.0.1:80 ${end}\n`);
+  const files = [
+    { dest: 'haproxy.cfg', role: 'main', before: file(''), after: file('weight 2'), isBeforeAssumed: true },
+  ];
+  const strategy = haproxyStrategy(STATS, host);
+  expect(await strategy.canUpdate?.(files, main, forever)).toBe(false);
+  expect(await strategy.update?.(files, main, forever)).toBeUndefined();
+});
+
 test('after a rejected command, changes count as reloads until HAProxy accepts one or is replaced', async () => {
   let weight = 1;
   let isAllowed = false;
