@@ -1,5 +1,5 @@
 import { truncated } from '../../lib/text/index.js';
-import { Attempt, type AttemptOptions, type AttemptResult, type Progress } from './attempt.js';
+import { Attempt, type AttemptOptions, type AttemptResult, isRunning, type Progress } from './attempt.js';
 import { type Comparison, compareFiles } from './compare.js';
 import type { ProcessLookup } from './process/find.js';
 import { processKey } from './process/tree.js';
@@ -290,10 +290,6 @@ export class Activation {
     }
     return found;
   }
-}
-
-function isRunning({ status }: AttemptResult): boolean {
-  return status === 'active' || status === 'unverified';
 }
 
 /** The later result, with what the service has seen and said during the earlier one. */

@@ -124,8 +124,7 @@ export class Attempt {
   async monitor(result: AttemptResult): Promise<AttemptResult> {
     const { purpose, healthyForMs = 0 } = this.#options.change;
     // An unverified change is monitored too: its health is all that is known about it.
-    const isRunning = result.status === 'active' || result.status === 'unverified';
-    const isMonitored = isRunning && purpose === 'change' && healthyForMs > 0;
+    const isMonitored = isRunning(result) && purpose === 'change' && healthyForMs > 0;
     return isMonitored ? this.#monitorHealth(result, healthyForMs) : result;
   }
 
@@ -377,8 +376,7 @@ export class Attempt {
     if (lookup.unit !== undefined && isDisabledByOperator(lookup.unit, this.#options.change))
       return leftStopped(lookup);
     const result = await this.#start(await this.#captureStartBaseline(), lookup, this.#options.signal);
-    const isRunning = result.status === 'active' || result.status === 'unverified';
-    const summary = isRunning ? ' and was started again' : ', and starting it again failed';
+    const summary = isRunning(result) ? ' and was started again' : ', and starting it again failed';
     return { ...result, reason: `it had exited (${cause})${summary}: ${result.reason}` };
   }
 
@@ -528,6 +526,10 @@ export class Attempt {
       ? { state: 'running', main: same, hasPidFile: false }
       : this.#find();
   }
+}
+
+export function isRunning({ status }: AttemptResult): boolean {
+  return status === 'active' || status === 'unverified';
 }
 
 function mainProcess(lookup: ProcessLookup): ProcessInfo | undefined {

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { Mutex } from '../../lib/index.js';
 import { unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { Activation } from './activation.js';
-import type { ServiceState } from './attempt.js';
+import { isRunning, type ServiceState } from './attempt.js';
 import { StartInspector } from './check/inspector.js';
 import { findConflicts } from './conflicts.js';
 import type { Host, ProcessInfo } from './host.js';
@@ -250,7 +250,7 @@ class ManagedService implements Service {
       });
       const readLogTail = await markLogEnd(spec, host);
       const result = withIgnoredPorts(await activation.run(), configured, change.files, sockets);
-      if (state.lastMain !== undefined && (result.status === 'active' || result.status === 'unverified'))
+      if (state.lastMain !== undefined && isRunning(result))
         await this.#observer.recordActivation(configured, state.lastMain, signal);
       const output = [result.output.trimEnd(), await readLogTail()].filter(Boolean).join('\n');
       return { ...result, output };

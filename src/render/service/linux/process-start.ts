@@ -6,6 +6,7 @@ import type { ProcessStart } from '../host.js';
 const AT_UID = 11;
 const AT_SECURE = 23;
 const CAP_NET_BIND_SERVICE = 10n;
+const USER_IDS = /^Uid:.*/m;
 
 /** See `Processes.start`. */
 export function readProcessStart(pid: number): ProcessStart | undefined {
@@ -14,13 +15,15 @@ export function readProcessStart(pid: number): ProcessStart | undefined {
     readlinkSync(`/proc/${pid}/ns/${namespace}`) === readlinkSync(`/proc/self/ns/${namespace}`);
   try {
     if (!['mnt', 'user'].every(isShared)) return undefined;
+    const earlierStatus = read('status');
     const [environment, commandLine] = [
       read('environ').split('\0'),
       read('cmdline').replaceAll('\0', ' ').trim(),
     ];
     const directory = readlinkSync(`/proc/${pid}/cwd`);
-    // These come last, so that a process can't show one program's variables and then become root as another.
+    // A process must not show one program's variables, and then become root as another.
     const status = read('status');
+    if (USER_IDS.exec(status)?.[0] !== USER_IDS.exec(earlierStatus)?.[0]) return undefined;
     const vector = readAuxiliaryVector(pid);
     if (vector.get(AT_SECURE) !== 0) return undefined;
     const field = (name: string): string => new RegExp(`^${name}:(.*)$`, 'm').exec(status)?.[1]?.trim() ?? '';

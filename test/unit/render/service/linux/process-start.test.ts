@@ -1,10 +1,15 @@
 import { type SpawnOptions, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, chownSync, copyFileSync, mkdtempSync, rmSync } from 'node:fs';
+import { chmodSync, chownSync, copyFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { readProcessStart } from '../../../../../src/render/service/linux/process-start.js';
+
+vi.mock('node:fs', async (importOriginal) => {
+  const fs = await importOriginal<typeof import('node:fs')>();
+  return { ...fs, readFileSync: vi.fn(fs.readFileSync) };
+});
 
 const NOBODY = { uid: 65_534, gid: 65_534 };
 
@@ -25,6 +30,18 @@ it('reads the variables, the arguments and the directory of a process', async ()
     commandLine: '/bin/cat -u',
     directory: '/usr',
   });
+});
+
+it('takes nothing from a process that becomes root while it is examined', async () => {
+  const fs = await vi.importActual<typeof import('node:fs')>('node:fs');
+  let uid = 99;
+  vi.mocked(readFileSync).mockImplementation((path, options) => {
+    const content = fs.readFileSync(path, options);
+    if (String(path).endsWith('/environ')) uid = 0;
+    return String(path).endsWith('/status') ? String(content).replace(/^Uid:.*/m, `Uid:\t${uid}`) : content;
+  });
+  onTestFinished(() => void vi.mocked(readFileSync).mockImplementation(fs.readFileSync));
+  expect(await startOf(['/bin/cat'])).toBeUndefined();
 });
 
 describe.skipIf(process.getuid?.() !== 0)('processes of other accounts', () => {
