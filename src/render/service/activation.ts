@@ -20,7 +20,15 @@ const UNKNOWN_SETTINGS =
 interface ActivationOptions
   extends Pick<
     AttemptOptions,
-    'spec' | 'host' | 'state' | 'change' | 'lookup' | 'isCrashLooping' | 'isInOtherContainer' | 'signal'
+    | 'spec'
+    | 'host'
+    | 'state'
+    | 'change'
+    | 'lookup'
+    | 'isCrashLooping'
+    | 'isInOtherContainer'
+    | 'preSwapProbe'
+    | 'signal'
   > {
   readonly strategyOf: (spec: ServiceSpec) => ProofStrategy;
   /** By `loadKey`: see `AttemptOptions.preSwapPoll`. */

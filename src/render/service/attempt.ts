@@ -4,7 +4,7 @@ import { commandText } from '../../lib/subprocess/index.js';
 import { type Address, addedAddresses, listenAddresses } from './addresses.js';
 import type { Host, ProcessInfo } from './host.js';
 import { type OldWorkers, seesWorkers } from './old-workers.js';
-import { type ProbeResult, probe } from './probe.js';
+import { BASELINE_ATTEMPTS, type ProbeResult, probe } from './probe.js';
 import { findMainProcess, findUnitProcess, type NotRunning, type ProcessLookup } from './process/find.js';
 import { describeUnresponsiveSystemd, findUnit, resetStartLimit, type Unit } from './process/systemd.js';
 import { describeObservationError, prove, STOPPING } from './proof/prove.js';
@@ -23,11 +23,6 @@ const CHECK_TIME_FACTOR = 3;
 const HEALTH_CHECK_INTERVAL_MS = 1_000;
 /** Extra time for a rollback. After a failed reload, some services are unresponsive for a while: nginx for 2.5 s. */
 const RECOVERY_MS = 3_000;
-/**
- * Attempts of the probe before a change, which take about a second. If all of them fail, a failure after the change
- * isn't blamed on the new files.
- */
-const BASELINE_ATTEMPTS = 5;
 
 /** A live update can't be resumed: it isn't known how far it got. */
 const RESUMED: LiveUpdateResult = {
@@ -79,6 +74,8 @@ export interface AttemptOptions {
    * by itself.
    */
   readonly preSwapPoll: ProofPoll | undefined;
+  /** The result of the probe at that time, for the same reason. */
+  readonly preSwapProbe: ProbeResult | undefined;
   /** Modified by the attempt. */
   readonly progress: Progress;
   /** Whether no other reload follows. Only then can the probe be expected to succeed. */
@@ -243,11 +240,11 @@ export class Attempt {
 
   /** Records how the service was before the change. */
   async #recordBaseline(main: ProcessInfo): Promise<void> {
-    const { spec, host, change, state, signal } = this.#options;
+    const { spec, host, change, state, preSwapProbe, signal } = this.#options;
     await this.#recordPorts(main);
     state.pidBeforeChange = main.pid;
     if (spec.probe !== undefined && change.isResumed !== true) {
-      const { ok, text } = await probe(spec.probe, host, signal, BASELINE_ATTEMPTS);
+      const { ok, text } = preSwapProbe ?? (await probe(spec.probe, host, signal, BASELINE_ATTEMPTS));
       this.#progress.baselineProbeError = ok ? undefined : text;
     }
   }

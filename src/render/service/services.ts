@@ -9,6 +9,7 @@ import type { Host, ProcessInfo } from './host.js';
 import { markLogEnd } from './log-tail.js';
 import { ServiceObserver } from './observer.js';
 import { OldWorkers, seesWorkers } from './old-workers.js';
+import { BASELINE_ATTEMPTS, type ProbeResult, probe } from './probe.js';
 import type { ProcessLookup } from './process/find.js';
 import { describeObservationError } from './proof/prove.js';
 import { createProofStrategy } from './proof/select.js';
@@ -70,6 +71,7 @@ class ManagedService implements Service {
   readonly #strategies = new Map<string, ProofStrategy>();
   readonly #replaced = new ReplacedVersions();
   #preSwapPolls: ReadonlyMap<string, ProofPoll> = new Map();
+  #preSwapProbe: ProbeResult | undefined;
   /** Whether `review` has been called since the last change. */
   #isReviewed = false;
   #isApplying = false;
@@ -120,10 +122,18 @@ class ManagedService implements Service {
   }
 
   prepare(files: readonly FileChange[]): Promise<Preparation> {
-    return this.#locks.run(
-      this.#spec,
-      async () => (await this.#inspect((signal) => this.#prepare(files, signal))) ?? PLAIN_RELOAD,
-    );
+    return this.#locks.run(this.#spec, async () => {
+      this.#preSwapProbe = await this.#probeBeforeSwap(files);
+      return (await this.#inspect((signal) => this.#prepare(files, signal))) ?? PLAIN_RELOAD;
+    });
+  }
+
+  /** A service that detects replaced files by itself no longer shows afterwards whether it was healthy before. */
+  async #probeBeforeSwap(files: readonly FileChange[]): Promise<ProbeResult | undefined> {
+    const spec = this.#spec;
+    if (spec.probe === undefined || planLoads(spec, files).every((load) => load.spec.reload !== undefined))
+      return undefined;
+    return probe(spec.probe, this.#host, new AbortController().signal, BASELINE_ATTEMPTS);
   }
 
   apply(change: ServiceChange, signal: AbortSignal): Promise<ServiceResult> {
@@ -220,7 +230,9 @@ class ManagedService implements Service {
 
   async #apply(change: ServiceChange, signal: AbortSignal): Promise<ServiceResult> {
     const [host, state, configured, preSwapPolls] = [this.#host, this.#state, this.#spec, this.#preSwapPolls];
+    const preSwapProbe = this.#preSwapProbe;
     this.#preSwapPolls = new Map();
+    this.#preSwapProbe = undefined;
     if (!(await host.processes.visible())) {
       const reason = `${NO_PROC} and has not reloaded it: set a reload_cmd`;
       return { status: 'unverified', reason, output: '', notified: false, steps: [] };
@@ -246,6 +258,7 @@ class ManagedService implements Service {
         isCrashLooping,
         isInOtherContainer: this.#observer.isInOtherContainer,
         preSwapPolls,
+        preSwapProbe,
         signal,
       });
       const readLogTail = await markLogEnd(spec, host);

@@ -132,6 +132,17 @@ describe('roles', () => {
     });
     expect(web.main).toBe(main);
   });
+
+  test('a probe that a file breaks as soon as it is in place is blamed on the change', async () => {
+    const probe = { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 500 };
+    setSpec({ ...webSpec, reload: undefined, probe });
+    host.pages.set('http://web/', () => ({ status: host.texts.has('/a') ? 503 : 200 }));
+    await host.finish(services(spec).prepare([{ dest: '/a', before: undefined, after: Buffer.from('x') }]));
+    expect(await apply([write('/a', 'x')])).toMatchObject({
+      status: 'rejected',
+      reason: expect.stringContaining('the probe failed'),
+    });
+  });
 });
 
 describe('a setting that is read only at the start', () => {
