@@ -135,9 +135,12 @@ describe('roles', () => {
 
   test('a probe that a file breaks as soon as it is in place is blamed on the change', async () => {
     const probe = { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 500 };
-    setSpec({ ...webSpec, reload: undefined, probe });
+    const proof = { type: 'log', loaded: '^read .*', refused: undefined } as const;
+    setSpec({ ...webSpec, reload: undefined, proof, probe });
+    web.main?.files.add(webSpec.logFile ?? '');
     host.pages.set('http://web/', () => ({ status: host.texts.has('/a') ? 503 : 200 }));
     await host.finish(services(spec).prepare([{ dest: '/a', before: undefined, after: Buffer.from('x') }]));
+    host.texts.set(webSpec.logFile ?? '', 'an old line\nread /a\n');
     expect(await apply([write('/a', 'x')])).toMatchObject({
       status: 'rejected',
       reason: expect.stringContaining('the probe failed'),
