@@ -17,7 +17,12 @@ const script = new Script('search()');
  * time, so a search that runs out of time or memory is treated as having no matches.
  */
 export function findMatches(file: Text, pattern: string): readonly RegExpExecArray[] {
-  return findMatchesInEach([file], pattern)[0] ?? [];
+  return tryFindMatches(file, pattern) ?? [];
+}
+
+/** Like {@link findMatches}, but returns undefined if the search runs out of time or memory. */
+export function tryFindMatches(file: Text, pattern: string): readonly RegExpExecArray[] | undefined {
+  return search([file], pattern)[0];
 }
 
 /** Like {@link findMatches} for many files, which share a timeout where possible: each one starts a thread. */
@@ -25,7 +30,11 @@ export function findMatchesInEach(
   files: readonly Text[],
   pattern: string,
 ): readonly (readonly RegExpExecArray[])[] {
-  const results: (readonly RegExpExecArray[])[] = [];
+  return search(files, pattern).map((matches) => matches ?? []);
+}
+
+function search(files: readonly Text[], pattern: string): readonly (RegExpExecArray[] | undefined)[] {
+  const results: (RegExpExecArray[] | undefined)[] = [];
   context.search = () => {
     const expression = new RegExp(pattern, 'gm');
     for (const file of files.slice(results.length)) {
@@ -40,7 +49,7 @@ export function findMatchesInEach(
       script.runInContext(context, { timeout: MAX_SEARCH_MS });
     } catch {
       // A file is skipped only if it had the whole time to itself.
-      if (results.length === first) results.push([]);
+      if (results.length === first) results.push(undefined);
     }
   }
   delete context.search;

@@ -1,6 +1,6 @@
 // The settings that a service reads only when it starts: what the patterns of `restart_for` find in a file.
 import { hash } from 'node:crypto';
-import { findMatches } from './regex-search.js';
+import { tryFindMatches } from './regex-search.js';
 import { loadingOf } from './roles.js';
 import type { FileChange, ServiceSpec } from './types.js';
 
@@ -16,15 +16,24 @@ export interface StartupSettings {
 /** `loaded` is the digest from an earlier change that isn't in force. Without one, the service runs with `before`. */
 export function compareStartupSettings(spec: ServiceSpec, file: FileChange, loaded = ''): StartupSettings {
   const { restartFor } = loadingOf(spec, file);
-  const find = (content: Buffer | undefined): readonly string[] =>
-    restartFor.flatMap((pattern) => findMatches(content, pattern).map(([match]) => match.trim()));
-  const [before, after] = [find(file.before), find(file.after)];
+  const [before, after] = [findSettings(file.before, restartFor), findSettings(file.after, restartFor)];
+  if (before === undefined || after === undefined) return { state: 'unknown', loaded, example: '' };
   const isKnown = loaded !== '' || file.before !== undefined || file.isNew === true || after.length === 0;
   if (!isKnown) return { state: 'unknown', loaded, example: '' };
   const started = loaded || digestOf(before);
   if (started === digestOf(after)) return { state: 'same', loaded: started, example: '' };
   const example = loaded === '' ? (firstMissing(after, before) ?? firstMissing(before, after)) : undefined;
   return { state: 'different', loaded: started, example: example ?? '' };
+}
+
+/** Undefined if a search has timed out. */
+function findSettings(
+  content: Buffer | undefined,
+  patterns: readonly string[],
+): readonly string[] | undefined {
+  const found = patterns.map((pattern) => tryFindMatches(content, pattern));
+  if (!found.every((matches) => matches !== undefined)) return undefined;
+  return found.flat().map(([match]) => match.trim());
 }
 
 function digestOf(settings: readonly string[]): string {

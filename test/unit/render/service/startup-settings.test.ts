@@ -31,3 +31,9 @@ test('later changes are compared with what the service has started with', () => 
   expect(compareStartupSettings(spec, change('listen 81', 'listen 81\na'), loaded).state).toBe('different');
   expect(compareStartupSettings(spec, change('listen 81', 'listen 80'), loaded).state).toBe('same');
 });
+
+test('the settings are unknown if the search for them times out', () => {
+  const slow = { ...webSpec, restartFor: ['^(?:\\d+)+;|^listen .*'] };
+  const file = change('', `${'1'.repeat(100)}\nlisten 81`);
+  expect(compareStartupSettings(slow, file).state).toBe('unknown');
+});
