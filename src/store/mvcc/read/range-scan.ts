@@ -94,7 +94,7 @@ export class RangeScan {
     this.#sliceBytes = 0;
     let visited = 0;
     while (!this.#done && visited < rows && this.#sliceBytes < SLICE_BYTES) {
-      const limit = Math.min(this.#chunkRows, rows - visited);
+      const limit = Math.min(this.#chunkRows, rows - visited, this.#rowsNeeded);
       visited += storeRevision === this.#revision ? this.#readLatest(limit) : this.#readVersions(limit);
       if (this.#query.skipCount === true && this.#isTruncated) this.#done = true;
     }
@@ -146,6 +146,15 @@ export class RangeScan {
     this.#sliceBytes += bytes;
     const average = Math.max(bytes / Math.max(read.length, 1), 1);
     this.#chunkRows = Math.min(Math.max(Math.floor(CHUNK_BYTES / average), 1), CHUNK_ROWS);
+  }
+
+  /** How many more rows fill the result and show that there are further ones; infinite if that isn't known. */
+  get #rowsNeeded(): number {
+    const { limit, countOnly } = this.#query;
+    const isKnown =
+      limit > 0 && !countOnly && !this.#isTruncated && !this.#filtered && this.#compare === undefined;
+    // Rows may be deleted or too new, so a scan never gets slower than it begins.
+    return isKnown ? Math.max(limit + 1 - this.#kvs.length, INITIAL_CHUNK_ROWS) : Number.POSITIVE_INFINITY;
   }
 
   /** Whether the result can have no more pairs, if they are read in order. */
