@@ -1,6 +1,6 @@
 /** Generates the tables of docs/trials.md and each recipe's `tested` from the recorded trials: `npm run docs`. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readdirSync, readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { expect, it } from 'vitest';
 import { loadTrials, NAMES, RELEASES, type Results, readResults } from '../trials/results.js';
 import { KINDS } from '../trials/types.js';
@@ -63,6 +63,14 @@ function section({ title, results }: (typeof all)[number]): string {
   const head = ['trial', '', ...runs.map(({ release, version }) => `${release}, ${version}`)];
   return `### ${title}\n${table(head, [...rows.values()])}`;
 }
+
+it.each(readdirSync(join(ROOT, 'services')).map((file) => basename(file, '.toml')))(
+  'the recipe %s has passed its trials on each release',
+  (recipe) => {
+    const runs = all.filter((each) => each.recipe === recipe).flatMap(({ results }) => runsOf(results));
+    expect(new Set(runs.map(({ release }) => release))).toEqual(new Set(RELEASES.values()));
+  },
+);
 
 it('docs/trials.md is up to date with the recorded trials; otherwise run `npm run docs`', async () => {
   const [before] = readFileSync(PAGE, 'utf8').split(BEGIN);
