@@ -302,6 +302,7 @@ describe('defaults', () => {
       ['template.prefix_mode', '`"replace"`'],
       ['hook.prefix_mode', '`"replace"`'],
       ['register.prefix_mode', '`"replace"`'],
+      ['template.role', "by the file's name or content"],
       ['register.probe', 'unset'],
       ['wait.max', 'four times `min`'],
       ['template.prune', '`true`'],
