@@ -141,7 +141,8 @@ describe.skipIf(!canBootHosts())('services under systemd', () => {
       );
     const good = await render('127.0.0.1:8101');
     expect(good).toMatchObject({ code: 0, stdout: expect.not.stringMatching(/warn|permission/i) });
-    const bad = await render('192.0.2.1:8102');
+    // Only the reload finds out that the directory of this socket is missing.
+    const bad = await render('/missing/web.sock');
     expect(bad).toMatchObject({ code: 1, stdout: expect.stringContaining('no new worker process') });
     expect(await host.sh(`systemctl stop lb; tail -1 ${config}`)).toBe(' bind 127.0.0.1:8101\n');
   });
