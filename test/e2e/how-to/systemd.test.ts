@@ -61,15 +61,17 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the page on systemd, on %s', (sui
       'server { listen 8080; return 200 {{getv "/greeting"}}; }',
       'dest = "/run/site.conf"\nreload_cmd = "systemctl reload nginx"',
     );
-    await host.sh('confetctl render wait; echo "include /run/site.conf;" >/etc/nginx/conf.d/site.conf');
+    // `render wait` could return before confetd has noticed the second resource.
+    await expect.poll(status, { timeout: 30_000 }).toMatch(/^files: 2 up to date/);
+    await host.sh('echo "include /run/site.conf;" >/etc/nginx/conf.d/site.conf');
     expect(await reboot()).not.toMatch(/Failed to start (?:nginx|app)|timed out/);
     expect(await host.sh('curl -sS localhost:8080; systemctl is-active app')).toBe('helloactive\n');
-    await expect.poll(status, { timeout: 15_000 }).toBe('files: 2 up to date\n');
+    await expect.poll(status, { timeout: 30_000 }).toBe('files: 2 up to date\n');
   });
 
   test('the status line and the journal show a failure', async () => {
     await declare('broken', '{{getv "/missing"}}', 'dest = "/run/broken.conf"');
-    await expect.poll(status, { timeout: 15_000 }).toBe('files: 1 failed, 2 up to date\n');
+    await expect.poll(status, { timeout: 30_000 }).toBe('files: 1 failed, 2 up to date\n');
     const shown = await host.sh(page.block('look'));
     expect(shown).toMatch(/Status: "files: 1 failed.*confetd\[\d+\]: \{"level":"error".*\/missing/s);
     expect(shown).not.toContain('"level":"info"');

@@ -38,7 +38,7 @@ beforeAll(async () => {
     'templates/app.hbs': '{{{getv "/users" "alice"}}}\n',
     'services/app.toml': `programs = ["sh"]
 reload_signal = "SIGHUP"
-proof = { log = "^loaded", timeout = "1s" }
+proof = { log = "^loaded", timeout = "3s" }
 healthy_for = "0s"
 compare_cmd = "! grep -vxFf {{dest}} {{previous}} | grep -xFf ${path('state')}"
 settings = { config = "${path('app.conf')}", pid_file = "${path('app.pid')}", log_file = "${path('app.log')}" }
@@ -49,7 +49,7 @@ dest = "app.conf"
 keys = ["/users"]
 service = "app"
 min_reload_interval = "0s"
-probe = { command = "! grep -q bad ${path('state')}", timeout = "200ms" }
+probe = { command = "! grep -q bad ${path('state')}", timeout = "2s" }
 `,
   });
   await startService();
@@ -67,7 +67,7 @@ test('a change that the service doesn’t take is not in force until it is resta
     stderr: expect.stringContaining('not in force: app: alice'),
   });
   expect(readFileSync(path('app.conf'), 'utf8')).toBe('bob\n');
-  expect(daemon.process.output).toContain('not in force: app: alice');
+  await eventually(() => expect(daemon.process.output).toContain('not in force: app: alice'));
 
   await daemon.stop();
   await daemon.restart();

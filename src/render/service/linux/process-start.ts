@@ -8,9 +8,11 @@ const AT_SECURE = 23;
 const CAP_NET_BIND_SERVICE = 10n;
 const USER_IDS = /^Uid:.*/m;
 
-/** See `Processes.start`. */
-export function readProcessStart(pid: number): ProcessStart | undefined {
-  const read = (name: string): string => readFileSync(`/proc/${pid}/${name}`, 'utf8');
+/** See `Processes.start`. `read` returns a file of the process's directory in /proc. */
+export function readProcessStart(
+  pid: number,
+  read = (name: string): string => readFileSync(`/proc/${pid}/${name}`, 'utf8'),
+): ProcessStart | undefined {
   const isShared = (namespace: string): boolean =>
     readlinkSync(`/proc/${pid}/ns/${namespace}`) === readlinkSync(`/proc/self/ns/${namespace}`);
   try {

@@ -3,13 +3,8 @@ import { once } from 'node:events';
 import { chmodSync, chownSync, copyFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { readProcessStart } from '../../../../../src/render/service/linux/process-start.js';
-
-vi.mock('node:fs', async (importOriginal) => {
-  const fs = await importOriginal<typeof import('node:fs')>();
-  return { ...fs, readFileSync: vi.fn(fs.readFileSync) };
-});
 
 const NOBODY = { uid: 65_534, gid: 65_534 };
 
@@ -32,16 +27,16 @@ it('reads the variables, the arguments and the directory of a process', async ()
   });
 });
 
-it('takes nothing from a process that becomes root while it is examined', async () => {
-  const fs = await vi.importActual<typeof import('node:fs')>('node:fs');
-  let uid = 99;
-  vi.mocked(readFileSync).mockImplementation((path, options) => {
-    const content = fs.readFileSync(path, options);
-    if (String(path).endsWith('/environ')) uid = 0;
-    return String(path).endsWith('/status') ? String(content).replace(/^Uid:.*/m, `Uid:\t${uid}`) : content;
-  });
-  onTestFinished(() => void vi.mocked(readFileSync).mockImplementation(fs.readFileSync));
-  expect(await startOf(['/bin/cat'])).toBeUndefined();
+it('takes nothing from a process that becomes root while it is examined', () => {
+  const startIfUidBecomes = (laterUid: number) => {
+    let uid = 99;
+    return readProcessStart(process.pid, (name) => {
+      if (name === 'environ') uid = laterUid;
+      return readFileSync(`/proc/self/${name}`, 'utf8').replace(/^Uid:.*/m, `Uid:\t${uid}`);
+    });
+  };
+  expect(startIfUidBecomes(99)).toMatchObject({ uid: 99 });
+  expect(startIfUidBecomes(0)).toBeUndefined();
 });
 
 describe.skipIf(process.getuid?.() !== 0)('processes of other accounts', () => {
