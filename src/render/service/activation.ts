@@ -228,13 +228,13 @@ export class Activation {
     const { spec, host, lookup, signal } = this.#options;
     if (this.#hasStarted || lookup.state !== 'running' || signal.aborted) return false;
     return (
-      this.#subjects.some((subject) => subject.file.allowsRestart === true && this.#obstacle(subject)) &&
+      this.#subjects.some((subject) => subject.file.allowsRestart === true && this.#whyNotInForce(subject)) &&
       canRestart(spec, host, lookup.main, signal)
     );
   }
 
   /** Why a file isn't in force; undefined if nothing shows that. */
-  #obstacle({ file, settings, comparison }: Subject): Pick<NotInForce, 'cause' | 'reason'> | undefined {
+  #whyNotInForce({ file, settings, comparison }: Subject): Pick<NotInForce, 'cause' | 'reason'> | undefined {
     const { spec, replaced } = this.#options;
     if (comparison?.state === 'different')
       return { cause: 'comparison', reason: this.#redact(comparison.detail) };
@@ -249,7 +249,7 @@ export class Activation {
 
   /** Corrects the result of the proof by that of the comparison. */
   #conclude(result: AttemptResult): AttemptResult {
-    const [difference, doubt] = [this.#first('different'), this.#first('unknown')];
+    const [difference, unknown] = [this.#first('different'), this.#first('unknown')];
     // A restart is the last resort, so nothing would ever put this file into force.
     if (difference !== undefined && this.#hasStarted && this.#options.change.purpose === 'change')
       return {
@@ -257,8 +257,8 @@ export class Activation {
         status: 'rejected',
         reason: `it differs from the file even after a start: ${difference}`,
       };
-    if (doubt !== undefined)
-      return { ...result, status: 'unverified', reason: `it can't be compared with the file: ${doubt}` };
+    if (unknown !== undefined)
+      return { ...result, status: 'unverified', reason: `it can't be compared with the file: ${unknown}` };
     if (!this.#hasStarted && this.#subjects.some(({ settings }) => settings.state === 'unknown'))
       return { ...result, status: 'unverified', reason: UNKNOWN_SETTINGS };
     // A comparison doesn't make up for a probe that fails.
@@ -283,12 +283,12 @@ export class Activation {
     for (const subject of this.#subjects) {
       const { file, settings } = subject;
       // A service that is stopped reads all files when it starts.
-      const obstacle = isRunning(result) ? this.#obstacle(subject) : undefined;
-      if (obstacle === undefined) replaced.delete(file.dest);
+      const problem = isRunning(result) ? this.#whyNotInForce(subject) : undefined;
+      if (problem === undefined) replaced.delete(file.dest);
       else {
         replaced.add(file);
         found.set(file.dest, {
-          ...obstacle,
+          ...problem,
           role: file.role ?? '',
           process: this.#currentProcess,
           settings: this.#hasStarted ? '' : settings.loaded,

@@ -227,10 +227,10 @@ export class Activator {
     const at = this.#deps.clock.wallMs();
     if (reloader.spec !== undefined) {
       if (result.notInForce !== undefined) record.update({ notInForce: result.notInForce.get(file.dest) });
-      const obstacle = result.notInForce?.get(file.dest);
+      const notInForce = result.notInForce?.get(file.dest);
       const outcome: ServiceOutcome = {
-        status: obstacle ? 'notInForce' : status,
-        reason: obstacle?.reason ?? reason,
+        status: notInForce ? 'notInForce' : status,
+        reason: notInForce?.reason ?? reason,
         output,
         steps,
       };

@@ -253,11 +253,11 @@ export class Reporter {
 
 /** With a `dest`, what the service did with that file. */
 function summaryOf({ reloader: name, result, durationMs }: ReloadReport, dest = ''): ServiceSummary {
-  const obstacle = result.notInForce?.get(dest);
+  const notInForce = result.notInForce?.get(dest);
   return {
     name,
-    status: obstacle ? 'notInForce' : result.status,
-    reason: obstacle?.reason ?? result.reason,
+    status: notInForce ? 'notInForce' : result.status,
+    reason: notInForce?.reason ?? result.reason,
     durationMs,
   };
 }

@@ -2,7 +2,7 @@ import type { Host, ProcessInfo } from '../host.js';
 import { readJournal } from '../log-tail.js';
 import { findMatches } from '../regex-search.js';
 import type { Proof, ServiceSpec } from '../types.js';
-import { EarlierComplaints, findEntries, type LogEntry } from './complaints.js';
+import { EarlierErrors, findEntries, type LogEntry } from './earlier-errors.js';
 import type { ProofStrategy } from './strategy.js';
 
 const MAX_JOURNAL_LINES = 1_000;
@@ -31,7 +31,7 @@ export function logStrategy(proof: Proof & { type: 'log' }, spec: ServiceSpec, h
     return showsLoad(entries) ? entries : findEntries(await journal(0), proof);
   };
   /** As of the last change, when the service had last loaded the files that a rollback restores. */
-  let beforeChange = new EarlierComplaints([]);
+  let beforeChange = new EarlierErrors([]);
   return {
     async captureBaseline(before, _signal, change) {
       if (logFile === '' && !(spec.unit !== undefined && (await host.hasSystemd())))
@@ -41,15 +41,13 @@ export function logStrategy(proof: Proof & { type: 'log' }, spec: ServiceSpec, h
       const recent = await host.files.lines(logFile, Math.max(0, position - RECENT_BYTES));
       if (before !== undefined && !(await writesLog(before, recent.text)))
         throw new Error(`it doesn't write to ${logFile || "systemd's journal"}: set its log_file`);
-      const earlier = new EarlierComplaints(
-        proof.refused === undefined ? [] : await readHistory(recent.text),
-      );
+      const earlier = new EarlierErrors(proof.refused === undefined ? [] : await readHistory(recent.text));
       // Otherwise the last load may have been that of the new files.
       const isFirst = change?.purpose !== 'rollback' && change?.isResumed !== true;
       if (isFirst) beforeChange = earlier;
-      const isOld = (complaint: string, side: 'before' | 'after'): boolean =>
-        earlier.has(complaint, side, isFirst ? 'last' : 'all') ||
-        (change?.purpose === 'rollback' && beforeChange.has(complaint, side, 'last'));
+      const isOld = (error: string, side: 'before' | 'after'): boolean =>
+        earlier.has(error, side, isFirst ? 'last' : 'all') ||
+        (change?.purpose === 'rollback' && beforeChange.has(error, side, 'last'));
       let hasLines = false;
       let failure: string | undefined;
       let success: string | undefined;

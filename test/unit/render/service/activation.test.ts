@@ -306,7 +306,7 @@ describe('compare_cmd', () => {
   });
 });
 
-describe('a complaint in the log', () => {
+describe('an error in the log', () => {
   const LOG = webSpec.logFile ?? '';
   const log = (text: string): void => void host.texts.set(LOG, `${host.texts.get(LOG)}${text}`);
   /** Reloads a service that logs these lines. */

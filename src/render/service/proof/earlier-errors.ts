@@ -4,7 +4,7 @@ import type { Proof } from '../types.js';
 
 /** A line of a log that one of the patterns of a proof matches. */
 export interface LogEntry {
-  readonly type: 'loaded' | 'complaint';
+  readonly type: 'loaded' | 'error';
   readonly text: string;
 }
 
@@ -16,16 +16,16 @@ export function findEntries(log: string, { loaded, refused }: Proof & { type: 'l
       text: match[1] ?? match[0],
       index: match.index,
     }));
-  return [...find('complaint', refused), ...find('loaded', loaded)].sort((a, b) => a.index - b.index);
+  return [...find('error', refused), ...find('loaded', loaded)].sort((a, b) => a.index - b.index);
 }
 
 /**
  * What a service complained about when it loaded its files earlier. A log doesn't show where one load ends and the next
  * begins: some services complain before the line that says that they have loaded the files, and others after it. But
- * the same complaint is always on the same side of that line, so it is looked for only there.
+ * the same error is always on the same side of that line, so it is looked for only there.
  */
-export class EarlierComplaints {
-  /** The complaints before the first `loaded` line, between each two, and after the last. */
+export class EarlierErrors {
+  /** The errors before the first `loaded` line, between each two, and after the last. */
   readonly #sections: Set<string>[] = [new Set()];
 
   constructor(entries: readonly LogEntry[]) {
@@ -35,11 +35,11 @@ export class EarlierComplaints {
     }
   }
 
-  /** Whether the service made a complaint at its last load, or at all loads that the log shows. */
-  has(complaint: string, side: 'before' | 'after', at: 'last' | 'all'): boolean {
+  /** Whether the service logged an error at its last load, or at all loads that the log shows. */
+  has(error: string, side: 'before' | 'after', at: 'last' | 'all'): boolean {
     const loads = side === 'before' ? this.#sections.slice(0, -1) : this.#sections.slice(1);
     const examined = at === 'last' ? loads.slice(-1) : loads;
-    const text = withoutVolatile(complaint);
-    return examined.length > 0 && examined.every((complaints) => complaints.has(text));
+    const text = withoutVolatile(error);
+    return examined.length > 0 && examined.every((errors) => errors.has(text));
   }
 }
