@@ -4,10 +4,9 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { Child, type ChildOptions, type Exit, type Result, run, WAIT_MS } from './child.js';
+import { CONFETCTL, CONFETD, type CommandLine } from './programs.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
-export const CONFETD = join(ROOT, 'bin/confetd.cjs');
-export const CONFETCTL = join(ROOT, 'bin/confetctl.cjs');
 
 const directories: string[] = [];
 
@@ -56,6 +55,8 @@ export async function claimPort(): Promise<number> {
 }
 
 export interface DaemonOptions {
+  /** By default {@link CONFETD}. */
+  readonly program?: CommandLine;
   /** Extra flags. They come last, so they override the defaults. */
   readonly args?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
@@ -151,14 +152,14 @@ export class Daemon {
     const listen = (port: number): string => `http://127.0.0.1:${port}`;
     const client = listen(this.clientPort);
     const peer = listen(this.peerPort);
-    const { advertise = { client, peer }, args = [], env } = this.#options;
-    return spawnConfetd(
-      [
+    const { advertise = { client, peer }, args = [], env, program = CONFETD } = this.#options;
+    return new Child(
+      ...withArguments(program, [
         ...['--data-dir', this.dataDir],
         ...['--listen-client-urls', client, '--advertise-client-urls', advertise.client],
         ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', advertise.peer],
         ...args,
-      ],
+      ]),
       { cwd: this.cwd, ...(env === undefined ? {} : { env }) },
     );
   }
@@ -166,30 +167,31 @@ export class Daemon {
 
 /** Spawns confetd with exactly these arguments. */
 export function spawnConfetd(args: readonly string[], options: ChildOptions = {}): Child {
-  return new Child(process.execPath, [built(CONFETD), ...args], options);
+  return new Child(...withArguments(CONFETD, args), options);
 }
 
 export function runConfetd(
   args: readonly string[],
   options: ChildOptions & { readonly timeoutMs?: number } = {},
 ): Promise<Result> {
-  return run(process.execPath, [built(CONFETD), ...args], options);
+  return run(...withArguments(CONFETD, args), options);
 }
 
 export function confetctl(
   args: readonly string[],
   options: ChildOptions & { readonly timeoutMs?: number } = {},
 ): Promise<Result> {
-  return run(process.execPath, [built(CONFETCTL), ...args], options);
+  return run(...withArguments(CONFETCTL, args), options);
 }
 
 export function spawnConfetctl(args: readonly string[], options: ChildOptions = {}): Child {
-  return new Child(process.execPath, [built(CONFETCTL), ...args], options);
+  return new Child(...withArguments(CONFETCTL, args), options);
 }
 
-function built(program: string): string {
+/** The first two parameters of {@link run}, {@link Child} and `spawn`. */
+export function withArguments([program, ...first]: CommandLine, args: readonly string[]): [string, string[]] {
   if (!existsSync(join(ROOT, 'dist/main/confetd.cjs'))) throw new Error('dist/ is missing: npm run build');
-  return program;
+  return [program, [...first, ...args]];
 }
 
 /** Makes {@link eventually} fail at once instead of retrying. */

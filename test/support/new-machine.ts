@@ -3,6 +3,7 @@ import { mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { type Result, run } from './child.js';
 import { writeFiles } from './daemon.js';
+import { type CommandLine, inShell } from './programs.js';
 
 /**
  * Sets up a sandbox with its own /etc, /tmp, /var/log and loopback interface, which lasts until the test's script
@@ -28,6 +29,10 @@ export function canEnterMachine(): boolean {
   process.stderr.write('skipped: a new machine needs root, and namespaces of its own (unshare, ip)\n');
   return false;
 }
+
+/** A script that runs the program in the sandbox, where the checkout is /mnt/repo. */
+export const scriptFor = (command: CommandLine): string =>
+  `#!/bin/sh\nexec ${inShell(command).replaceAll(`${resolve('.')}/`, '/mnt/repo/')} "$@"\n`;
 
 /** Runs a bash script in the sandbox. `directory` is mounted at /mnt, and its `bin` is in PATH. */
 export async function onNewMachine(

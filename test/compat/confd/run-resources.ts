@@ -2,6 +2,7 @@ import { chmodSync, existsSync, readFileSync, statSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { run } from '../../support/child.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
+import { CONFETD } from '../../support/programs.js';
 import { type Backend, type ResourceCase, VARIABLES, YAML } from './random-resources.js';
 
 /** The file that a run has produced for a resource. `text` and `mode` are null if there is no file. */
@@ -75,7 +76,7 @@ export async function runWithConfetd(
   endpoint = '',
 ): Promise<readonly ResourceResult[]> {
   const root = writeConfdir([...cases.entries()]);
-  const [program, args] = withFixedEnv(process.execPath, [join(process.cwd(), 'bin/confetd.cjs')]);
+  const [program, args] = withFixedEnv(CONFETD[0], CONFETD.slice(1));
   const { code, stderr } = await run(program, [...args, ...flags(root, backend, endpoint)], {
     timeoutMs: 100_000,
   });

@@ -1,8 +1,9 @@
 import { readFileSync, rmSync, symlinkSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { run } from '../../support/child.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
+import { CONFETD, fileOf } from '../../support/programs.js';
 import { Rpc } from '../etcd/rpc.js';
 import { KINDS, type Server, startServer } from '../etcd/servers.js';
 
@@ -22,7 +23,7 @@ describe.each(KINDS)('the tutorial’s confd section, from %s', (kind) => {
       'confd/templates/nginx.tmpl': fixture('tutorial-nginx.tmpl'),
       'bin/.keep': '',
     });
-    symlinkSync(resolve('bin/confetd.cjs'), join(directory, 'bin/confetd'));
+    symlinkSync(fileOf(CONFETD), join(directory, 'bin/confetd'));
     server = await startServer(kind);
     const rpc = new Rpc(server.endpoint);
     for (const [key, value] of [

@@ -1,8 +1,8 @@
-import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { confetctl, program, type Run } from '../../support/confetctl.js';
 import { type RealEtcd, startEtcd } from '../../support/etcd.js';
 import { peer, peers } from '../../support/peers.js';
+import { CONFETCTL, inShell } from '../../support/programs.js';
 import { hasTerminals, onTerminal } from '../../support/terminal.js';
 import { normalize } from './normalize.js';
 
@@ -127,8 +127,7 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('users and roles, as etcdctl manages 
   });
 
   test.skipIf(!hasTerminals)('passwords are not shown on a terminal', async () => {
-    const bin = join(import.meta.dirname, '../../../bin/confetctl.cjs');
-    const line = `exec ${process.execPath} ${bin} --endpoints ${etcds[1]?.endpoint} user add typed`;
+    const line = `exec ${inShell(CONFETCTL)} --endpoints ${etcds[1]?.endpoint} user add typed`;
     const terminal = onTerminal(line, { open: true });
     await terminal.printed('Password of typed: ');
     terminal.write('s3cret\r');

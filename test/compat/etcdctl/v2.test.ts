@@ -1,10 +1,11 @@
 import { readFileSync, symlinkSync } from 'node:fs';
-import { delimiter, join, resolve } from 'node:path';
+import { delimiter, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { Child } from '../../support/child.js';
 import { Daemon, scratch } from '../../support/daemon.js';
 import { NIGHTLY } from '../../support/nightly.js';
 import { etcdctlWithApi2 } from '../../support/peers.js';
+import { CONFETCTL, fileOf } from '../../support/programs.js';
 
 interface CommandResult {
   readonly out: string;
@@ -58,10 +59,8 @@ Commands:
 `,
 };
 
-const CONFETCTL = resolve(import.meta.dirname, '../../../bin/confetctl.cjs');
-
 describe.each([
-  { client: 'confetctl', program: CONFETCTL },
+  { client: 'confetctl', program: fileOf(CONFETCTL) },
   { client: 'etcdctl', program: etcdctlWithApi2() },
 ])('$client, called as etcdctl with ETCDCTL_API=2', ({ client, program }) => {
   test.skipIf(program === undefined).each(GROUPS)('$group', async ({ steps }) => {

@@ -2,8 +2,9 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { scratch } from '../../support/daemon.js';
-import { canEnterMachine, onNewMachine } from '../../support/new-machine.js';
+import { canEnterMachine, onNewMachine, scriptFor } from '../../support/new-machine.js';
 import { peer } from '../../support/peers.js';
+import { CONFETD } from '../../support/programs.js';
 
 const fixture = (name: string): string => readFileSync(`test/support/fixtures/gotemplate/${name}`, 'utf8');
 const nginx = peer('nginx');
@@ -61,7 +62,7 @@ async function runTutorial(script: string, toml: string): Promise<TutorialResult
   const files = {
     'nginx.toml': toml,
     'nginx.tmpl': fixture('tutorial-nginx.tmpl'),
-    'bin/confetd': '#!/bin/sh\nexec node /mnt/repo/bin/confetd.cjs "$@"\n',
+    'bin/confetd': scriptFor(CONFETD),
   };
   const result = await onNewMachine(directory, `set -eu\nchmod +x /mnt/bin/confetd\n${script}`, files, {
     timeoutMs: 60_000,

@@ -1,7 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { scratch } from '../../support/daemon.js';
-import { onNewMachine } from '../../support/new-machine.js';
+import { onNewMachine, scriptFor } from '../../support/new-machine.js';
+import { CONFETCTL, CONFETD } from '../../support/programs.js';
 import type { Command, Session } from './transcript.js';
 
 /** The preamble of the script that runs the commands. */
@@ -72,9 +73,6 @@ const TIMEOUT_MS = 110_000;
 /** Stock etcdctl logs each error before it prints it. */
 const ETCDCTL_LOG_LINE = /^\{"level":"warn".*"caller":"clientv3.*\n/gm;
 
-const CONFETD = '#!/bin/sh\nexec node /mnt/repo/bin/confetd.cjs "$@"\n';
-const CONFETCTL = '#!/bin/sh\nexec node /mnt/repo/bin/confetctl.cjs "$@"\n';
-
 /** Runs a session's commands on a new machine. Returns the output of each command. */
 export async function runSession(
   { before, items }: Session,
@@ -84,11 +82,11 @@ export async function runSession(
   const commands = parts.flat();
   const numbers = new Map(commands.map((command, at) => [command, at]));
   const fixture = (name: string): string => readFileSync(`test/support/fixtures/gotemplate/${name}`, 'utf8');
-  const programs = ['etcd', 'confd', 'confetd'].map((name) => [`bin/${name}`, CONFETD]);
+  const programs = ['etcd', 'confd', 'confetd'].map((name) => [`bin/${name}`, scriptFor(CONFETD)]);
   const files = {
     ...Object.fromEntries(programs),
     '.curlrc': 'silent\nshow-error\n',
-    'bin/etcdctl': etcdctl === undefined ? CONFETCTL : `#!/bin/sh\nexec ${etcdctl} "$@"\n`,
+    'bin/etcdctl': etcdctl === undefined ? scriptFor(CONFETCTL) : `#!/bin/sh\nexec ${etcdctl} "$@"\n`,
     ...Object.fromEntries(commands.map(({ text }, at) => [`typed/${at}.sh`, `${text}\n`])),
     ...Object.fromEntries(
       ['toml', 'tmpl', 'conf'].map((type) => [

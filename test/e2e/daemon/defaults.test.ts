@@ -3,8 +3,9 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { run } from '../../support/child.js';
-import { CONFETD, confetctl, scratch, spawnConfetd } from '../../support/daemon.js';
+import { confetctl, scratch, spawnConfetd } from '../../support/daemon.js';
 import { CAN_ISOLATE } from '../../support/isolated-host.js';
+import { CONFETD } from '../../support/programs.js';
 
 /** Returns whether the port is free. */
 async function isFree(port: number): Promise<boolean> {
@@ -46,15 +47,7 @@ test.skipIf(!CAN_ISOLATE)(
     printf 'backend = "env"\\nlog-level = "confd"\\n' >/etc/confd/confd.toml
     echo 'log-level: etcd' >/etc/etcd.yaml
     ETCD_CONFIG_FILE=/etc/etcd.yaml "$@" || ETCD_CONFIG_FILE=/etc/etcd.yaml "$@" env`;
-    const { stderr } = await run('unshare', [
-      '--mount',
-      'sh',
-      '-ec',
-      script,
-      'sh',
-      process.execPath,
-      CONFETD,
-    ]);
+    const { stderr } = await run('unshare', ['--mount', 'sh', '-ec', script, 'sh', ...CONFETD]);
     expect(stderr.match(/(?<=not a valid level: ")\w+/g)).toEqual(['etcd', 'confd']);
   },
 );

@@ -1,7 +1,8 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Child } from '../../support/child.js';
-import { claimPort, Daemon, scratch, writeFiles } from '../../support/daemon.js';
+import { claimPort, Daemon, scratch, withArguments, writeFiles } from '../../support/daemon.js';
+import { NPM_CONFETD } from '../../support/programs.js';
 
 /** Makes the daemon send itself a signal just before its largest module is loaded. */
 function signalWhileLoading(signal: NodeJS.Signals): Readonly<Record<string, string>> {
@@ -21,22 +22,23 @@ function signalWhileLoading(signal: NodeJS.Signals): Readonly<Record<string, str
 test.each(['SIGTERM', 'SIGINT'] as const)(
   '%s while the daemon is loading makes it exit with 0',
   async (signal) => {
-    const bin = join(import.meta.dirname, '../../../bin/confetd.cjs');
     const urls = ['client', 'peer'].map(
       async (kind) => `--listen-${kind}-urls=http://127.0.0.1:${await claimPort()}`,
     );
-    const args = [
-      bin,
-      '--no-render',
-      '--advertise-client-urls=http://127.0.0.1:1',
-      ...(await Promise.all(urls)),
-    ];
-    const child = new Child(process.execPath, args, { cwd: scratch(), env: signalWhileLoading(signal) });
+    const args = ['--no-render', '--advertise-client-urls=http://127.0.0.1:1', ...(await Promise.all(urls))];
+    const child = new Child(...withArguments(NPM_CONFETD, args), {
+      cwd: scratch(),
+      env: signalWhileLoading(signal),
+    });
     expect(await child.exited).toEqual({ code: 0, signal: null });
   },
 );
 
 test('SIGHUP while the daemon is loading does not terminate it', async () => {
-  const daemon = await Daemon.start({ args: ['--no-render'], env: signalWhileLoading('SIGHUP') });
+  const daemon = await Daemon.start({
+    program: NPM_CONFETD,
+    args: ['--no-render'],
+    env: signalWhileLoading('SIGHUP'),
+  });
   expect(await daemon.stop()).toEqual({ code: 0, signal: null });
 });

@@ -1,9 +1,10 @@
 import { chownSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { CONFETD, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.js';
 import { peers } from '../../support/peers.js';
+import { CONFETD, inShell } from '../../support/programs.js';
 
 const USER = 65_534;
 
@@ -33,7 +34,7 @@ describe.skipIf(!CAN_ISOLATE || !peers('nginx', 'haproxy'))('an ordinary user ty
       return shell.output;
     };
     const [first = '', second, stop = ''] = blocksOf(
-      await type(home, `node ${CONFETD} init ${kind} 'my files'`),
+      await type(home, `${inShell(CONFETD)} init ${kind} 'my files'`),
     );
     if (second === undefined) {
       expect(await type(home, first)).toContain(expected);

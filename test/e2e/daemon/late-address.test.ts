@@ -1,16 +1,15 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { resolve } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { Child, killChildren } from '../../support/child.js';
 import { scratch } from '../../support/daemon.js';
+import { CONFETD } from '../../support/programs.js';
 
-const CONFETD = resolve(import.meta.dirname, '../../../bin/confetd.cjs');
 const WAIT_MS = 30_000;
 const hasNamespaces = process.getuid?.() === 0 && spawnSync('unshare', ['--net', 'ip', 'link']).status === 0;
 
 /** A daemon in a network namespace that has only loopback. */
 function start(...args: string[]): Child {
-  const command = [process.execPath, CONFETD, '--no-render', ...args];
+  const command = [...CONFETD, '--no-render', ...args];
   const script = 'ip link set lo up && exec "$@"';
   return new Child('unshare', ['--net', 'sh', '-c', script, '-', ...command], { cwd: scratch() });
 }

@@ -1,16 +1,14 @@
-import { join, resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { Child } from '../../support/child.js';
 import { claimPort, Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { CONFETCTL, CONFETD, type CommandLine, inShell } from '../../support/programs.js';
 import { hasTerminals, onTerminal, pidOf, remaining } from '../../support/terminal.js';
 
-const BIN = resolve(import.meta.dirname, '../../../bin');
 const CLEAR = '\r\u001b[2K';
 
 /** Runs a program on a new pseudo-terminal. */
-function spawnOnTerminal(program: 'confetd' | 'confetctl', args: readonly string[], term = 'xterm'): Child {
-  const words = [process.execPath, join(BIN, `${program}.cjs`), ...args].map((word) => `'${word}'`);
-  return onTerminal(`TERM=${term} exec ${words.join(' ')}`);
+function spawnOnTerminal(program: CommandLine, args: readonly string[], term = 'xterm'): Child {
+  return onTerminal(`TERM=${term} exec ${inShell([...program, ...args])}`);
 }
 
 function createConfdir(command = 'sleep 2'): string {
@@ -27,7 +25,7 @@ describe.skipIf(!hasTerminals)('the status line', () => {
     const directory = createConfdir();
     const args = ['--onetime', '--backend', 'env', '--confdir', directory];
     const [terminal, piped] = [
-      spawnOnTerminal('confetd', args),
+      spawnOnTerminal(CONFETD, args),
       runConfetd([...args.slice(0, -1), createConfdir('sleep 1')], { cwd: directory }),
     ];
     expect((await terminal.exited).code).toBe(0);
@@ -44,7 +42,7 @@ describe.skipIf(!hasTerminals)('the status line', () => {
     ['with TERM=dumb', [], 'dumb'],
   ])('is omitted %s', async (_name, more, term) => {
     const args = ['--onetime', '--backend', 'env', '--confdir', createConfdir('sleep 1'), ...more];
-    const terminal = spawnOnTerminal('confetd', args, term);
+    const terminal = spawnOnTerminal(CONFETD, args, term);
     expect((await terminal.exited).code).toBe(0);
     for (const mark of ['running check', CLEAR]) expect(terminal.stdout).not.toContain(mark);
   });
@@ -52,7 +50,7 @@ describe.skipIf(!hasTerminals)('the status line', () => {
   test('of a one-shot shows which backend it is waiting for', async () => {
     const node = `http://127.0.0.1:${await claimPort()}`;
     const source = ['--backend', 'etcdv3', '--node', node, '--timeout', '2s'];
-    const terminal = spawnOnTerminal('confetd', ['--onetime', ...source, '--confdir', createConfdir()]);
+    const terminal = spawnOnTerminal(CONFETD, ['--onetime', ...source, '--confdir', createConfdir()]);
     expect((await terminal.exited).code).toBe(1);
     expect(terminal.stdout).toContain(`waiting for the backend at ${node} for 1 s`);
     expect(remaining(terminal.stdout)).not.toContain('waiting for the backend');
@@ -64,8 +62,8 @@ describe.skipIf(!hasTerminals)('the status line', () => {
     const source = ['--backend', 'etcdv3', '--node', node, '--timeout', '2s'];
     const args = ['render', ...source, '--confdir', createConfdir()];
     const [terminal, json] = [
-      spawnOnTerminal('confetd', args),
-      spawnOnTerminal('confetd', [...args, '--output', 'json']),
+      spawnOnTerminal(CONFETD, args),
+      spawnOnTerminal(CONFETD, [...args, '--output', 'json']),
     ];
     expect((await terminal.exited).code).toBe(1);
     expect(terminal.stdout).toContain(`waiting for the backend at ${node} for 1 s`);
@@ -79,21 +77,21 @@ describe.skipIf(!hasTerminals)('the status line', () => {
     const directory = createConfdir();
     const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
     const at = ['--endpoints', daemon.endpoint];
-    const put = spawnOnTerminal('confetctl', [...at, 'put', '--wait', '/progress/a', '1']);
+    const put = spawnOnTerminal(CONFETCTL, [...at, 'put', '--wait', '/progress/a', '1']);
     expect((await put.exited).code).toBe(0);
     expect(put.stdout).toMatch(/waiting for revision 2 to be rendered for [12] s: \S*a\.out/);
     expect(remaining(put.stdout)).toMatch(/^OK\n\S*a\.out {2}rev 2 /m);
     expect(remaining(put.stdout)).not.toContain('waiting');
 
-    const interrupted = spawnOnTerminal('confetctl', [...at, 'put', '--wait', '/progress/a', '2']);
+    const interrupted = spawnOnTerminal(CONFETCTL, [...at, 'put', '--wait', '/progress/a', '2']);
     await interrupted.printed('waiting for revision 3');
     process.kill(await pidOf(interrupted), 'SIGINT');
     await interrupted.exited;
     expect(remaining(interrupted.stdout)).not.toContain('waiting');
 
-    const first = spawnOnTerminal('confetctl', [...at, 'lock', 'progress']);
+    const first = spawnOnTerminal(CONFETCTL, [...at, 'lock', 'progress']);
     await first.printed('progress/');
-    const second = spawnOnTerminal('confetctl', [...at, 'lock', 'progress']);
+    const second = spawnOnTerminal(CONFETCTL, [...at, 'lock', 'progress']);
     const pids = [await pidOf(first), await pidOf(second)];
     await second.printed('waiting for the lock progress for 1 s');
     process.kill(pids[0] ?? 0, 'SIGTERM');
@@ -110,7 +108,7 @@ describe.skipIf(!hasTerminals)('the status line', () => {
     const store = await Daemon.start({ args: ['--no-render'] });
     await store.confetctl('put', '/progress/a', '1');
     await store.stop();
-    const terminal = spawnOnTerminal('confetd', [
+    const terminal = spawnOnTerminal(CONFETD, [
       '--confdir',
       directory,
       '--backend',

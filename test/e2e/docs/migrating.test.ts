@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CONFD_FLAGS, UNSUPPORTED_BACKENDS } from '../../../src/main/flags/confd-flags.js';
 import { readConfig } from '../../../src/main/flags/config.js';
@@ -10,6 +10,7 @@ import { Rpc } from '../../compat/etcd/rpc.js';
 import { KINDS, type Server, startServer } from '../../compat/etcd/servers.js';
 import { run } from '../../support/child.js';
 import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { CONFETD, fileOf } from '../../support/programs.js';
 import { type Example, HERE, type Output, parseExamples, templateInput } from './migration-page.js';
 import { fencesOf } from './resource-page.js';
 
@@ -32,7 +33,7 @@ async function runExample(
   );
   mkdirSync(join(root, 'out'), { recursive: true });
   mkdirSync(join(root, 'bin'));
-  symlinkSync(resolve('bin/confetd.cjs'), join(root, 'bin/confetd'));
+  symlinkSync(fileOf(CONFETD), join(root, 'bin/confetd'));
   const command = here(directory.command)
     .replace(/(^|\s)confd(?=\s)/, '$1confetd')
     .replace('127.0.0.1:2379', endpoint);

@@ -2,8 +2,17 @@ import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Child, type Result, run } from '../../support/child.js';
-import { claimPort, Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import {
+  claimPort,
+  Daemon,
+  eventually,
+  runConfetd,
+  scratch,
+  waitForFile,
+  writeFiles,
+} from '../../support/daemon.js';
 import { peer, peers } from '../../support/peers.js';
+import { CONFETCTL, CONFETD, type CommandLine, inShell } from '../../support/programs.js';
 import { fencesOf } from './resource-page.js';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
@@ -27,7 +36,7 @@ function programs(directory: string, scripts: Readonly<Record<string, string>>):
   return `${bin}:/usr/sbin:/sbin:${process.env.PATH}`;
 }
 
-const node = (program: string): string => `exec ${process.execPath} ${ROOT}/bin/${program}.cjs "$@"`;
+const exec = (program: CommandLine): string => `exec ${inShell(program)} "$@"`;
 
 test('the page is short and has no broken links', () => {
   expect(page.split('\n').length).toBeLessThanOrEqual(120);
@@ -107,7 +116,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('with a real nginx and HAProxy', () 
     daemon = await Daemon.start({ cwd: directory, args: ['--demo', '--confdir', '.'] });
     ports = { ...ports, '2379': `${daemon.clientPort}` };
     env = {
-      PATH: programs(directory, { npx: `shift; ${node('confetctl')}` }),
+      PATH: programs(directory, { npx: `shift; ${exec(CONFETCTL)}` }),
       ETCDCTL_ENDPOINTS: daemon.endpoint,
     };
     await eventually(() =>
@@ -222,11 +231,7 @@ test('both documented ways to run confetd work', async () => {
   await store.confetctl('put', '/a', 'from the store');
   const other = scratch();
   const flags = words(remote).map((word) => word.replace('http://10.0.0.1:2379', store.url));
-  const { code } = await run(
-    process.execPath,
-    [join(ROOT, 'bin/confetd.cjs'), '--onetime', ...flags, '--confdir', directory],
-    { cwd: other },
-  );
+  const { code } = await runConfetd(['--onetime', ...flags, '--confdir', directory], { cwd: other });
   expect(code).toBe(0);
   expect(readFileSync(join(other, 'a.out'), 'utf8')).toBe('from the store\n');
   await store.stop();
@@ -238,7 +243,7 @@ test('the one-shot renders the example of "Your own files" from the environment,
     'conf.d/nginx.toml': block('[template]').replace('/etc/nginx/', '').replace('service = "nginx"', ''),
     'templates/nginx.conf.hbs': block('events {}'),
   });
-  const PATH = programs(directory, { confetd: node('confetd'), nginx: 'cat nginx.conf' });
+  const PATH = programs(directory, { confetd: exec(CONFETD), nginx: 'cat nginx.conf' });
   const env = { PATH, CONFD_CONFDIR: directory };
   expect(await run('/bin/sh', ['-ec', block('--onetime')], { cwd: directory, env })).toMatchObject({
     code: 0,
@@ -264,7 +269,7 @@ test('three hosts with certificates form a cluster, which etcdctl and curl can u
   const directory = scratch();
   const env = {
     PATH: programs(directory, {
-      npx: `program=$1; shift; exec ${process.execPath} ${ROOT}/bin/$program.cjs "$@"`,
+      npx: `program=$1; shift; [ $program = confetd ] || ${exec(CONFETCTL)}; ${exec(CONFETD)}`,
     }),
   };
   // Use other loopback addresses, on which the default ports are free.

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { run } from '../../support/child.js';
 import { claimPort, scratch, writeFiles } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
+import { CONFETCTL, CONFETD, inShell } from '../../support/programs.js';
 import { hasTerminals, onTerminal, remainingLines } from '../../support/terminal.js';
 import { PROMPT, type Step, terminalSvg } from '../../support/terminal-svg.js';
 
@@ -26,11 +27,11 @@ test.skipIf(!hasTerminals || peer('nginx') === undefined)(
     });
     const endpoint = `127.0.0.1:${await claimPort()}`;
     const daemon = onTerminal(
-      `exec ${process.execPath} ${ROOT}/bin/confetd.cjs --demo --confdir . --listen-client-urls http://${endpoint} \
+      `exec ${inShell(CONFETD)} --demo --confdir . --listen-client-urls http://${endpoint} \
        --advertise-client-urls http://${endpoint} --listen-peer-urls http://127.0.0.1:${await claimPort()}`,
       { cwd: directory },
     );
-    const npx = `npx() { shift; ${process.execPath} ${ROOT}/bin/confetctl.cjs "$@"; }`;
+    const npx = `npx() { shift; ${inShell(CONFETCTL)} "$@"; }`;
     const steps: Step[] = [];
 
     /** Runs a command in the second terminal, until the first one has shown the line that contains `last`. */

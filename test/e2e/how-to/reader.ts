@@ -2,7 +2,8 @@ import { chmodSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { Child, type Result, run } from '../../support/child.js';
-import { CONFETCTL, CONFETD, claimPort, Daemon, scratch, writeFiles } from '../../support/daemon.js';
+import { claimPort, Daemon, scratch, writeFiles } from '../../support/daemon.js';
+import { CONFETCTL, CONFETD, inShell } from '../../support/programs.js';
 import { fencesOf } from '../docs/resource-page.js';
 import { Page } from '../operations/lan.js';
 
@@ -15,8 +16,8 @@ export class Reader {
   private constructor(text: string) {
     this.#text = text;
     const bin = scratch();
-    for (const [name, path] of Object.entries({ confetd: CONFETD, confetctl: CONFETCTL })) {
-      writeFiles(bin, { [name]: `#!/bin/sh\nexec ${process.execPath} ${path} "$@"\n` });
+    for (const [name, program] of Object.entries({ confetd: CONFETD, confetctl: CONFETCTL })) {
+      writeFiles(bin, { [name]: `#!/bin/sh\nexec ${inShell(program)} "$@"\n` });
       chmodSync(join(bin, name), 0o755);
     }
     this.#env = { PATH: `${bin}:${process.env.PATH}` };

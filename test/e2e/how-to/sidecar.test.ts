@@ -3,9 +3,10 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import { Child } from '../../support/child.js';
-import { CONFETD, Daemon, eventually, scratch } from '../../support/daemon.js';
+import { Daemon, eventually, scratch } from '../../support/daemon.js';
 import { canEnterMachine } from '../../support/new-machine.js';
 import { peers } from '../../support/peers.js';
+import { CONFETD } from '../../support/programs.js';
 import { Reader } from './reader.js';
 
 interface Container {
@@ -42,7 +43,7 @@ async function startPod(overrides: Partial<PodSpec> = {}) {
   await pause.printed('ready');
   const run = ({ command: [program = '', ...args], volumeMounts: [{ mountPath }] }: Container): Child => {
     const script = `mount -t tmpfs none /srv; mkdir ${mountPath}; mount --bind ${volume} ${mountPath}; exec "$@"`;
-    const words = program === 'confetd' ? [process.execPath, CONFETD] : [program];
+    const words = program === 'confetd' ? CONFETD : [program];
     const inside = ['sh', '-ec', script, 'sh', ...words, ...args];
     const enter = [`--pid=/proc/${pause.pid}/ns/pid_for_children`, 'unshare', '--mount-proc'];
     return spec.shareProcessNamespace

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A network of hosts in namespaces of their own: lan.sh DIRECTORY CHECKOUT NAME…
+# A network of hosts in namespaces of their own: lan.sh DIRECTORY CHECKOUT CONFETD CONFETCTL NAME…
 # Host N has the address 10.0.0.N, its own loopback interface, processes, /etc, /run and /var, and confetd as a service.
 # Commands are run on it with `DIRECTORY/on NAME SCRIPT` in the namespaces of this script, which ends when it
 # gets a line.
@@ -13,7 +13,8 @@ install -m 755 "$repo/test/e2e/operations/systemctl" "$here/bin"
 install -m 755 "$repo/test/support/notify-socket.pl" "$here/bin"
 printf '#!/bin/sh\nexec cat /var/log/confetd.log\n' >"$here/bin/journalctl"
 for program in confetd confetctl; do
-  printf '#!/bin/sh\nexec node %s/bin/%s.cjs "$@"\n' "$repo" $program >"$here/bin/$program"
+  printf '#!/bin/sh\nexec %s "$@"\n' "$1" >"$here/bin/$program"
+  shift
 done
 cat >"$here/on" <<END
 #!/bin/sh

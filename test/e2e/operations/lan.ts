@@ -4,6 +4,7 @@ import { expect } from 'vitest';
 import { Child, run } from '../../support/child.js';
 import { eventually, scratch } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
+import { CONFETCTL, CONFETD, inShell } from '../../support/programs.js';
 import { fencesOf } from '../docs/resource-page.js';
 
 /** The timeout of a test that starts and stops clusters, allowing for a busy machine. */
@@ -47,7 +48,14 @@ export class Lan {
 
   private constructor(names: readonly string[]) {
     this.#names = names;
-    const script = [resolve('test/e2e/operations/lan.sh'), this.#directory, resolve('.'), ...names];
+    const programs = [CONFETD, CONFETCTL].map(inShell);
+    const script = [
+      resolve('test/e2e/operations/lan.sh'),
+      this.#directory,
+      resolve('.'),
+      ...programs,
+      ...names,
+    ];
     const namespaces = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
     const PATH = `${dirname(peer('etcdutl') ?? '/')}:${process.env.PATH}`;
     this.#switch = new Child('unshare', [...namespaces, 'bash', ...script], { open: true, env: { PATH } });

@@ -1,8 +1,9 @@
 import { spawnSync } from 'node:child_process';
 import { chmodSync, readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { CONFETD } from '../../support/programs.js';
 
 function workspace() {
   const cwd = scratch();
@@ -67,16 +68,12 @@ test('a link does not make the output replace its template', async () => {
 });
 
 test('a full disk behind standard output is an error of one line', () => {
-  const script = '"$0" "$1" render env --template b.tmpl > /dev/full';
-  const { status, stderr } = spawnSync(
-    '/bin/sh',
-    ['-c', script, process.execPath, resolve('bin/confetd.cjs')],
-    {
-      cwd: workspace().cwd,
-      env: { OTHER: 'x' },
-      encoding: 'utf8',
-    },
-  );
+  const script = '"$@" render env --template b.tmpl > /dev/full';
+  const { status, stderr } = spawnSync('/bin/sh', ['-c', script, 'sh', ...CONFETD], {
+    cwd: workspace().cwd,
+    env: { OTHER: 'x' },
+    encoding: 'utf8',
+  });
   expect([status, stderr]).toEqual([
     1,
     expect.stringMatching(/^confetd: can't write the output: ENOSPC.*\n$/),

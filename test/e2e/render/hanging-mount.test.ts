@@ -12,9 +12,10 @@ import {
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { type Child, killChildren, type Result } from '../../support/child.js';
-import { CONFETCTL, CONFETD, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.js';
 import { missing } from '../../support/peers.js';
+import { CONFETCTL, CONFETD } from '../../support/programs.js';
 
 // The mount is a FUSE file system in a private namespace. It hangs like a dead NFS mount while its server is stopped.
 
@@ -30,7 +31,7 @@ let host: IsolatedHost;
 let server: Child;
 const at = (path: string): string => join(top, path);
 const contains = (path: string, text: string) => waitForFile(at(path), (found) => found === text);
-const confetctl = (...args: string[]): Promise<Result> => host.run(0, process.execPath, CONFETCTL, ...args);
+const confetctl = (...args: string[]): Promise<Result> => host.run(0, ...CONFETCTL, ...args);
 
 /** Mounts the directory `export` at `mnt`. */
 async function mount(): Promise<Child> {
@@ -49,7 +50,7 @@ function declare(name: string, dest: string, settings = ''): void {
 }
 
 function startDaemon(): Child {
-  return host.spawn(0, [process.execPath, CONFETD, '--confdir', top, '--data-dir', at('data')]);
+  return host.spawn(0, [...CONFETD, '--confdir', top, '--data-dir', at('data')]);
 }
 
 async function put(key: string, value: string): Promise<void> {
@@ -133,7 +134,7 @@ describe.skipIf(!canMount)('a destination on a remote mount', () => {
     declare('remote', 'mnt/remote.conf');
     server.signal('SIGSTOP');
     const daemon = startDaemon();
-    const command = (...args: string[]) => host.run(0, process.execPath, CONFETD, ...args, '--confdir', top);
+    const command = (...args: string[]) => host.run(0, ...CONFETD, ...args, '--confdir', top);
     const validated = command('validate', '--check-dest');
     await contains('local.conf', 'none');
     await expectHanging('mnt/remote.conf');
@@ -172,7 +173,7 @@ describe.skipIf(!canMount)('a destination on a remote mount', () => {
     declare('nested', 'mnt/new/nested.conf', 'create_dest_dirs = true');
     const { code, stderr } = await host.run(
       0,
-      ...[process.execPath, CONFETD, '--onetime', '--backend', 'env', '--confdir', top],
+      ...[...CONFETD, '--onetime', '--backend', 'env', '--confdir', top],
     );
     expect([code, stderr]).toEqual([1, expect.stringContaining("planted.conf isn't followed")]);
     expect(readFileSync(at('secret'), 'utf8')).toBe('secret');

@@ -2,7 +2,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { BundledFile } from '../../support/bundle.js';
-import { claimPort, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { run } from '../../support/child.js';
+import { claimPort, scratch, withArguments, writeFiles } from '../../support/daemon.js';
+import { NPM_CONFETD } from '../../support/programs.js';
 
 /** Writes the paths of all modules that were loaded into the file $LOADED. */
 const RECORDER = `process.once('exit', () => {
@@ -22,10 +24,20 @@ async function loadedBy(...source: readonly string[]): Promise<readonly string[]
     'keys.json': '{"a": "1"}',
   });
   writeFileSync(recorder, RECORDER);
-  await runConfetd(['--onetime', '--confdir', directory, '--config-file', 'confd.toml', ...source], {
-    cwd: directory,
-    env: { LOADED: list, NODE_OPTIONS: `--require ${recorder}` },
-  });
+  await run(
+    ...withArguments(NPM_CONFETD, [
+      '--onetime',
+      '--confdir',
+      directory,
+      '--config-file',
+      'confd.toml',
+      ...source,
+    ]),
+    {
+      cwd: directory,
+      env: { LOADED: list, NODE_OPTIONS: `--require ${recorder}` },
+    },
+  );
   const loaded = readFileSync(list, 'utf8')
     .split('\n')
     .flatMap((path) => (path.includes('/dist/main/') ? new BundledFile(path).modules : [path]));

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { NPM_CONFETD } from '../../support/programs.js';
 
 const resource = (name: string, src: string): string =>
   `[template]\nsrc = "${src}"\ndest = "${name}.out"\nmode = "0644"\nkeys = ["/${name}"]\nrender_timeout = "2m"\n`;
@@ -32,7 +33,7 @@ describe('a template that needs more memory than the renderer has', () => {
     }
     // A small heap makes the test quick.
     const env = { NODE_OPTIONS: '--max-old-space-size=128' };
-    daemon = await Daemon.start({ cwd, env, args: ['--confdir', '.'] });
+    daemon = await Daemon.start({ program: NPM_CONFETD, cwd, env, args: ['--confdir', '.'] });
     await daemon.confetctl('render', 'wait');
   });
   afterAll(() => daemon?.stop());

@@ -5,7 +5,6 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
-  realpathSync,
   statSync,
   symlinkSync,
   writeFileSync,
@@ -14,6 +13,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { type Result, run } from '../../support/child.js';
 import { Daemon, eventually, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { CONFETD } from '../../support/programs.js';
 
 const isRoot = process.getuid?.() === 0;
 
@@ -143,10 +143,9 @@ describe('a one-shot with resources of every kind', () => {
       'a.out': '',
     });
     const inode = statSync(join(directory, 'source')).ino;
-    const bin = realpathSync(join(import.meta.dirname, '../../../bin/confetd.cjs'));
     // Use a separate mount namespace, as a container does.
     const script = `mount --bind "${directory}/source" "${directory}/a.out" && exec "$@"`;
-    const command = ['sh', '-c', script, 'sh', process.execPath, bin, ...onceArgs(directory)];
+    const command = ['sh', '-c', script, 'sh', ...CONFETD, ...onceArgs(directory)];
     const result = await run('unshare', ['-m', ...command], { cwd: directory });
     expect(result).toMatchObject({ code: 0 });
     expect(readFileSync(join(directory, 'source'), 'utf8')).toBe('a longer text than before\n');

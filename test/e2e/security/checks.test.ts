@@ -1,14 +1,13 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { chmodSync, chownSync, existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { run } from '../../support/child.js';
-import { Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { Daemon, eventually, scratch, withArguments, writeFiles } from '../../support/daemon.js';
 import { CAN_ISOLATE } from '../../support/isolated-host.js';
 import { peer } from '../../support/peers.js';
+import { CONFETCTL, CONFETD, inShell } from '../../support/programs.js';
 
-const CONFETD = resolve(import.meta.dirname, '../../../bin/confetd.cjs');
-const CONFETCTL = resolve(import.meta.dirname, '../../../bin/confetctl.cjs');
 const AS_USER = ['--reuid=61001', '--regid=61001', '--clear-groups'];
 const HAS_USER_NAMESPACES =
   CAN_ISOLATE &&
@@ -34,7 +33,7 @@ async function validate({ isRoot, hasNamespaces }: Host, cwd: string, keys: obje
   });
   chmodSync(join(cwd, 'bin/unshare'), 0o755);
   const env = { PATH: `${hasNamespaces ? '' : `${cwd}/bin:`}/usr/bin:/bin`, TMPDIR: '/tmp' };
-  const command = [process.execPath, CONFETD, 'validate', '--confdir', '.', '--mock', 'keys.json'];
+  const command = [...CONFETD, 'validate', '--confdir', '.', '--mock', 'keys.json'];
   const { code, stdout, stderr } = await run('setpriv', [...(isRoot ? [] : AS_USER), ...command], {
     cwd,
     env,
@@ -115,7 +114,7 @@ describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed
       'conf.d/a.toml': resource('a', 'a.out', `check_cmd = "${sleep}"`),
     });
     const isRunning = () => spawnSync('pgrep', ['-xf', sleep]).status === 0;
-    const child = spawn(process.execPath, [CONFETD, 'validate', '--confdir', '.', '--mock', 'keys.json'], {
+    const child = spawn(...withArguments(CONFETD, ['validate', '--confdir', '.', '--mock', 'keys.json']), {
       cwd,
     });
     await eventually(() => expect(isRunning()).toBe(true));
@@ -167,10 +166,10 @@ describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed
     });
     chownSync(cwd, 61_001, 61_001);
     // In a network of its own, the default ports are free, and those below 1024 are privileged.
-    const script = `ip link set lo up; setpriv ${AS_USER.join(' ')} "$0" ${CONFETD} --confdir . >log 2>&1 &
-      until [ -e a.out ]; do sleep 0.05; done; "$0" ${CONFETCTL} put --check /port 80`;
+    const script = `ip link set lo up; setpriv ${AS_USER.join(' ')} ${inShell(CONFETD)} --confdir . >log 2>&1 &
+      until [ -e a.out ]; do sleep 0.05; done; ${inShell(CONFETCTL)} put --check /port 80`;
     const isolated = ['--net', '--pid', '--mount-proc', '--fork', '--kill-child'];
-    const { code, stdout } = await run('unshare', [...isolated, 'sh', '-c', script, process.execPath], {
+    const { code, stdout } = await run('unshare', [...isolated, 'sh', '-c', script], {
       cwd,
     });
     expect([code, stdout]).toEqual([1, expect.stringMatching(/check FAILED.*permission denied/s)]);

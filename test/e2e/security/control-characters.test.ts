@@ -1,9 +1,8 @@
-import { resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { confetctl, Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { CONFETD, inShell } from '../../support/programs.js';
 import { hasTerminals, onTerminal } from '../../support/terminal.js';
 
-const CONFETD = resolve(import.meta.dirname, '../../../bin/confetd.cjs');
 /** BEL, ESC, DEL, the C1 CSI and a bidirectional override, in an order that has no effect on a terminal. */
 const VALUE = 'before\x07\x1b\x7f\x9b\u202eafter';
 const FILTERED = `before${'\ufffd'.repeat(5)}after`;
@@ -60,7 +59,7 @@ describe('control characters from a key, which a failing check prints', () => {
   });
 
   test.skipIf(!hasTerminals)("are replaced on confetd's terminal, which keeps its colors", async () => {
-    const command = `exec ${process.execPath} ${CONFETD} --confdir . --backend file --file mock.json`;
+    const command = `exec ${inShell(CONFETD)} --confdir . --backend file --file mock.json`;
     const terminal = onTerminal(command, { cwd });
     await terminal.printed('1 file failed', 60_000);
     await terminal.end('SIGTERM');

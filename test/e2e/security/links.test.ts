@@ -23,15 +23,8 @@ import { NodeRenderFiles } from '../../../src/render/engine/disk/node-files.js';
 import { linuxHost } from '../../../src/render/service/linux/host.js';
 import { nodeResolver } from '../../../src/render/template/resolver.js';
 import { Child } from '../../support/child.js';
-import {
-  CONFETD,
-  Daemon,
-  eventually,
-  runConfetd,
-  scratch,
-  waitForFile,
-  writeFiles,
-} from '../../support/daemon.js';
+import { Daemon, eventually, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { CONFETD, inShell } from '../../support/programs.js';
 
 const NOBODY = 65534;
 const THIRD = 12345;
@@ -529,7 +522,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
     directory('app/sub', NOBODY);
     const run = (dest: string) => {
       resource(dest);
-      const confetd = `${process.execPath} ${CONFETD} --onetime --backend env --confdir ${top}`;
+      const confetd = `${inShell(CONFETD)} --onetime --backend env --confdir ${top}`;
       return spawnSync('unshare', ['--mount', 'sh', '-c', `mount -t tmpfs none /proc && ${confetd}`], {
         encoding: 'utf8',
       });
@@ -548,7 +541,7 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
         `in_place = true\nstage_dir = "${top}"\nreload_cmd = "echo reloaded >reloads"`,
       );
       writeFiles(top, { 'templates/app.tmpl': 'x'.repeat(100_000) });
-      const confetd = `${process.execPath} ${CONFETD} --onetime --backend env --confdir ${top}`;
+      const confetd = `${inShell(CONFETD)} --onetime --backend env --confdir ${top}`;
       const { stdout, stderr } = spawnSync(
         'unshare',
         ['--mount', 'sh', '-c', `${mount}; ${confetd}; cat small/app.conf`],

@@ -1,13 +1,13 @@
 import { chmodSync, copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { RenderService } from '../../../src/proto/generated/render.js';
 import type { Child } from '../../support/child.js';
 import { confetctl, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
 import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.js';
 import { peer } from '../../support/peers.js';
+import { CONFETD } from '../../support/programs.js';
 
-const CONFETD = resolve(import.meta.dirname, '../../../bin/confetd.cjs');
 /** A copy that every account may run. */
 const ETCDCTL = join(writable(), 'etcdctl');
 
@@ -48,7 +48,7 @@ function confdir(): string {
 
 /** Starts a daemon as root, with the group from the environment, and waits until `url` is healthy. */
 async function start(url: string, ...args: readonly string[]): Promise<Child> {
-  const command = [process.execPath, CONFETD, '--data-dir', join(scratch(), 'data'), '--confdir', confdir()];
+  const command = [...CONFETD, '--data-dir', join(scratch(), 'data'), '--confdir', confdir()];
   const daemon = host.spawn(ROOT, [...command, ...args], { CONFETD_ADMIN_GROUP: 'test-admin' });
   await eventually(async () => expect(await curl(ROOT, `${url}/health`)).toMatch(/ 200$/), {
     what: () => daemon.output,

@@ -1,5 +1,5 @@
 import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { ALIVE_PREFIX } from '../../../src/fleet/keys.js';
 import { Child, type Result, run } from '../../support/child.js';
@@ -15,13 +15,13 @@ import {
   writeFiles,
 } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
+import { CONFETCTL, CONFETD, inShell } from '../../support/programs.js';
 import { hasTerminals, onTerminal, pidOf } from '../../support/terminal.js';
 import { replayServer } from '../../unit/render/backends/replay-server.js';
 import { asUser } from '../recipes/as-user.js';
 
 /** Occurs in every secret of these tests, and nowhere else. */
 const MARKER = 'hunter2';
-const ROOT = resolve(import.meta.dirname, '../../..');
 
 const combinedOutput = ({ stdout, stderr }: Result): string => stdout + stderr;
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
@@ -210,7 +210,7 @@ command = "cat; exit 3"
           ...words,
           // The checkout and Node.js may be in root's home directory.
           ...['--inh-caps=+dac_read_search', '--ambient-caps=+dac_read_search'],
-          ...[process.execPath, `${ROOT}/bin/confetctl.cjs`, '--endpoints', daemon.endpoint, ...args],
+          ...[...CONFETCTL, '--endpoints', daemon.endpoint, ...args],
         ]),
       );
     const failed = await asNobody('put', '--wait', '/secret/line', `${MARKER}-nobody on;`);
@@ -441,7 +441,7 @@ describe('a sensitive file on the command line', () => {
 
   test.skipIf(!hasTerminals)("a daemon's terminal shows no diff of it", async () => {
     const cwd = confdir();
-    const line = `exec ${process.execPath} ${ROOT}/bin/confetd.cjs --backend file --file keys.yaml --watch --confdir .`;
+    const line = `exec ${inShell(CONFETD)} --backend file --file keys.yaml --watch --confdir .`;
     const terminal = onTerminal(line, { cwd });
     await terminal.printed(/written/);
     await waitForFile(`${cwd}/a`, (text) => text.includes('new'));

@@ -3,7 +3,8 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Child, run } from '../../support/child.js';
-import { CONFETCTL, claimPort, Daemon, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
+import { claimPort, Daemon, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
+import { CONFETCTL, inShell } from '../../support/programs.js';
 import { CHROMIUM, LONG_TIMEOUT_FLAGS, openPage, openSignedIn, POLL_OPTIONS, useBrowser } from './browser.js';
 import { put } from './fleet.js';
 
@@ -145,9 +146,8 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
     page.on('request', (request) => calls.push(request.url()));
     const commandIn = (name: string) => page.getByRole('figure', { name }).locator('pre').innerText();
     const paste = async (text: string) => {
-      const confetctl = `confetctl() { "$NODE" "$CONFETCTL" --endpoints ${otherUrl} "$@"; }`;
-      const env = { ...process.env, NODE: process.execPath, CONFETCTL };
-      return await run('sh', ['-c', `${confetctl}\n${text}`], { cwd: otherDirectory, env });
+      const confetctl = `confetctl() { ${inShell(CONFETCTL)} --endpoints ${otherUrl} "$@"; }`;
+      return await run('sh', ['-c', `${confetctl}\n${text}`], { cwd: otherDirectory });
     };
     expect(await asRoot('put', '/web', 'odd again')).toMatchObject({ code: 0 });
     const file = join(otherDirectory, `${UNSAFE}web.conf`);

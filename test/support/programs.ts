@@ -1,0 +1,23 @@
+// The command lines of confetd and confetctl. They run the npm package, or the executable if TEST_EXECUTABLE names one:
+// a file `confetd`, with a link `confetctl` beside it, that every account can run.
+import { dirname, join, resolve } from 'node:path';
+
+export type CommandLine = readonly [program: string, ...args: string[]];
+
+const BIN = resolve(import.meta.dirname, '../../bin');
+const EXECUTABLE = process.env.TEST_EXECUTABLE;
+
+/** For tests that need Node.js itself: the executable ignores NODE_OPTIONS, for example. */
+export const NPM_CONFETD: CommandLine = [process.execPath, join(BIN, 'confetd.cjs')];
+const NPM_CONFETCTL: CommandLine = [process.execPath, join(BIN, 'confetctl.cjs')];
+
+export const CONFETD: CommandLine = EXECUTABLE ? [resolve(EXECUTABLE)] : NPM_CONFETD;
+export const CONFETCTL: CommandLine = EXECUTABLE
+  ? [resolve(dirname(EXECUTABLE), 'confetctl')]
+  : NPM_CONFETCTL;
+
+/** The command line as text for a shell. */
+export const inShell = (command: CommandLine): string => command.map((word) => `'${word}'`).join(' ');
+
+/** The file that a link to the program points to. */
+export const fileOf = (command: CommandLine): string => command.at(-1) ?? '';
