@@ -3,13 +3,14 @@ import { join } from 'node:path';
 import { etcdVersion } from '../test/support/peers.js';
 import { failures } from './cluster/failures.js';
 import { puts } from './cluster/puts.js';
+import { root, selected } from './distributions.js';
+import { footprint, shortRunsAgainstNode } from './footprint/footprint.js';
 import { writePage } from './page/page.js';
 import type { PartName } from './page/sections.js';
 import { type MainRow, quick } from './quick.js';
 import { badChanges, longRequests, mapsAndCertificates, reloads } from './reloads/reloads.js';
 import { describeMachine, save } from './results.js';
 import { Bench, type Options } from './runner.js';
-import { command } from './scenarios/command.js';
 import { kv } from './scenarios/kv.js';
 import { largeReads } from './scenarios/large-reads.js';
 import { longPoll } from './scenarios/long-poll.js';
@@ -22,7 +23,7 @@ import { tls } from './scenarios/tls.js';
 import { users } from './scenarios/users.js';
 import { v2 } from './scenarios/v2.js';
 import { watch } from './scenarios/watch.js';
-import { root, type ServerKind } from './servers.js';
+import type { ServerKind } from './servers.js';
 
 type Scenario = (bench: Bench) => Promise<void>;
 
@@ -33,7 +34,7 @@ const PARTS: Readonly<Record<PartName, Scenario>> = {
   maps: mapsAndCertificates,
   kv,
   'large-reads': largeReads,
-  command,
+  footprint,
   tls,
   users,
   watch,
@@ -49,7 +50,7 @@ const PARTS: Readonly<Record<PartName, Scenario>> = {
 const MAIN: Readonly<Partial<Record<PartName, readonly Scenario[]>>> = {
   kv: [kv],
   'large-reads': [largeReads],
-  command: [command],
+  footprint: [shortRunsAgainstNode],
   watch: [watch],
   v2: [v2],
   million: [million],
@@ -71,7 +72,8 @@ BENCH_ROUNDS=5        pairs of short measurements
 BENCH_LONG_ROUNDS=1   repetitions of measurements that take minutes
 BENCH_KINDS=confetd,etcd
 BENCH_ONLY=REGEXP     only the measurements whose names match, such as '^puts, 100 '
-BENCH_NODE_FLAGS=…    for confetd's store, such as '--cpu-prof --cpu-prof-dir=/tmp/profiles'
+BENCH_NODE_FLAGS=…    for the npm package's confetd, such as '--cpu-prof --cpu-prof-dir=/tmp/profiles'
+TEST_EXECUTABLE=PATH  runs this executable instead of the npm package; footprint runs both, and by default builds one
 `;
 
 function isPart(name: string): name is PartName {
@@ -142,8 +144,8 @@ async function main(args: readonly string[]): Promise<void> {
     if (!(await quick(measure, flag))) process.exitCode = 1;
     return;
   }
-  const { version: confetd } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-  const versions = { confetd, ...(options.kinds.includes('etcd') && etcd !== undefined ? { etcd } : {}) };
+  const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  const peers = options.kinds.includes('etcd') && etcd !== undefined ? { etcd } : {};
   const only = process.env.BENCH_ONLY;
   const wants = ({ name }: { name: string }) => only === undefined || new RegExp(only).test(name);
   for (const part of parts) {
@@ -151,7 +153,9 @@ async function main(args: readonly string[]): Promise<void> {
     const bench = await run([PARTS[part]], part, { ...options, wants });
     bench.report.print();
     if (bench.report.isEmpty) continue;
-    const results = { machine, versions, ...bench.results() };
+    // The tables of footprint name their distributions.
+    const confetd = part === 'footprint' ? version : `${version} (${selected.name})`;
+    const results = { machine, versions: { confetd, ...peers }, ...bench.results() };
     process.stdout.write(`${await save(part, results)}\n`);
     // Figures from a smoke test, of only some measurements, or without etcd's for comparison, aren't published.
     if (!isQuick && only === undefined && options.kinds.length === 2)

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { root } from './distributions.js';
 import { figureTable, type Row } from './report.js';
-import { root } from './servers.js';
 
 /** A ratio varies by several percent from run to run. */
 const REGRESSION_THRESHOLD = 0.85;

@@ -61,6 +61,8 @@ export interface Failure {
 export interface TextTable {
   readonly header: readonly string[];
   readonly rows: readonly (readonly string[])[];
+  /** The results of each round, from which the cells are calculated, by measurement. */
+  readonly rounds?: Readonly<Record<string, readonly unknown[]>>;
 }
 
 export class Report {

@@ -2,9 +2,9 @@ import { mkdir, open, readFile, writeFile } from 'node:fs/promises';
 import { cpus, loadavg, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { makeDirectory, removeDirectory } from './cleanup.js';
+import { root } from './distributions.js';
 import { median } from './report.js';
 import type { BenchResults } from './runner.js';
-import { root } from './servers.js';
 
 export interface Machine {
   readonly at: string;

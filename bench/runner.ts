@@ -49,9 +49,9 @@ export class Bench {
   readonly report = new Report();
   readonly kinds: readonly ServerKind[];
   readonly quick: boolean;
+  readonly rounds: number;
   readonly longRounds: number;
   readonly wants: NonNullable<Options['wants']>;
-  readonly #rounds: number;
   readonly #warmUpCalls: number;
 
   constructor({
@@ -66,7 +66,7 @@ export class Bench {
     this.quick = quick;
     this.longRounds = longRounds;
     this.wants = wants;
-    this.#rounds = rounds;
+    this.rounds = rounds;
     this.#warmUpCalls = warmUpCalls;
   }
 
@@ -86,7 +86,7 @@ export class Bench {
       if (wanted.length > 0) await Promise.all(kinds.map((kind) => this.attempt('start', kind, add(kind))));
       for (const { figure, run, maxRounds } of wanted) {
         const began = performance.now();
-        const rounds = Math.min(this.#rounds, maxRounds ?? this.#rounds);
+        const rounds = Math.min(this.rounds, maxRounds ?? this.rounds);
         for (let round = maxRounds === undefined ? 0 : 1; round <= rounds; round++) {
           this.report.round = round;
           for (const [kind, subject] of subjects.reverse())

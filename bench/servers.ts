@@ -3,22 +3,14 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { peer as pathOf } from '../test/support/peers.js';
 import { makeDirectory, removeDirectory, trackChild } from './cleanup.js';
+import { type Command, NODE_FLAGS, selected } from './distributions.js';
 import { LoadClient } from './grpc-load.js';
 import { PATHS, range } from './messages.js';
 import { sleep, withTimeout } from './timeout.js';
 
 export type ServerKind = 'confetd' | 'etcd';
-
-/** The repository's root. */
-export const root = fileURLToPath(new URL('..', import.meta.url));
-
-export const confetdCommand = join(root, 'bin/confetd.cjs');
-
-/** For profiling: Node.js doesn't accept all its flags in NODE_OPTIONS, which would also apply to the benchmark. */
-const NODE_FLAGS = process.env.BENCH_NODE_FLAGS?.split(' ') ?? [];
 
 const START_TIMEOUT_MS = 60_000;
 const STOP_TIMEOUT_MS = 30_000;
@@ -31,7 +23,7 @@ export class Server {
   readonly directory: string;
   readonly #peerPort: number;
   readonly #flags: () => readonly string[];
-  readonly #command: readonly [string, ...string[]];
+  readonly #command: Command;
   #process: ChildProcess | undefined;
   #output = '';
 
@@ -40,22 +32,22 @@ export class Server {
     directory: string,
     ports: [number, number],
     flags: () => readonly string[],
-    etcd = pathOf('etcd') ?? 'etcd',
+    command: Command = kind === 'etcd' ? [pathOf('etcd') ?? 'etcd'] : selected.confetd,
   ) {
     this.kind = kind;
     this.directory = directory;
     this.endpoint = `127.0.0.1:${ports[0]}`;
     this.#peerPort = ports[1];
     this.#flags = flags;
-    this.#command = kind === 'etcd' ? [etcd] : [process.execPath, ...NODE_FLAGS, confetdCommand];
+    this.#command = command;
   }
 
   /** Starts a new, empty server and waits until it serves. It only stores keys, unless confetd is given other flags. */
-  static async start(kind: ServerKind, flags?: readonly string[], etcd?: string): Promise<Server> {
+  static async start(kind: ServerKind, flags?: readonly string[], command?: Command): Promise<Server> {
     const server = await Server.prepare(
       kind,
       () => flags ?? (kind === 'confetd' ? ['--no-render'] : []),
-      etcd,
+      command,
     );
     try {
       await server.run();
@@ -68,11 +60,11 @@ export class Server {
 
   /**
    * Chooses ports and a directory without starting the server. The flags are added last, so they take precedence, and
-   * may contain the ports of other servers. `etcd` is the path of another etcd than the usual one.
+   * may contain the ports of other servers. `command` replaces the usual program of this kind.
    */
-  static async prepare(kind: ServerKind, flags: () => readonly string[], etcd?: string): Promise<Server> {
+  static async prepare(kind: ServerKind, flags: () => readonly string[], command?: Command): Promise<Server> {
     const directory = await makeDirectory(kind);
-    return new Server(kind, directory, [await freePort(), await freePort()], flags, etcd);
+    return new Server(kind, directory, [await freePort(), await freePort()], flags, command);
   }
 
   get pid(): number | undefined {

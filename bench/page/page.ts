@@ -1,8 +1,8 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { root } from '../distributions.js';
 import { format, type Row, type TextTable } from '../report.js';
 import type { Results } from '../results.js';
-import { root } from '../servers.js';
 import { ratioChart } from './chart.js';
 import { type PartName, SECTIONS } from './sections.js';
 
@@ -18,7 +18,7 @@ const METHOD = `The columns with the programs' names contain medians over all ro
 
 Figures that name a number of connections, and those of watches, are measured with etcd's Go client, clientv3, which can need more processor time than the server. The others use a lighter client of the benchmark's own. “Processor time” is the server's, for one request unless the section says otherwise. “Peak memory” is the most resident memory that the server had during the measurement, including the pages of its database file.
 
-To repeat the measurements, install Go, build consul-template with \`test/support/peers/consul.sh\`, put confd 0.16.0 into \`~/.cache/confetd-peers/confd-0.16/\`, then run \`npm run bench\` on a machine that does nothing else. That takes about half an hour and rewrites this page. \`npm run bench -- kv\` measures only one part. The values of all rounds are written to \`out/bench/\`.
+To repeat the measurements, install Go, build consul-template with \`test/support/peers/consul.sh\`, put confd 0.16.0 into \`~/.cache/confetd-peers/confd-0.16/\`, then run \`npm run bench\` on a machine that does nothing else. That takes about half an hour and rewrites this page. \`npm run bench -- kv\` measures only one part. All parts but “Footprint” run the npm package, or the executable that \`TEST_EXECUTABLE\` names; the last line of each section says which. The values of all rounds are written to \`out/bench/\`.
 `;
 
 /** Rewrites the section of this part, and the table and the chart of the main figures. Returns the page's path. */
@@ -54,9 +54,10 @@ function mainFigures(sections: string): readonly (readonly string[])[] {
     if (ratio === 'times better') baseline = baselineValue ?? '';
     const [, name] = /^\*\*(.*)\*\*$/.exec(title) ?? [];
     if (name === undefined) return [];
-    return [
-      [name, unit, confetd, baselineValue === undefined ? '–' : `${baseline}: ${baselineValue}`, ratio],
-    ];
+    if (baselineValue === undefined) return [[name, unit, confetd, '–', ratio]];
+    // In a table with several other programs, each cell names its own.
+    const prefix = baseline === 'compared with' ? '' : `${baseline}: `;
+    return [[name, unit, confetd, `${prefix}${baselineValue}`, ratio]];
   });
 }
 
@@ -72,7 +73,10 @@ function renderSection(part: PartName, results: Results): string {
   function environment(): string {
     const date = new Intl.DateTimeFormat('en-GB', { dateStyle: 'long', timeZone: 'UTC' });
     const programs = Object.entries(versions).map(([name, version]) => `${name} ${version}`);
-    const counts = Object.values(values).map(({ confetd = {} }) => Object.keys(confetd).length);
+    const counts = [
+      ...Object.values(values).map(({ confetd = {} }) => Object.keys(confetd).length),
+      ...tables.flatMap(({ rounds = {} }) => Object.values(rounds).map(({ length }) => length)),
+    ];
     const [min, max] = counts.length > 0 ? [Math.min(...counts), Math.max(...counts)] : [1, 1];
     const rounds = `${min === max ? '' : `${min} to `}${max} round${max === 1 ? '' : 's'}`;
     return [

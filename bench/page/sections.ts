@@ -40,10 +40,13 @@ consul-template runs once without and once with its \`wait\` setting, which is 2
     about:
       'Each client reads all of 1,000 keys with values of 5,000 bytes, again and again. The processor time is that for one MB.',
   },
-  command: {
-    title: 'One command',
-    about:
-      '`confetctl put` or `etcdctl put`, from the start of the process to its end. confetctl runs on Node.js, whose own start takes a large part of the time.',
+  footprint: {
+    title: 'Footprint',
+    about: `What confetd costs a host, as the executable and as the npm package, compared with confd 0.16.0, etcd and etcdctl. Node.js has to start before confetd can do anything, and needs memory of its own, so some targets refer to an empty Node.js of the same version: \`node -e 0\`, or one that only waits.
+
+The one-shots and the put are measured from the start of the process to its exit. A one-shot renders a small Go template with two keys. The start with 1,000 resources, each with its own template, file and keys, is the first one of a daemon with \`--watch\`, and ends when all files exist. All these programs use the same etcd, and each result is checked.
+
+The idle programs have rendered one file. A member is a cluster of one, and is compared with the sum of an etcd and a \`confd -watch\`; a render-only host watches a confetd in another process. They are measured for 60 s, beginning 130 s after their start, because V8 collects the garbage of the start during the first 100 s or so. The programs of three rounds run at the same time, and the other rows are measured while they wait. A wake-up is a voluntary context switch of any thread. Resident memory includes the pages of the program’s file, which several processes can share.`,
   },
   tls: {
     title: 'TLS',

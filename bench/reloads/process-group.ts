@@ -25,6 +25,10 @@ export class ProcessGroup {
     this.#child.on('error', capture);
   }
 
+  get pid(): number | undefined {
+    return this.#child.pid;
+  }
+
   get output(): string {
     return this.#output;
   }

@@ -53,9 +53,9 @@ export async function v2(bench: Bench): Promise<void> {
   });
   const kinds = ['confetd', ...(etcd === undefined ? [] : [`etcd ${programVersion(etcd)}`])];
   const start = async (kind: string): Promise<Server> => {
-    const server = await (kind === 'confetd'
+    const server = await (kind === 'confetd' || etcd === undefined
       ? Server.start('confetd')
-      : Server.start('etcd', ['--enable-v2'], etcd));
+      : Server.start('etcd', ['--enable-v2'], [etcd]));
     const client = await HttpClients.connect(server.endpoint, CLIENTS);
     await bench.warmUp({ client, clients: CLIENTS, path: '', message: warmingUp() });
     return server;

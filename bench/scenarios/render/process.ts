@@ -2,8 +2,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { benchPeer, confd } from '../../../test/support/peers.js';
 import { trackChild } from '../../cleanup.js';
+import { type Command, selected } from '../../distributions.js';
 import type { Bench } from '../../runner.js';
-import { confetdCommand, programVersion } from '../../servers.js';
+import { programVersion } from '../../servers.js';
 import { withTimeout } from '../../timeout.js';
 
 const TIMEOUT_MS = 60_000;
@@ -20,8 +21,6 @@ export function renderers({ kinds }: Bench): ReadonlyMap<string, string | undefi
   ]);
 }
 
-const CONFETD = [process.execPath, confetdCommand] as const;
-
 /**
  * Runs confetd, or another program, in a directory until it exits, and returns the duration of the whole process in
  * seconds. Fails if the process fails.
@@ -29,7 +28,7 @@ const CONFETD = [process.execPath, confetdCommand] as const;
 export async function runToExit(
   directory: string,
   flags: readonly string[],
-  [command, ...args]: readonly [string, ...string[]] = CONFETD,
+  [command, ...args]: Command = selected.confetd,
 ): Promise<number> {
   let output = '';
   const began = performance.now();
@@ -43,13 +42,13 @@ export async function runToExit(
       output = (output + chunk.toString()).slice(-2048);
     });
   }
-  const [code] = await withTimeout(TIMEOUT_MS, 'the one-shot', once(child, 'exit')).catch(
+  const [code] = await withTimeout(TIMEOUT_MS, `the exit of ${command}`, once(child, 'exit')).catch(
     (error: unknown) => {
       child.kill('SIGKILL');
       throw error;
     },
   );
   const seconds = (performance.now() - began) / 1000;
-  if (code !== 0) throw new Error(`the one-shot exited with ${code}: ${output}`);
+  if (code !== 0) throw new Error(`${command} exited with ${code}: ${output}`);
   return seconds;
 }

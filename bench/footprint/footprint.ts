@@ -1,0 +1,101 @@
+import { confd, peer } from '../../test/support/peers.js';
+import { type Distribution, executable, npmPackage, selected } from '../distributions.js';
+import { atLeast, type Figure } from '../report.js';
+import type { Bench } from '../runner.js';
+import { programVersion, Server } from '../servers.js';
+import { IdleHosts } from './idle.js';
+import { Samples } from './samples.js';
+import type { Programs } from './setup.js';
+import { type ShortRun, shortRuns } from './short-runs.js';
+import { manyResources } from './start.js';
+import { footprintTable, ROWS } from './table.js';
+
+const SHORT_RUNS: readonly ShortRun[] = ['replace', 'create', 'put'];
+
+/** V8 collects the garbage of a program's start up to about 100 s later. That isn't a cost of being idle. */
+const FULL = { idleRounds: 3, idleAfterMs: 130_000, idleWindowMs: 60_000 };
+const QUICK = { idleRounds: 1, idleAfterMs: 2_000, idleWindowMs: 5_000 };
+const RESOURCES = 1_000;
+
+/** Short runs, idle daemons and a start with many resources, for the executable and the npm package. */
+export async function footprint(bench: Bench): Promise<void> {
+  const distributions: Distribution[] = [npmPackage];
+  await bench.attempt('the executable', 'confetd', async () => void distributions.unshift(executable()));
+  const programs = { distributions, peers: findPeers(bench) };
+  const { idleRounds, idleAfterMs, idleWindowMs } = bench.quick ? QUICK : FULL;
+  const { rounds } = bench;
+  const samples = new Samples();
+  const attempt = async (name: string, run: () => Promise<void>): Promise<void> => {
+    if (bench.wants({ name })) await bench.attempt(name, 'all', run);
+  };
+  const idle = new IdleHosts();
+  try {
+    // The idle programs start first, so that the other measurements use the time until theirs.
+    await attempt('idle', async () => {
+      for (let round = 0; round < idleRounds; round++) await idle.add(programs);
+    });
+    await withStore(bench, async (store) => {
+      for (const metric of SHORT_RUNS)
+        await attempt(ROWS[metric].name, () => shortRuns(samples, metric, programs, store, rounds));
+      await attempt(ROWS.start.name, () =>
+        manyResources(samples, programs, store, { resources: RESOURCES, rounds }),
+      );
+    });
+    await attempt('idle', () => idle.measure(samples, idleAfterMs, idleWindowMs));
+  } finally {
+    await idle.remove();
+  }
+  for (const { name, node } of distributions) {
+    const nodeVersion = programVersion(node);
+    bench.report.addTable(footprintTable(samples, { name, nodeVersion }, name === selected.name));
+  }
+}
+
+/** For the quick check: compares the short runs with an empty Node.js, whose start is most of their time. */
+export async function shortRunsAgainstNode(bench: Bench): Promise<void> {
+  const distribution = selected.name === 'executable' ? executable() : selected;
+  const programs = { distributions: [distribution], peers: undefined };
+  const samples = new Samples();
+  await withStore(bench, async (store) => {
+    for (const metric of SHORT_RUNS) {
+      const { name, unit, target } = ROWS[metric];
+      const figure: Figure = {
+        name: `${name}, ${distribution.name}`,
+        unit,
+        better: 'lower',
+        target: { ...atLeast(1 / target.limit), text: `≤ ${target.limit} × Node.js` },
+        isMain: true,
+      };
+      if (!bench.wants(figure)) continue;
+      await shortRuns(samples, metric, programs, store, bench.rounds);
+      for (const [kind, subject] of [
+        ['confetd', distribution.name],
+        ['node -e 0', `Node.js of the ${distribution.name}`],
+      ] as const) {
+        for (const [at, value] of samples.of(metric, subject).entries()) {
+          bench.report.round = at + 1;
+          bench.report.add(figure, kind, value);
+        }
+      }
+    }
+  });
+}
+
+/** Throws if one is missing, rather than publish a table without it. */
+function findPeers({ kinds }: Bench): Programs['peers'] {
+  if (!kinds.includes('etcd')) return undefined;
+  const [confdPath, etcdctl] = [confd(), peer('etcdctl')];
+  if (confdPath === undefined || etcdctl === undefined)
+    throw new Error('confd or etcdctl isn’t installed: BENCH_KINDS=confetd measures without them');
+  return { confd: confdPath, etcdctl };
+}
+
+/** All clients use the same store, so that it makes no difference between them. */
+async function withStore({ kinds }: Bench, use: (store: Server) => Promise<void>): Promise<void> {
+  const store = await Server.start(kinds.includes('etcd') ? 'etcd' : 'confetd');
+  try {
+    await use(store);
+  } finally {
+    await store.remove();
+  }
+}

@@ -1,0 +1,56 @@
+import { mkdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { makeDirectory, removeDirectory } from '../cleanup.js';
+import { ProcessGroup } from '../reloads/process-group.js';
+import { writeConfdir } from '../scenarios/render/confdir.js';
+import type { Server } from '../servers.js';
+import type { Samples } from './samples.js';
+import {
+  type Programs,
+  putSites,
+  type Renderer,
+  renderersOf,
+  site,
+  verifySite,
+  waitForSites,
+} from './setup.js';
+
+const PORT = 80;
+
+/** Measures the first start of a renderer with many resources, until all their files exist. */
+export async function manyResources(
+  samples: Samples,
+  programs: Programs,
+  store: Server,
+  { resources, rounds }: { readonly resources: number; readonly rounds: number },
+): Promise<void> {
+  const names = Array.from({ length: resources }, (_, at) => `site-${String(at).padStart(4, '0')}`);
+  const directory = await makeDirectory('start');
+
+  const start = async (renderer: Renderer): Promise<number> => {
+    for (const name of ['out', 'state']) await rm(join(directory, name), { recursive: true, force: true });
+    await mkdir(join(directory, 'out'));
+    const [command, ...args] = renderer.command('--watch', store, directory);
+    const began = performance.now();
+    const running = new ProcessGroup(command, args, directory);
+    try {
+      await waitForSites(directory, names, running);
+      const ms = performance.now() - began;
+      for (const name of names) verifySite(directory, name, PORT);
+      return ms;
+    } finally {
+      await running.stop();
+    }
+  };
+
+  try {
+    await writeConfdir(directory, names.map(site));
+    await putSites(store, names, PORT);
+    const renderers = [...renderersOf(programs)];
+    for (let round = 0; round < rounds; round++)
+      for (const renderer of renderers.reverse())
+        samples.add('start', renderer.subject, await start(renderer));
+  } finally {
+    await removeDirectory(directory);
+  }
+}
