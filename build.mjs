@@ -1,10 +1,10 @@
-// Bundles src/ into dist/main/, and the web page into dist/ui/. Loading its modules one by one would take a third of the
-// processor time of a short run: see docs/decisions/0007-bundled-programs.md. Most packages stay in node_modules. Run by
-// `npm run build`.
+// Bundles src/ and the packages that it uses into dist/main/, and the web page into dist/ui/: see
+// docs/decisions/0007-bundled-programs.md. Run by `npm run build`.
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'rolldown';
+import { bundledPackages, notices } from './packaging/notices.mjs';
 
 /**
  * Up to version 22, Node.js compiles a large regular expression for the first `isIPv6`, which takes 8 ms. `isIP` needs it
@@ -34,7 +34,17 @@ function quickAddressTests() {
 // imported names, and not all that the index lists.
 const treeshake = { moduleSideEffects: [{ test: /^(?!.*\/node_modules\/).*\.ts$/, sideEffects: false }] };
 
-await build({
+/** The packages that `loadPackage` in src/lib/package.ts finds by their file names. */
+const LAZY_PACKAGES = [
+  'diff',
+  'handlebars/dist/handlebars.js',
+  're2js',
+  'sorted-btree',
+  'toml-eslint-parser',
+  'yaml',
+];
+
+const programs = await build({
   cwd: import.meta.dirname,
   plugins: [quickAddressTests()],
   input: {
@@ -49,16 +59,15 @@ await build({
     // Child processes, likewise.
     'mount-helper': 'src/main/mount-helper.ts',
     'sandbox-helper': 'src/main/sandbox-helper.ts',
+    ...Object.fromEntries(LAZY_PACKAGES.map((name) => [`package-${name.split('/')[0]}`, name])),
   },
-  // Most packages stay in node_modules. The bundle has those that most starts need and that are slow to load from there:
-  // grpc-js and prom-client consist of 75 and 88 files, p-limit is an ES module, and little of valibot is used. They remain
-  // dependencies, so that their licences are installed. packaging/tree.mjs names them, too.
-  external:
-    /^(?!@grpc\/grpc-js|@js-sdsl\/ordered-map|prom-client|@opentelemetry\/api|tdigest|bintrees|p-limit|yocto-queue|valibot)[^./]/,
+  // The addons are installed for each platform. grpc-js needs proto-loader only for services of its server.
+  external: ['koffi', 'lmdb', '@grpc/proto-loader'],
   platform: 'node',
   treeshake,
   // The check takes each line of an index.ts for an import. test/e2e/render/onetime-imports.test.ts sees what is loaded.
-  checks: { ineffectiveDynamicImport: false },
+  // @iarna/toml hides a `require` from bundlers with `eval`.
+  checks: { ineffectiveDynamicImport: false, eval: false },
   output: {
     // Node.js loads CommonJS faster, and version 20 can keep only its compiled code: see bin/compile-cache-node20.cjs.
     format: 'cjs',
@@ -70,6 +79,9 @@ await build({
     // As deep as src/*/, since files of the package, such as package.json, are found by a relative path.
     dir: 'dist/main',
     sourcemap: true,
+    // V8 keeps the text of each file in memory, and needs two bytes for each character unless all are Latin-1.
+    charset: 'ascii',
+    comments: false,
     // The same names after each build, also of exports, and no file is deleted: a running daemon may load one later.
     entryFileNames: '[name].cjs',
     chunkFileNames: '[name].cjs',
@@ -98,7 +110,7 @@ writeFileSync(
   execFileSync(process.execPath, [inPackage('bin/confetd.cjs'), 'schema']),
 );
 
-await build({
+const page = await build({
   cwd: import.meta.dirname,
   input: { page: 'src/ui/index.ts' },
   platform: 'browser',
@@ -115,3 +127,4 @@ const styles = ['base', 'layout', 'hosts', 'keys', 'changes', 'file', 'narrow'].
   join(source, 'styles', `${name}.css`),
 );
 writeFileSync(join(target, 'page.css'), styles.map((path) => readFileSync(path, 'utf8')).join(''));
+writeFileSync(inPackage('dist/THIRD-PARTY-NOTICES'), notices([programs, page].flatMap(bundledPackages)));

@@ -52,7 +52,14 @@ export { Histogram } from './histogram.js';
 export { isWithin } from './is-within.js';
 export { isInRange, RESERVED, RESERVED_DIRECTORY, SHARED_KEYS_HEADER, withoutReserved } from './keyspace.js';
 export { isLoopback } from './loopback.js';
-export { PACKAGE_ROOT } from './package-root.js';
+export {
+  helperCommand,
+  isExecutable,
+  listPackageFiles,
+  loadPackage,
+  PACKAGE_ROOT,
+  readPackageFile,
+} from './package.js';
 export { compileGlob, type Glob } from './path-match.js';
 export { Prng } from './prng.js';
 export { runInSlices, runToCompletion, SliceBudget, type Sliced } from './sliced.js';

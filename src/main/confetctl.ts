@@ -39,8 +39,8 @@ process.stdout.on('error', (error) => {
   process.exit(systemCode(error) === 'EPIPE' ? 0 : 1);
 });
 
-export async function main(): Promise<void> {
-  const exitCode = await runConfetctl(process.argv.slice(2), deps);
+export async function main(argv = process.argv.slice(2)): Promise<void> {
+  const exitCode = await runConfetctl(argv, deps);
   // Exit explicitly: a terminal that was read from would keep the event loop alive.
   process.stdout.write('', () => process.exit(exitCode));
 }

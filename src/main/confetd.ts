@@ -29,6 +29,7 @@ function handleEarlySignals(): () => void {
 
 /** Sets the exit code: 0 on success, otherwise see {@link exitCodeForError}. */
 export async function main(): Promise<void> {
+  if (process.argv[2] === 'ctl') return await (await import('./confetctl.js')).main(process.argv.slice(3));
   process.exitCode = await run();
 }
 

@@ -1,9 +1,8 @@
 import { constants as files } from 'node:fs';
-import { createRequire } from 'node:module';
 import { constants } from 'node:os';
 import { getSystemErrorName } from 'node:util';
-import type Koffi from 'koffi';
 import { systemError } from '../errors.js';
+import { loadPackage } from '../package.js';
 
 // fcntl(2) and signal(2)
 const F_SETFD = 2;
@@ -21,7 +20,7 @@ const IGNORED_BY_NODE = [constants.signals.SIGPIPE, constants.signals.SIGXFSZ];
  * `process.execve` is no alternative: Node.js 20 lacks it, and in 22 and 24 a failure aborts the process.
  */
 export function exec(command: readonly string[]): Error {
-  const koffi = createRequire(import.meta.url)('koffi') as typeof Koffi;
+  const koffi = loadPackage('koffi');
   const libc = koffi.load(null);
   const fcntl = libc.func('int fcntl(int fd, int command, ...)');
   const signal = libc.func('void *signal(int number, void *handler)');

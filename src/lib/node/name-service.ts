@@ -1,8 +1,7 @@
-import { createRequire } from 'node:module';
 import { constants } from 'node:os';
 import { getSystemErrorName, promisify } from 'node:util';
-import type Koffi from 'koffi';
 import { systemError } from '../errors.js';
+import { loadPackage } from '../package.js';
 
 /** An account as the host's name service (NSS) knows it, which may ask LDAP or the like. */
 export interface Account {
@@ -131,7 +130,7 @@ function libc(): ReturnType<typeof load> {
 }
 
 function load() {
-  const koffi = createRequire(import.meta.url)('koffi') as typeof Koffi;
+  const koffi = loadPackage('koffi');
   const library = koffi.load(null);
   return {
     koffi,

@@ -1,7 +1,6 @@
-import { createRequire } from 'node:module';
 import { getSystemErrorName } from 'node:util';
-import type Koffi from 'koffi';
 import { systemCode, systemError } from '../errors.js';
+import { loadPackage } from '../package.js';
 
 // Extended attributes, which Node.js lacks: see xattr(7). On other systems than Linux, files appear to have none.
 
@@ -60,7 +59,7 @@ function libc(): ReturnType<typeof load> {
 }
 
 function load() {
-  const koffi = createRequire(import.meta.url)('koffi') as typeof Koffi;
+  const koffi = loadPackage('koffi');
   const library = koffi.load(null);
   const declare = (prototype: string): ((...values: unknown[]) => number) => library.func(prototype);
   return {

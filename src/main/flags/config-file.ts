@@ -1,9 +1,8 @@
 import { readFileSync, statSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import type { Pair } from 'yaml';
 import type { FlagSet } from '../../lib/flags/index.js';
 import { flagNames, visibleNames } from '../../lib/flags/index.js';
-import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
+import { ConfetdError, loadPackage, messageOf, systemCode } from '../../lib/index.js';
 import { didYouMeanClause } from '../../lib/text/index.js';
 import type { Problem } from '../../render/confdir/index.js';
 import { Fields, Positions, parseToml, readExec, type TomlTable } from '../../render/confdir/index.js';
@@ -158,9 +157,7 @@ const FLAG_BY_KEY: Readonly<Record<string, string>> = {
  */
 function yamlEntries(path: string, text: string): readonly FileEntry[] | undefined {
   // Loaded only when needed, because it takes 10 ms.
-  const { isMap, isNode, isScalar, LineCounter, parseDocument } = createRequire(import.meta.url)(
-    'yaml',
-  ) as typeof import('yaml');
+  const { isMap, isNode, isScalar, LineCounter, parseDocument } = loadPackage('yaml');
   const lineCounter = new LineCounter();
   const document = parseDocument(text, { lineCounter, prettyErrors: false });
   const { contents, errors } = document;

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { FlagSet, Origin } from '../../lib/flags/index.js';
 import { type GivenFlags, parseFlags, resolveSettings, type Settings } from '../../lib/flags/index.js';
-import { ConfetdError, PACKAGE_ROOT } from '../../lib/index.js';
+import { ConfetdError, isExecutable, PACKAGE_ROOT } from '../../lib/index.js';
 import { CONFD_DIRECTORY, CONFETD_DIRECTORY, defaultDirectory } from '../../render/confdir/index.js';
 import { BACKENDS, UNSUPPORTED_BACKENDS } from './confd-flags.js';
 import { type ConfigFile, readConfigFile } from './config-file.js';
@@ -113,6 +113,11 @@ function defaultConfdir(
   { demo, 'no-render': noRender }: Pick<DaemonFlags, 'demo' | 'no-render'>,
   configFile: string,
 ): ReturnType<typeof defaultDirectory> {
+  if (demo && isExecutable())
+    throw new ConfetdError(
+      'config',
+      'the executable has no samples for --demo: confetd init nginx writes some',
+    );
   if (demo) return { directory: PACKAGE_ROOT, warnings: [] };
   const { directory, warnings } = defaultDirectory();
   if (noRender) return { directory, warnings: [] };

@@ -1,4 +1,3 @@
-import { ConfetdError, systemCode } from '../../lib/index.js';
 import type { Clock, Log, Random } from '../../lib/io/index.js';
 import { commandRunner } from '../../lib/subprocess/index.js';
 import { withoutUserinfo } from '../../lib/text/index.js';
@@ -130,7 +129,7 @@ async function openBackend(
       return relistingSource(new ConsulStore(spec, clock, tls), spec, deps);
     }
     case 'redis': {
-      const { RedisStore } = await importOptional('@redis/client', () => import('./redis/store.js'));
+      const { RedisStore } = await import('./redis/store.js');
       return relistingSource(new RedisStore(spec, tls), spec, deps);
     }
     case 'vault': {
@@ -147,21 +146,6 @@ async function relistingSource(
 ): Promise<Source> {
   const { RelistingSource } = await import('./relisting.js');
   return new RelistingSource(store, { clock, random, intervalMs, watch, timing });
-}
-
-/**
- * Imports a module that needs an optional dependency.
- * @throws `usage`, naming the package, if it isn't installed.
- */
-export async function importOptional<Module>(name: string, load: () => Promise<Module>): Promise<Module> {
-  try {
-    return await load();
-  } catch (error) {
-    if (!/^(ERR_)?MODULE_NOT_FOUND$/.test(systemCode(error) ?? '')) throw error;
-    throw new ConfetdError('usage', `this backend needs the package ${name}: run \`npm install ${name}\``, {
-      cause: error,
-    });
-  }
 }
 
 /** The backends of a source, lowest first. */

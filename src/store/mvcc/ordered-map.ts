@@ -1,10 +1,9 @@
-import { createRequire } from 'node:module';
-import type SortedBtree from 'sorted-btree';
 import type { ByteString } from '../../lib/index.js';
+import { loadPackage } from '../../lib/index.js';
 
 // Loaded with require: Node and bundlers resolve the default export of this CommonJS module differently when it is
 // imported.
-const { default: BTree } = createRequire(import.meta.url)('sorted-btree') as typeof SortedBtree;
+const { default: BTree } = loadPackage('sorted-btree');
 
 /** A map sorted by the bytes of its keys. */
 export type OrderedMap<V> = InstanceType<typeof BTree<ByteString, V>>;

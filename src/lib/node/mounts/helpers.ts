@@ -1,10 +1,9 @@
 import { fork } from 'node:child_process';
-import { join } from 'node:path';
 import { Mutex } from '../../concurrency.js';
 import { ConfetdError, messageOf, systemError } from '../../errors.js';
 import type { Clock, Timer } from '../../io/clock.js';
 import type { Log } from '../../io/log.js';
-import { PACKAGE_ROOT } from '../../package-root.js';
+import { helperCommand } from '../../package.js';
 import { printableLine } from '../../text/printable.js';
 import { withChildStartLock } from '../child-start.js';
 import type { HelperMessage, Request, Response } from './protocol.js';
@@ -30,8 +29,10 @@ export type StartHelper = (
 
 /** The helper doesn't keep this process alive, and doesn't share its output, which a stuck helper would keep open. */
 export const forkHelper: StartHelper = (onMessage, onEnd) => {
+  const [execPath, script] = helperCommand('mount-helper');
   const child = withChildStartLock(() =>
-    fork(join(PACKAGE_ROOT, 'dist/main/mount-helper.cjs'), {
+    fork(script, {
+      execPath,
       execArgv: [],
       serialization: 'advanced',
       stdio: 'ignore',

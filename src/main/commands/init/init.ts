@@ -1,22 +1,19 @@
 // `confetd init KIND` copies starters/KIND/ and starters/common/ of the package, and prints starters/KIND.txt.
 
-import {
-  existsSync,
-  lstatSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, lstatSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { ConfetdError, PACKAGE_ROOT } from '../../../lib/index.js';
+import {
+  ConfetdError,
+  isExecutable,
+  listPackageFiles,
+  PACKAGE_ROOT,
+  readPackageFile,
+} from '../../../lib/index.js';
 import { didYouMean, shellOperand } from '../../../lib/text/index.js';
 import { SCHEMA_FILE, schemaText } from '../schema.js';
 import { simpleCommand } from '../simple-command.js';
-import { ownCommand, serviceCommand } from './programs.js';
+import { executableCommand, ownCommand, serviceCommand } from './programs.js';
 
-const STARTERS = join(PACKAGE_ROOT, 'starters');
 const KINDS = ['nginx', 'haproxy', 'env', 'hook'];
 
 const USAGE = `confetd init writes a small working configuration, and says what to type next.
@@ -45,19 +42,17 @@ export const initSubcommand = simpleCommand({
       throw new ConfetdError('usage', `expected one of ${KINDS.join(', ')}${given}`);
     }
     if (extra !== undefined) throw new ConfetdError('usage', `unexpected argument ${JSON.stringify(extra)}`);
-    const own = readTree(join(STARTERS, kind));
+    const own = readStarter(kind);
     rejectConflicts(directory, own);
     const schema = await schemaText(directory);
-    const files = new Map([...own, ...readTree(join(STARTERS, 'common')), [SCHEMA_FILE, schema]]);
+    const files = new Map([...own, ...readStarter('common'), [SCHEMA_FILE, schema]]);
     return `${writeMissing(directory, files)}\n${nextSteps(kind, directory, env.PATH)}`;
   },
 });
 
-function readTree(root: string): Files {
-  const names = readdirSync(root, { recursive: true, encoding: 'utf8' })
-    .filter((name) => statSync(join(root, name)).isFile())
-    .sort();
-  return new Map(names.map((name) => [name, readFileSync(join(root, name), 'utf8')]));
+function readStarter(kind: string): Files {
+  const names = listPackageFiles(`starters/${kind}`);
+  return new Map(names.map((name) => [name, readPackageFile(`starters/${kind}/${name}`).toString()]));
 }
 
 /** Also true for a symbolic link that leads nowhere. */
@@ -99,11 +94,15 @@ function writeMissing(directory: string, files: Files): string {
 function nextSteps(kind: string, directory: string, path: string | undefined): string {
   const isHere = resolve(directory) === process.cwd();
   const missing = new Set<string>();
-  const steps = readFileSync(join(STARTERS, `${kind}.txt`), 'utf8')
+  const steps = readPackageFile(`starters/${kind}.txt`)
+    .toString()
     .replace(/^ *\{\{cd\}\}\n/gm, (line) => (isHere ? '' : line))
     .replace(/\{\{(\w+)\}\}/g, (_placeholder, name: string) => {
       if (name === 'cd') return `cd ${shellOperand(directory)}`;
-      if (name === 'confetd' || name === 'confetctl') return ownCommand(name, PACKAGE_ROOT, directory, path);
+      if (name === 'confetd' || name === 'confetctl')
+        return isExecutable()
+          ? executableCommand(name, process.execPath, path)
+          : ownCommand(name, PACKAGE_ROOT, directory, path);
       const command = serviceCommand(name, path);
       if (command === undefined) missing.add(name);
       return command ?? name;

@@ -20,6 +20,17 @@ export function ownCommand(name: string, root: string, directory: string, path =
   return `node ${shellQuote(program)}`;
 }
 
+/** The command that runs the single executable at `file` as one of its programs. */
+export function executableCommand(name: 'confetd' | 'confetctl', file: string, path = ''): string {
+  const isInPath = (link: string): boolean => {
+    const found = findProgram(link, path);
+    return found !== undefined && realpathSync(found) === file;
+  };
+  if (isInPath(name)) return name;
+  const confetd = isInPath('confetd') ? 'confetd' : shellQuote(file);
+  return name === 'confetd' ? confetd : `${confetd} ctl`;
+}
+
 /** The command that runs a daemon, which may not be in the PATH of an ordinary user; undefined if it isn't installed. */
 export function serviceCommand(name: string, path = ''): string | undefined {
   if (findProgram(name, path) !== undefined) return name;

@@ -1,7 +1,7 @@
-import { Worker } from 'node:worker_threads';
 import { messageOf } from '../../../lib/index.js';
 import type { Bcrypt } from '../../../store/auth/index.js';
 import { Rpc } from '../rpc.js';
+import { startThread } from '../start.js';
 
 /** Runs bcrypt in a worker thread, which is started for the first password. */
 export class BcryptClient implements Bcrypt {
@@ -17,7 +17,7 @@ export class BcryptClient implements Bcrypt {
 
   #connect(): Rpc<Bcrypt> {
     if (this.#rpc !== undefined) return this.#rpc;
-    const worker = new Worker(new URL('./bcrypt-thread.cjs', import.meta.url));
+    const worker = startThread('bcrypt-thread');
     const rpc = new Rpc<Bcrypt>(worker);
     this.#rpc = rpc;
     // An 'error' event is always followed by 'exit'.

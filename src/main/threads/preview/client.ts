@@ -1,4 +1,3 @@
-import { Worker } from 'node:worker_threads';
 import { ConfetdError, Mutex } from '../../../lib/index.js';
 import type { Clock, Timer } from '../../../lib/io/index.js';
 import type { RenderPreviewResponse } from '../../../proto/generated/render.js';
@@ -8,6 +7,7 @@ import type { OutdatedFile, ProposedKey } from '../../../render/preview/index.js
 import { renderThreadOptions } from '../limits.js';
 import type { MainThreadMethods, RendererSettings } from '../renderer/protocol.js';
 import { Rpc, type WorkerHandle } from '../rpc.js';
+import { startThread } from '../start.js';
 
 /** The methods of the preview thread. */
 export interface PreviewMethods {
@@ -173,7 +173,7 @@ function stoppingError(): ConfetdError {
 }
 
 function startWorker(settings: RendererSettings): WorkerHandle {
-  return new Worker(new URL('./preview-thread.cjs', import.meta.url), {
+  return startThread('preview-thread', {
     ...renderThreadOptions(),
     workerData: settings,
   });

@@ -1,5 +1,4 @@
 import { join, resolve } from 'node:path';
-import { Worker } from 'node:worker_threads';
 import { fleetHostName, type Registrations } from '../../../fleet/index.js';
 import type { Backoff } from '../../../lib/index.js';
 import { backoffMs, ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
@@ -21,6 +20,7 @@ import { sourceSpec } from '../../flags/source-spec.js';
 import { renderThreadOptions } from '../limits.js';
 import { PreviewClient } from '../preview/client.js';
 import type { WorkerHandle } from '../rpc.js';
+import { startThread } from '../start.js';
 import { RendererConnection, type RendererConnectionOptions } from './connection.js';
 import type { RendererSettings } from './protocol.js';
 
@@ -250,5 +250,5 @@ function decodeKey({ key, value }: ProposedKey) {
 }
 
 function startWorker(): WorkerHandle {
-  return new Worker(new URL('./renderer-thread.cjs', import.meta.url), renderThreadOptions());
+  return startThread('renderer-thread', renderThreadOptions());
 }

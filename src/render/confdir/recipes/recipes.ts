@@ -1,7 +1,13 @@
-import { readdirSync, readFileSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { mapConcurrently, messageOf, PACKAGE_ROOT, systemCode } from '../../../lib/index.js';
+import {
+  listPackageFiles,
+  mapConcurrently,
+  messageOf,
+  PACKAGE_ROOT,
+  readPackageFile,
+  systemCode,
+} from '../../../lib/index.js';
 import { closestMatch } from '../../../lib/text/index.js';
 import { findTomlFiles, MAX_CONCURRENT_READS, readTomlFile } from '../directory.js';
 import { type ConfdFile, fileProblem, NO_DEFINITIONS, type Problem } from '../types.js';
@@ -162,7 +168,7 @@ let shippedNames: readonly string[] | undefined;
 /** The recipes that ship with confetd. Each file is read once, and none unless a resource uses it. */
 export const shippedRecipes = {
   get names(): readonly string[] {
-    shippedNames ??= readdirSync(SHIPPED_DIRECTORY).flatMap((file) => /^(.+)\.toml$/.exec(file)?.[1] ?? []);
+    shippedNames ??= listPackageFiles('services').flatMap((file) => /^(.+)\.toml$/.exec(file)?.[1] ?? []);
     return shippedNames;
   },
   read(name: string): RecipeOrError {
@@ -175,7 +181,7 @@ export const shippedRecipes = {
 function readShipped(name: string): RecipeOrError {
   const file = join(SHIPPED_DIRECTORY, `${name}.toml`);
   try {
-    const { recipe, problems } = readRecipe(readFileSync(file), file, name);
+    const { recipe, problems } = readRecipe(readPackageFile(`services/${name}.toml`), file, name);
     return recipe ?? { error: problems.map(({ line, message }) => `${file}:${line}: ${message}`).join('; ') };
   } catch (error) {
     return { error: `its recipe can't be read: ${messageOf(error)}` };

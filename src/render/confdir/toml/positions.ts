@@ -1,5 +1,5 @@
-import { createRequire } from 'node:module';
 import type * as TomlParser from 'toml-eslint-parser';
+import { loadPackage } from '../../../lib/index.js';
 import type { TextPosition } from '../../../lib/text/index.js';
 
 /** The keys and array indexes that lead from the root table to a value. */
@@ -53,7 +53,7 @@ export class Positions {
  * all other lines keep their positions.
  */
 function parseLeniently(text: string): TomlParser.AST.TOMLTopLevelTable['body'] {
-  const { ParseError, parseTOML } = createRequire(import.meta.url)('toml-eslint-parser') as typeof TomlParser;
+  const { ParseError, parseTOML } = loadPackage('toml-eslint-parser');
   const lines = text.split('\n');
   for (let attempt = 0; attempt < MAX_PARSE_ATTEMPTS; attempt++) {
     try {

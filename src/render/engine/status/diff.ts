@@ -1,7 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { createRequire } from 'node:module';
-
-type Library = typeof import('diff');
+import { loadPackage } from '../../../lib/index.js';
 
 export interface DiffOptions {
   /** Lines shown around a change. */
@@ -38,7 +36,7 @@ export function unifiedDiff(
   const { context, maxBytes, maxMs, maxLines } = { ...BRIEF, ...options };
   if (!isComparable(before, maxBytes) || !isComparable(after, maxBytes)) return undefined;
   // Loaded on first use, because that takes 10 ms of a one-shot run.
-  const { createTwoFilesPatch, FILE_HEADERS_ONLY } = createRequire(import.meta.url)('diff') as Library;
+  const { createTwoFilesPatch, FILE_HEADERS_ONLY } = loadPackage('diff');
   const name = path.replace(/^\//, '');
   const patch = createTwoFilesPatch(
     before === undefined ? '/dev/null' : `a/${name}`,

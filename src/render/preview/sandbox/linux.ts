@@ -1,7 +1,5 @@
-import { createRequire } from 'node:module';
 import { getSystemErrorName } from 'node:util';
-import type Koffi from 'koffi';
-import { systemError } from '../../../lib/index.js';
+import { loadPackage, systemError } from '../../../lib/index.js';
 
 // mount(2)
 export const MS_RDONLY = 1;
@@ -27,7 +25,7 @@ export interface Linux {
 }
 
 export function loadLinux(): Linux {
-  const koffi = createRequire(import.meta.url)('koffi') as typeof Koffi;
+  const koffi = loadPackage('koffi');
   const libc = koffi.load(null);
   const declare = (prototype: string): ((...values: unknown[]) => number) => libc.func(prototype);
   const mount = declare('int mount(const char *, const char *, const char *, unsigned long, const char *)');

@@ -1,5 +1,5 @@
 import { basename, dirname, join } from 'node:path';
-import { PACKAGE_ROOT, systemCode } from '../../../lib/index.js';
+import { helperCommand, systemCode } from '../../../lib/index.js';
 import { describeExit } from '../../../lib/subprocess/index.js';
 import type { RenderDeps, RenderFiles } from '../../engine/index.js';
 import {
@@ -16,7 +16,6 @@ import {
 const NAMESPACES = ['--mount', '--pid', '--ipc', '--uts', '--fork', '--kill-child'];
 /** Not `--map-root-user`: a service that takes itself for root would switch to an account that isn't mapped. */
 const USER_NAMESPACE = ['--user', '--map-current-user', '--keep-caps'];
-const HELPER = join(PACKAGE_ROOT, 'dist/main/sandbox-helper.cjs');
 
 const SETUP_TIMEOUT_MS = 20_000;
 /** For each command, besides its own timeout: the time to kill it. */
@@ -45,7 +44,13 @@ export async function runInNamespaces(
   const totalMs = commands.reduce((sum, { timeoutMs }) => sum + 2 * (timeoutMs + COMMAND_OVERHEAD_MS), 0);
   const chunks: Buffer[] = [];
   const { exit, output } = await deps.run(
-    ['unshare', ...(deps.files.isRoot ? [] : USER_NAMESPACE), ...NAMESPACES, '--', process.execPath, HELPER],
+    [
+      'unshare',
+      ...(deps.files.isRoot ? [] : USER_NAMESPACE),
+      ...NAMESPACES,
+      '--',
+      ...helperCommand('sandbox-helper'),
+    ],
     {
       input: JSON.stringify(job),
       onOutput: (chunk) => chunks.push(chunk),

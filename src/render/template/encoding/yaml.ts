@@ -1,4 +1,4 @@
-import { createRequire } from 'node:module';
+import { loadPackage } from '../../../lib/index.js';
 import { sortedEntries, structFields } from '../fmt/format.js';
 import { type FunctionContext, FunctionError } from '../function.js';
 import {
@@ -18,7 +18,7 @@ type YamlModule = typeof import('yaml');
 
 /** Loaded on first use, because it takes 30 ms of a one-shot run. */
 function loadYaml(): YamlModule {
-  return createRequire(import.meta.url)('yaml') as YamlModule;
+  return loadPackage('yaml');
 }
 
 /** Maximum number of values in one text, where each alias counts as everything that it refers to. */

@@ -1,6 +1,5 @@
-import { createRequire } from 'node:module';
 import type { RE2JS as Pattern } from 're2js';
-import { messageOf } from '../../../lib/index.js';
+import { loadPackage, messageOf } from '../../../lib/index.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
 
 /**
@@ -81,5 +80,5 @@ function compile(context: FunctionContext, pattern: string): Pattern {
 
 /** Loaded on first use, because it takes 8 ms of a one-shot run. */
 function loadRe2(): typeof Pattern {
-  return (createRequire(import.meta.url)('re2js') as typeof import('re2js')).RE2JS;
+  return loadPackage('re2js').RE2JS;
 }

@@ -7,7 +7,7 @@ import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import type { Database, RootDatabase } from 'lmdb';
-import { type ByteString, ConfetdError, writeByteString } from '../../../lib/index.js';
+import { type ByteString, ConfetdError, isExecutable, writeByteString } from '../../../lib/index.js';
 
 const TESTED_VERSION = '3.5.9';
 
@@ -28,6 +28,8 @@ export async function loadLmdb(readVersion = installedVersion): Promise<typeof i
 
 /** lmdb doesn't export its package.json, and its own `version` is that of the C library. */
 async function installedVersion(): Promise<string> {
+  // Nobody can install another version into the executable.
+  if (isExecutable()) return TESTED_VERSION;
   const dist = dirname(createRequire(import.meta.url).resolve('lmdb'));
   const manifest = JSON.parse(await readFile(join(dist, '../package.json'), 'utf8')) as { version: string };
   return manifest.version;

@@ -1,5 +1,4 @@
-import { createRequire } from 'node:module';
-import { type ConfetdError, messageOf } from '../../../../lib/index.js';
+import { type ConfetdError, loadPackage, messageOf } from '../../../../lib/index.js';
 import { positionAt } from '../../../../lib/text/index.js';
 import { templateError } from './locations.js';
 
@@ -130,6 +129,4 @@ const MAX_DEPTH = 400;
  * Handlebars, loaded with `require` from the package's single-file build: its 46 modules, or an ES module import, would
  * add 20 ms to every one-shot run.
  */
-export const Handlebars: typeof import('handlebars') = createRequire(import.meta.url)(
-  'handlebars/dist/handlebars.js',
-);
+export const Handlebars: typeof import('handlebars') = loadPackage('handlebars/dist/handlebars.js');

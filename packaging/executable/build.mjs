@@ -1,0 +1,138 @@
+// Builds the executable for this machine's architecture: out/confetd, and out/confetd.notices with the licences of what it
+// contains. Needs `strip` from binutils. Run by `npm run executable`.
+// `--quick FILE` is for tests: it uses dist/ as it is, which other tests are using, and doesn't strip.
+import { execFileSync } from 'node:child_process';
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { build } from 'rolldown';
+import { minifySync } from 'rolldown/utils';
+import { bundledPackages, notices } from '../notices.mjs';
+
+/** The executable always runs with these, and ignores NODE_OPTIONS, which in a container is meant for another program. */
+const NODE_FLAGS = [
+  // Otherwise the signal opens the inspector, which lets any local user run code in the process.
+  '--disable-sigusr1',
+  // About node:ffi, which the loader uses.
+  '--disable-warning=ExperimentalWarning',
+];
+
+const { quick } = parseArgs({ options: { quick: { type: 'string' } } }).values;
+const root = resolve(import.meta.dirname, '../..');
+const output = resolve(quick ?? join(root, 'out/confetd'));
+const run = (program, args, cwd = root) =>
+  execFileSync(program, args, { cwd, stdio: ['ignore', 'ignore', 'inherit'] });
+
+/** Installs the pinned Node.js if necessary, and returns the directory of its package. */
+function installRuntime() {
+  const name = `node-linux-${process.arch}`;
+  const directory = join(root, 'packaging/runtime/node_modules', name);
+  const manifest = (path) => JSON.parse(readFileSync(join(path, 'package.json'), 'utf8'));
+  const pinned = manifest(join(root, 'packaging/runtime')).optionalDependencies[name];
+  if (process.platform !== 'linux' || pinned === undefined)
+    throw new Error('the executable can be built only on Linux, for x64 or arm64');
+  if (!existsSync(directory) || manifest(directory).version !== pinned)
+    run('npm', ['ci', '--silent', '--prefer-offline', '--no-audit', '--prefix', 'packaging/runtime']);
+  return directory;
+}
+
+/** lmdb's JavaScript, with the loader of its addon replaced. msgpackr's addon is optional, and confetd doesn't use it. */
+function bundleLmdb() {
+  const ADDON_LOADER = 'node-gyp-build-optional-packages';
+  const plugin = {
+    name: 'addon-loader',
+    resolveId: (id) => (id === ADDON_LOADER ? id : null),
+    load: (id) => (id === ADDON_LOADER ? "module.exports = () => require('lmdb.node');" : null),
+  };
+  return build({
+    cwd: root,
+    input: 'node_modules/lmdb/dist/index.cjs',
+    plugins: [plugin],
+    external: ['lmdb.node', 'msgpackr-extract', 'bun:ffi'],
+    platform: 'node',
+    checks: { eval: false },
+    write: false,
+    output: { format: 'cjs' },
+  });
+}
+
+/** A file of the bundle as the loader expects it. Without indentation and comments, it takes less memory. */
+function asFunction(name, code) {
+  const wrapped = `(function (exports, require, module, __filename, __dirname) {${code}\n})`;
+  const options = { compress: false, mangle: false, codegen: { removeWhitespace: true, asciiOnly: true } };
+  const { code: text, errors } = minifySync(name, wrapped, options);
+  if (errors.length > 0 || Buffer.byteLength(text) !== text.length)
+    throw new Error(`${name} can't be made ASCII: ${errors[0]?.message ?? 'look for a tagged template'}`);
+  return text;
+}
+
+function filesBelow(directory) {
+  const names = readdirSync(join(root, directory), { recursive: true }).map((name) => join(directory, name));
+  return names.filter((name) => statSync(join(root, name)).isFile()).sort();
+}
+
+const runtime = installRuntime();
+const node = join(runtime, 'bin/node');
+if (quick === undefined) run('npm', ['run', '--silent', 'prepack']);
+mkdirSync(dirname(output), { recursive: true });
+const stage = mkdtempSync(`${output}.build-`);
+try {
+  /** The file that each asset is made from. */
+  const assets = {
+    'loader.cjs': join(import.meta.dirname, 'loader.cjs'),
+    koffi: join(root, `node_modules/@koromix/koffi-linux-${process.arch}/linux_${process.arch}/koffi.node`),
+    'lmdb.node': join(root, `node_modules/@lmdb/lmdb-linux-${process.arch}/node.napi.glibc.node`),
+  };
+  for (const path of ['package.json', ...['dist/ui', 'services', 'starters'].flatMap(filesBelow)])
+    assets[path] = join(root, path);
+
+  const lmdb = await bundleLmdb();
+  const scripts = readdirSync(join(root, 'dist/main'))
+    .filter((name) => name.endsWith('.cjs'))
+    .map((name) => [name, readFileSync(join(root, 'dist/main', name), 'utf8')])
+    .concat([['package-lmdb.cjs', lmdb.output[0].code]]);
+  for (const [name, code] of scripts) {
+    writeFileSync(join(stage, name), asFunction(name, code));
+    for (const file of [name, `${name}.cache`]) assets[`dist/main/${file}`] = file;
+  }
+  run(
+    node,
+    [...NODE_FLAGS, join(import.meta.dirname, 'compile.cjs'), ...scripts.map(([name]) => name)],
+    stage,
+  );
+
+  // Afterwards, `strip` would damage the assets.
+  if (quick === undefined) run('strip', ['-o', 'node', node], stage);
+  copyFileSync(assets['loader.cjs'], join(stage, 'loader'));
+  const config = {
+    main: 'loader',
+    executable: quick === undefined ? 'node' : node,
+    output: 'confetd',
+    assets,
+    execArgv: NODE_FLAGS,
+    execArgvExtension: 'none',
+    disableExperimentalSEAWarning: true,
+  };
+  writeFileSync(join(stage, 'sea.json'), JSON.stringify(config));
+  run(node, ['--build-sea', 'sea.json'], stage);
+  // An older build may be running.
+  renameSync(join(stage, 'confetd'), output);
+
+  const packages = [runtime, join(root, 'node_modules/koffi'), ...bundledPackages(lmdb)];
+  const inBundle = readFileSync(join(root, 'dist/THIRD-PARTY-NOTICES'), 'utf8');
+  writeFileSync(`${output}.notices`, `${notices(packages)}${inBundle}`);
+  process.stdout.write(`${output}: ${Math.round(statSync(output).size / 1e6)} MB\n`);
+} finally {
+  rmSync(stage, { recursive: true, force: true });
+}

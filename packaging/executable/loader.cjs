@@ -1,0 +1,90 @@
+// The entry point of the executable, and of each of its threads and helper processes. It loads the files of dist/main/
+// and the two addons from the executable's assets, never from the disk. See docs/decisions/0028-one-executable.md.
+const { existsSync, writeFileSync } = require('node:fs');
+const { basename } = require('node:path');
+const { getRawAsset } = require('node:sea');
+const { Script } = require('node:vm');
+
+const ADDONS = ['koffi', 'lmdb.node'];
+const MFD_CLOEXEC = 1;
+
+/** As in the npm package, so that stack traces look the same. Nobody can create a file below a file. */
+const DIRECTORY = `${process.execPath}/dist/main`;
+
+/** src/lib/package.ts and src/main/threads/start.ts pass the name of a helper or a thread as the first argument. */
+const [, entry, kind] = /^__(\w+-(helper|thread))$/.exec(process.argv[2] ?? '') ?? [];
+
+/**
+ * The descriptor of each addon, or 0. All threads share them, because two copies of LMDB in one process would break
+ * each other's locks.
+ */
+const descriptors =
+  kind === 'thread'
+    ? require('node:worker_threads').getEnvironmentData('addons')
+    : new Int32Array(new SharedArrayBuffer(4 * ADDONS.length));
+
+const modules = new Map();
+
+/** Takes the place of `require`. */
+function load(specifier) {
+  if (specifier === 'node:module' || specifier === 'module') return { createRequire: () => load };
+  if (specifier === 'node:worker_threads') require(specifier).setEnvironmentData('addons', descriptors);
+  const builtin = process.getBuiltinModule(specifier);
+  if (builtin !== undefined) return builtin;
+  const name = specifier === 'lmdb' ? 'package-lmdb.cjs' : specifier.replace(/^\.\//, '');
+  if (!modules.has(name)) {
+    const module = { exports: {} };
+    // Before it runs, because files can require each other.
+    modules.set(name, module);
+    try {
+      if (ADDONS.includes(name)) loadAddon(name, module);
+      else loadScript(name, module);
+    } catch (error) {
+      modules.delete(name);
+      throw error;
+    }
+  }
+  return modules.get(name).exports;
+}
+
+/** The build has wrapped each file in a function, made it ASCII, and compiled it. */
+function loadScript(name, module) {
+  const filename = `${DIRECTORY}/${name}`;
+  const source = Buffer.from(getRawAsset(`dist/main/${name}`)).latin1Slice();
+  const cachedData = new Uint8Array(getRawAsset(`dist/main/${name}.cache`));
+  const run = new Script(source, { filename, cachedData }).runInThisContext();
+  run.call(module.exports, module.exports, load, module, filename, DIRECTORY);
+}
+
+/** dlopen(3) needs a path. A file that exists only in memory has one in /proc. */
+function loadAddon(name, module) {
+  const index = ADDONS.indexOf(name);
+  try {
+    if (Atomics.load(descriptors, index) === 0)
+      Atomics.compareExchange(descriptors, index, 0, createMemoryFile(name));
+    process.dlopen(module, `/proc/self/fd/${Atomics.load(descriptors, index)}`);
+  } catch (cause) {
+    const advice = existsSync('/proc/self/fd')
+      ? `it needs glibc 2.34 or newer, and permission to run code from memfd_create(2) (${cause.message})`
+      : 'mount /proc';
+    throw new Error(`the executable can't load its addon ${name}: ${advice}`, { cause });
+  }
+}
+
+/** The descriptor stays open: the C library recognizes a loaded addon by its path, which has the number. */
+function createMemoryFile(name) {
+  const signature = { arguments: ['string', 'u32'], return: 'i32' };
+  const { functions } = process.getBuiltinModule('node:ffi').dlopen(null, { memfd_create: signature });
+  const descriptor = functions.memfd_create(name, MFD_CLOEXEC);
+  if (descriptor < 0) throw new Error('memfd_create has failed');
+  writeFileSync(descriptor, new Uint8Array(getRawAsset(name)));
+  return descriptor;
+}
+
+if (entry !== undefined) load(`./${entry}.cjs`);
+else {
+  // As in the npm package, the signal must not end the process.
+  process.on('SIGUSR1', () => {});
+  const isClient = ['confetctl', 'etcdctl'].includes(basename(process.argv[1]));
+  void load(isClient ? './confetctl.cjs' : './confetd.cjs').main();
+}
