@@ -69,7 +69,7 @@ quick prints the main figures in a minute, beside those in bench/recorded.json, 
 figures again that are more than 15 % lower, and fails if they stay so.
 
 BENCH_ROUNDS=5        pairs of short measurements
-BENCH_LONG_ROUNDS=1   repetitions of measurements that take minutes
+BENCH_LONG_ROUNDS=1   repetitions of measurements that take minutes; some are then shorter
 BENCH_KINDS=confetd,etcd
 BENCH_ONLY=REGEXP     only the measurements whose names match, such as '^puts, 100 '
 BENCH_NODE_FLAGS=…    for the npm package's confetd, such as '--cpu-prof --cpu-prof-dir=/tmp/profiles'

@@ -113,7 +113,7 @@ export class Report {
       const [baseline, theirs = new Map<number, number>()] =
         [...values].find(([kind]) => kind !== 'confetd') ?? [];
       const ratios = figure.better === 'higher' ? pairedRatios(ours, theirs) : pairedRatios(theirs, ours);
-      const ratio = ratios.length > 0 ? median(ratios) : undefined;
+      const ratio = Number.isFinite(median(ratios)) ? median(ratios) : undefined;
       const confetd = ours.size > 0 ? median([...ours.values()]) : undefined;
       return {
         name: figure.name,
@@ -171,7 +171,8 @@ function pairedRatios(
 ): number[] {
   return [...numerators].flatMap(([round, value]) => {
     const other = denominators.get(round);
-    return other === undefined ? [] : [value / other];
+    if (other === undefined) return [];
+    return [value === other ? 1 : value / other];
   });
 }
 

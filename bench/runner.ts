@@ -112,6 +112,11 @@ export class Bench {
     }
   }
 
+  /** Spreads repetitions of the same step over the long rounds: together they make at least `total`. */
+  perLongRound(total: number, min: number): number {
+    return Math.max(min, Math.ceil(total / this.longRounds));
+  }
+
   /** How long a short measurement runs. */
   get timing(): Pick<GoLoad, 'length' | 'warmUpMs'> {
     return this.quick ? { warmUpMs: 50, length: { ms: 250 } } : { warmUpMs: 250, length: { ms: 1500 } };

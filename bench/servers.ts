@@ -14,6 +14,7 @@ export type ServerKind = 'confetd' | 'etcd';
 
 const START_TIMEOUT_MS = 60_000;
 const STOP_TIMEOUT_MS = 30_000;
+const MAX_OUTPUT = 1 << 16;
 
 /** A server under test with its own directory. */
 export class Server {
@@ -104,16 +105,16 @@ export class Server {
     this.#process = child;
     this.#output = '';
     const capture = (chunk: Buffer) => {
-      this.#output = (this.#output + chunk.toString()).slice(-4096);
+      this.#output = (this.#output + chunk.toString()).slice(-MAX_OUTPUT);
     };
     child.stdout?.on('data', capture);
     child.stderr?.on('data', capture);
     child.once('error', capture);
     for (;;) {
       if (child.pid === undefined) throw new Error(`${command} can't be started`);
-      if (this.#hasExited) throw new Error(`${this.kind} exited immediately:\n${this.#output}`);
+      if (this.#hasExited) throw new Error(`${this.kind} exited immediately:\n${this.#output.slice(-4_000)}`);
       if (performance.now() - began > START_TIMEOUT_MS) {
-        throw new Error(`${this.kind} doesn't serve:\n${this.#output}`);
+        throw new Error(`${this.kind} doesn't serve:\n${this.#output.slice(-4_000)}`);
       }
       if (await this.#serves()) return performance.now() - began;
       await sleep(2);

@@ -92,7 +92,7 @@ async function rejoin(leader: Server, follower: Server): Promise<void> {
       if ((state?.raftAppliedIndex ?? 0) >= goal) return;
     }
     throw new Error(
-      `the follower isn't at index ${goal} after ${CATCH_UP_TIMEOUT_MS} ms:\n${follower.output}`,
+      `the follower isn't at index ${goal} after ${CATCH_UP_TIMEOUT_MS} ms:\n${follower.output.slice(-4_000)}`,
     );
   };
   await Promise.all([started, caughtUp()]);

@@ -11,7 +11,7 @@ const TIMEOUT_MS = 30_000;
 
 /** Measures how long no write is acknowledged after the leader was killed. */
 export async function failover(bench: Bench): Promise<void> {
-  const times = bench.quick ? 3 : 10;
+  const times = bench.quick ? 3 : bench.perLongRound(10, 5);
   await bench.interleaved('cluster: failover', async (kind) => {
     const cluster = await BenchCluster.start(kind);
     try {

@@ -5,16 +5,7 @@ import { writeConfdir } from '../scenarios/render/confdir.js';
 import { Server } from '../servers.js';
 import { sleep } from '../timeout.js';
 import type { Metric, Samples, Subject } from './samples.js';
-import {
-  confdRenderer,
-  confetdRenderer,
-  type Programs,
-  putSites,
-  type Renderer,
-  site,
-  verifySite,
-  waitForSites,
-} from './setup.js';
+import { type Programs, putSites, renderCommand, site, verifySite, waitForSites } from './setup.js';
 import { perSecond, readUsage, type Usage } from './usage.js';
 
 const SITE = 'web';
@@ -40,7 +31,7 @@ export class IdleHosts {
       await this.#addMember(distribution);
       // A store of its own, because its requests must not count for the member.
       const store = this.#own(await Server.start('confetd', undefined, distribution.confetd));
-      const renderOnly = await this.#render(confetdRenderer(distribution), store);
+      const renderOnly = await this.#render(distribution.confetd, store);
       const empty = this.#run([distribution.node, '-e', 'setTimeout(() => {}, 2 ** 30)'], store.directory);
       this.#hosts.push(
         { subject: distribution.name, role: 'render-only', pids: [renderOnly.pid] },
@@ -49,7 +40,7 @@ export class IdleHosts {
     }
     if (peers !== undefined) {
       const etcd = this.#own(await Server.start('etcd'));
-      const confd = await this.#render(confdRenderer(peers.confd), etcd);
+      const confd = await this.#render([peers.confd], etcd);
       this.#hosts.push(
         { subject: 'peer', role: 'member', pids: [etcd.pid, confd.pid] },
         { subject: 'peer', role: 'render-only', pids: [confd.pid] },
@@ -81,10 +72,10 @@ export class IdleHosts {
     this.#hosts.push({ subject: name, role: 'member', pids: [member.pid] });
   }
 
-  async #render(renderer: Renderer, store: Server): Promise<ProcessGroup> {
+  async #render(program: Command, store: Server): Promise<ProcessGroup> {
     const directory = await this.#confdir();
     await putSites(store, [SITE], PORT);
-    const running = this.#run(renderer.command('--watch', store, directory), directory);
+    const running = this.#run(renderCommand(program, '--watch', store, directory), directory);
     await waitForSites(directory, [SITE], running);
     verifySite(directory, SITE, PORT);
     return running;

@@ -1,5 +1,4 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import type { Command, Distribution } from '../distributions.js';
 import { LoadClient } from '../grpc-load.js';
 import type { ProcessGroup } from '../reloads/process-group.js';
@@ -21,34 +20,22 @@ export interface Programs {
 /** A program that renders keys from a store in another process. */
 export interface Renderer {
   readonly subject: Subject;
-  command(mode: '--onetime' | '--watch', store: Server, directory: string): Command;
-}
-
-export function confetdRenderer({ name, confetd }: Distribution): Renderer {
-  return {
-    subject: name,
-    command: (mode, store, directory) => [
-      ...confetd,
-      mode,
-      ...sourceFlags(store, directory),
-      `--state-dir=${join(directory, 'state')}`,
-    ],
-  };
-}
-
-export function confdRenderer(path: string): Renderer {
-  return {
-    subject: 'peer',
-    command: (mode, store, directory) => [path, mode, ...sourceFlags(store, directory)],
-  };
+  readonly program: Command;
 }
 
 export function renderersOf({ distributions, peers }: Programs): readonly Renderer[] {
-  return [...distributions.map(confetdRenderer), ...(peers ? [confdRenderer(peers.confd)] : [])];
+  const ours = distributions.map(({ name, confetd }) => ({ subject: name, program: confetd }));
+  return peers === undefined ? ours : [...ours, { subject: 'peer', program: [peers.confd] }];
 }
 
-function sourceFlags({ endpoint }: Server, directory: string): readonly string[] {
-  return ['--backend=etcdv3', `--node=http://${endpoint}`, `--confdir=${directory}`];
+/** confetd and confd get the same flags. */
+export function renderCommand(
+  program: Command,
+  mode: '--onetime' | '--watch',
+  { endpoint }: Server,
+  directory: string,
+): Command {
+  return [...program, mode, '--backend=etcdv3', `--node=http://${endpoint}`, `--confdir=${directory}`];
 }
 
 /** A small resource with two keys of its own. */

@@ -1,5 +1,4 @@
 import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
 import { RangeResponse } from '../../src/proto/generated/etcd_rpc.js';
 import { makeDirectory, removeDirectory } from '../cleanup.js';
 import type { Command } from '../distributions.js';
@@ -10,7 +9,7 @@ import { destination, writeConfdir } from '../scenarios/render/confdir.js';
 import { runToExit } from '../scenarios/render/process.js';
 import type { Server } from '../servers.js';
 import type { Samples, Subject } from './samples.js';
-import { type Programs, putSites, renderersOf, site, verifySite } from './setup.js';
+import { type Programs, putSites, renderCommand, renderersOf, site, verifySite } from './setup.js';
 
 export type ShortRun = 'replace' | 'create' | 'put';
 
@@ -62,12 +61,13 @@ function oneShots(metric: 'replace' | 'create', programs: Programs, store: Serve
   return renderersOf(programs).map((renderer) => [
     renderer.subject,
     async (directory, port) => {
-      if (metric === 'create') {
-        for (const path of [destination(directory, SITE), join(directory, 'state')])
-          await rm(path, { recursive: true, force: true });
-      }
+      if (metric === 'create') await rm(destination(directory, SITE), { force: true });
       await putSites(store, [SITE], port);
-      const seconds = await runToExit(directory, [], renderer.command('--onetime', store, directory));
+      const seconds = await runToExit(
+        directory,
+        [],
+        renderCommand(renderer.program, '--onetime', store, directory),
+      );
       verifySite(directory, SITE, port);
       return seconds;
     },

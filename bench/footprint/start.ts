@@ -9,6 +9,7 @@ import {
   type Programs,
   putSites,
   type Renderer,
+  renderCommand,
   renderersOf,
   site,
   verifySite,
@@ -28,9 +29,9 @@ export async function manyResources(
   const directory = await makeDirectory('start');
 
   const start = async (renderer: Renderer): Promise<number> => {
-    for (const name of ['out', 'state']) await rm(join(directory, name), { recursive: true, force: true });
+    await rm(join(directory, 'out'), { recursive: true, force: true });
     await mkdir(join(directory, 'out'));
-    const [command, ...args] = renderer.command('--watch', store, directory);
+    const [command, ...args] = renderCommand(renderer.program, '--watch', store, directory);
     const began = performance.now();
     const running = new ProcessGroup(command, args, directory);
     try {

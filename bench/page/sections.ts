@@ -10,13 +10,13 @@ export const SECTIONS = {
     title: 'Bad changes',
     about: `Each program keeps the file of a HAProxy and of an nginx up to date. A key adds something to the file that the service can’t run with: a syntax error, the name of a file that doesn’t exist, or a port on which another process listens.
 
-“Can’t start again” means that the service still runs with its old configuration, but the file on the disk is the new one. The service then fails at its next start, for example after a reboot; with a taken port, only if the other process still has it. A program that exits makes no further changes until it is started again.
+“Can’t start again” means that the service still runs with its old configuration, but the file on the disk is the new one. The service then fails at its next start, for example after a reboot; with a taken port, only if the other process still has it. A program that exits makes no further changes until it is started again. A cell names more than one outcome only if the rounds differ.
 
 confetd uses its recipes for \`haproxy\` and \`nginx\`. confd checks the new file with \`haproxy -c\` or \`nginx -t\` and then reloads the service, as in its documentation. consul-template doesn’t check files; it only runs the reload command. The reload commands are those of Debian’s systemd units. The keys are in confetd’s own store, in etcd for confd, and in Consul for consul-template.`,
   },
   reloads: {
     title: 'Changes of servers',
-    about: `The same programs and settings. Every 600 ms, one of the service’s four servers is replaced by another one. Meanwhile, clients send 500 requests a second, each over a new connection, and every two seconds a request that takes 20 s. The replaced servers continue to run, so a request can fail only because of the proxy. The last two columns are the time from the change of the key until a request reaches the new server, or one that has replaced it in the meantime.
+    about: `The same programs and settings. Every 600 ms, one of the service’s four servers is replaced by another one. Meanwhile, clients send 500 requests a second, each over a new connection, and every two seconds a request that takes 20 s. The replaced servers continue to run, so a request can fail only because of the proxy. The last two columns are the time from the change of the key until a request reaches the new server, or one that has replaced it in the meantime. Requests and times are those of all rounds together; the other columns are medians of the rounds.
 
 consul-template runs once without and once with its \`wait\` setting, which is 2 to 10 s in the example in its documentation.`,
   },
@@ -28,7 +28,7 @@ consul-template runs once without and once with its \`wait\` setting, which is 2
   maps: {
     title: 'Changes of a map and a certificate',
     about:
-      'HAProxy looks up each request in a map of 10,000 lines, which is made from as many keys. Every 600 ms one of them changes, and every 3 s the certificate is renewed with a new key. Meanwhile, clients send 500 requests a second, each over a new connection, and 20 more over TLS. confd checks the configuration and reloads HAProxy, as Debian’s unit does. The times are from the change of the key until a response has the new value, or a handshake the new certificate.',
+      'HAProxy looks up each request in a map of 10,000 lines, which is made from as many keys. Every 600 ms one of them changes, and every 3 s the certificate is renewed with a new key. Meanwhile, clients send 500 requests a second, each over a new connection, and 20 more over TLS. confd checks the configuration and reloads HAProxy, as Debian’s unit does. The times are from the change of the key until a response has the new value, or a handshake the new certificate. Requests and times are those of all rounds together.',
   },
   kv: {
     title: 'Puts, ranges and transactions',
@@ -44,7 +44,7 @@ consul-template runs once without and once with its \`wait\` setting, which is 2
     title: 'Footprint',
     about: `What confetd costs a host, as the executable and as the npm package, compared with confd 0.16.0, etcd and etcdctl. Node.js has to start before confetd can do anything, and needs memory of its own, so some targets refer to an empty Node.js of the same version: \`node -e 0\`, or one that only waits.
 
-The one-shots and the put are measured from the start of the process to its exit. A one-shot renders a small Go template with two keys. The start with 1,000 resources, each with its own template, file and keys, is the first one of a daemon with \`--watch\`, and ends when all files exist. All these programs use the same etcd, and each result is checked.
+The one-shots and the put are measured from the start of the process to its exit. A one-shot renders a small Go template with two keys. The start with 1,000 resources, each with its own template, file and keys, is the first one of a daemon with \`--watch\`, and ends when all files exist. All these programs use the same etcd, confetd and confd get the same flags, and each result is checked.
 
 The idle programs have rendered one file. A member is a cluster of one, and is compared with the sum of an etcd and a \`confd -watch\`; a render-only host watches a confetd in another process. They are measured for 60 s, beginning 130 s after their start, because V8 collects the garbage of the start during the first 100 s or so. The programs of three rounds run at the same time, and the other rows are measured while they wait. A wake-up is a voluntary context switch of any thread. Resident memory includes the pages of the program’s file, which several processes can share.`,
   },

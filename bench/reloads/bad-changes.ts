@@ -13,7 +13,7 @@ const WATCH_MS = 15_000;
 const READY_TIMEOUT_MS = 60_000;
 const START_MS = 4_000;
 /** Matches an error in the log of confetd, confd or consul-template. */
-const ERROR = /"level":50|\bERR(?:OR)?\b/;
+const ERROR = /"level":"error"|\bERR(?:OR)?\b/;
 
 export interface BadChangeResult {
   /** How long requests failed. */
@@ -26,12 +26,12 @@ export interface BadChangeResult {
   readonly exited: boolean;
 }
 
-/** Makes each change that the service can't run with, each for a service and a store of its own. */
-export function tryBadChanges(program: Program, kind: ServiceKind): Promise<readonly BadChangeResult[]> {
-  return Promise.all(Object.keys(kind.badChanges(0)).map((change) => tryChange(program, kind, change)));
-}
-
-async function tryChange(program: Program, kind: ServiceKind, change: string): Promise<BadChangeResult> {
+/** Makes a change that the service can't run with, for a service and a store of its own. */
+export async function tryBadChange(
+  program: Program,
+  kind: ServiceKind,
+  change: string,
+): Promise<BadChangeResult> {
   const portHolder = createServer().listen(0, '127.0.0.1');
   await once(portHolder, 'listening');
   const address = portHolder.address();

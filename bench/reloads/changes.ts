@@ -1,6 +1,5 @@
 import { totalmem } from 'node:os';
 import { Load } from '../../test/e2e/services/load.js';
-import { percentiles } from '../closed-loop.js';
 import { sleep } from '../timeout.js';
 import type { Program, RunningProgram } from './programs.js';
 import { Service, type ServiceKind } from './services.js';
@@ -33,12 +32,16 @@ export interface ReloadResult {
   /** Their peak memory. */
   readonly workerBytes: number;
   /** From a change until a request reached the new server, or one that came later. */
-  readonly p50Ms: number;
-  readonly p99Ms: number;
+  readonly latenciesMs: readonly number[];
 }
 
-/** Replaces servers one by one under load. */
-export async function changeServers(program: Program, kind: ServiceKind, pace: Pace): Promise<ReloadResult> {
+/** Replaces servers one by one under load. Calls `onLoadEnd` before it waits for the last slow requests. */
+export async function changeServers(
+  program: Program,
+  kind: ServiceKind,
+  pace: Pace,
+  onLoadEnd: () => void,
+): Promise<ReloadResult> {
   const last = SERVERS + WARM_UP_CHANGES + pace.changes;
   const upstreams = await Upstreams.start(last, pace.slow.lastsMs);
   const key = (number: number): string => `/web/s${number % SERVERS}`;
@@ -130,8 +133,16 @@ export async function changeServers(program: Program, kind: ServiceKind, pace: P
       clearInterval(watch);
       clearInterval(watchMemory);
     }
-    const { requests, failures } = await load.stop();
-    const { p50Ms, p99Ms } = percentiles(latencies);
-    return { requests, failures, reloads: seen.size - before.length, workers, workerBytes, p50Ms, p99Ms };
+    const stopped = load.stop();
+    onLoadEnd();
+    const { requests, failures } = await stopped;
+    return {
+      requests,
+      failures,
+      reloads: seen.size - before.length,
+      workers,
+      workerBytes,
+      latenciesMs: latencies,
+    };
   }
 }

@@ -1,6 +1,5 @@
 import { Load, type LoadResult } from '../../test/e2e/services/load.js';
 import { connectTls, issueKeyPair, type KeyPair, servedSerial } from '../../test/e2e/services/tls.js';
-import { percentiles } from '../closed-loop.js';
 import { freePort } from '../servers.js';
 import { sleep } from '../timeout.js';
 import type { Pace } from './changes.js';
@@ -40,16 +39,11 @@ frontend f
     http-request return status 200 content-type text/plain lf-string "change %[str(${CHANGING_HOST}),map_str(hosts.map)]"
 `;
 
-/** The time from a change of a key until HAProxy serves it. */
-interface Latency {
-  readonly p50Ms: number;
-  readonly maxMs: number;
-}
-
 export interface DataFilesResult extends LoadResult {
   readonly reloads: number;
-  readonly map: Latency;
-  readonly certificate: Latency;
+  /** The times from each change of a key until HAProxy serves it. */
+  readonly mapMs: readonly number[];
+  readonly certificateMs: readonly number[];
 }
 
 /** Numbered changes, each of which supersedes those before it. */
@@ -73,8 +67,8 @@ class Changes {
     }
   }
 
-  latency(): Latency {
-    return { p50Ms: percentiles(this.#latencies).p50Ms, maxMs: Math.max(...this.#latencies) };
+  get latenciesMs(): readonly number[] {
+    return this.#latencies;
   }
 }
 
@@ -154,7 +148,7 @@ async function measure(
     requests: results.reduce((sum, { requests }) => sum + requests, 0),
     failures: results.flatMap(({ failures }) => failures),
     reloads: workers.size - workersBefore,
-    map: map.latency(),
-    certificate: certificate.latency(),
+    mapMs: map.latenciesMs,
+    certificateMs: certificate.latenciesMs,
   };
 }

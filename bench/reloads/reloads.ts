@@ -1,9 +1,9 @@
-import { messageOf } from '../../src/lib/errors.js';
 import { format } from '../report.js';
 import type { Bench } from '../runner.js';
 import { programVersion } from '../servers.js';
-import { type BadChangeResult, tryBadChanges } from './bad-changes.js';
-import { changeServers, type Pace, type ReloadResult } from './changes.js';
+import { type BadChangeResult, tryBadChange } from './bad-changes.js';
+import { badChangeCell, dataFileCells, reloadCells } from './cells.js';
+import { changeServers, type Pace } from './changes.js';
 import { changeDataFiles, MAP_LINES, RENEWAL_EVERY } from './data-files.js';
 import { confetdAndConfd, debouncedConsulTemplate, type Program, programs } from './programs.js';
 import { haproxy, nginx, SERVICES, type ServiceKind } from './services.js';
@@ -15,130 +15,118 @@ const FULL: Pace = {
   slow: { everyMs: 2_000, lastsMs: 20_000 },
 };
 const QUICK: Pace = { ...FULL, changes: 10, requestsPerSecond: 50 };
+/** These take longer than a slow request, so the number of old workers reaches its maximum. */
+const MIN_CHANGES = 40;
 /** Frequent enough that every worker gets one. */
 const LONG_REQUESTS: Pace['slow'] = { everyMs: 200, lastsMs: 600_000 };
+
+function paceOfRound(bench: Bench): Pace {
+  return bench.quick ? QUICK : { ...FULL, changes: bench.perLongRound(FULL.changes, MIN_CHANGES) };
+}
 
 /** Replaces servers of HAProxy and nginx under load, with confetd, confd and consul-template. */
 export async function reloads(bench: Bench): Promise<void> {
   const all = [...programs(), debouncedConsulTemplate()];
-  for (const kind of SERVICES) await compare(bench, all, kind, bench.quick ? QUICK : FULL);
+  for (const kind of SERVICES) await compare(bench, all, kind, paceOfRound(bench));
 }
 
-/** Replaces servers of nginx while no old worker can exit. */
+/** Replaces servers of nginx while no old worker can exit. They accumulate, so every round makes all changes. */
 export function longRequests(bench: Bench): Promise<void> {
   return compare(bench, confetdAndConfd(), nginx, { ...(bench.quick ? QUICK : FULL), slow: LONG_REQUESTS });
 }
 
 /** Changes a large map and renews a certificate of HAProxy under load, with confetd and confd. */
 export async function mapsAndCertificates(bench: Bench): Promise<void> {
-  const pace = bench.quick ? QUICK : FULL;
-  const rows: string[][] = [];
-  for (const program of confetdAndConfd()) {
-    const result = await attempt(bench, program, haproxy, () => changeDataFiles(program, pace));
-    const cells = result && [
-      formatFailures(result),
-      String(result.reloads),
-      ...[result.map, result.certificate].flatMap(({ p50Ms, maxMs }) => [
-        `${format(p50Ms)} ms`,
-        `${format(maxMs)} ms`,
-      ]),
-    ];
-    rows.push([program.name, ...(cells ?? ['not measured'])]);
-  }
+  const pace = paceOfRound(bench);
+  const rounds = await inRounds(bench, confetdAndConfd(), haproxy, (program) =>
+    changeDataFiles(program, pace),
+  );
   const header = [
-    `HAProxy ${programVersion(haproxy.program, '-v')}, ${pace.changes} changes of ${format(MAP_LINES)} lines, ${pace.changes / RENEWAL_EVERY} renewals`,
+    `${nameAndVersion(haproxy)}, ${pace.changes} changes of ${format(MAP_LINES)} lines and ${pace.changes / RENEWAL_EVERY} renewals a round`,
     'failed requests',
-    'reloads',
+    'reloads a round',
     'map in force, median',
     'slowest',
     'certificate in force, median',
     'slowest',
   ];
-  bench.report.addTable({ header, rows });
+  const rows = Object.entries(rounds).map(([name, results]) => [name, ...dataFileCells(results)]);
+  bench.report.addTable({ header, rows, rounds });
 }
 
 async function compare(bench: Bench, all: readonly Program[], kind: ServiceKind, pace: Pace): Promise<void> {
-  const rows: string[][] = [];
-  for (const program of all) {
-    if (!bench.wants({ name: `${kind.name}, ${program.name}` })) continue;
-    const result = await attempt(bench, program, kind, () => changeServers(program, kind, pace));
-    rows.push([program.name, ...(result === undefined ? ['not measured'] : formatReloadResult(result))]);
-  }
+  const wanted = all.filter((program) => bench.wants({ name: `${kind.name}, ${program.name}` }));
+  const rounds = await inRounds(bench, wanted, kind, (program, onLoadEnd) =>
+    changeServers(program, kind, pace, onLoadEnd),
+  );
   const header = [
-    `${kind.name} ${programVersion(kind.program, '-v')}, ${pace.changes} changes`,
+    `${nameAndVersion(kind)}, ${pace.changes} changes a round`,
     'failed requests',
-    'reloads',
+    'reloads a round',
     'worker processes at once',
     'their memory',
     'new server in use, median',
     'p99',
   ];
-  if (rows.length > 0) bench.report.addTable({ header, rows });
+  const rows = Object.entries(rounds).map(([name, results]) => [name, ...reloadCells(results)]);
+  if (rows.length > 0) bench.report.addTable({ header, rows, rounds });
 }
 
-/** Makes changes that HAProxy and nginx can't run with. */
+/**
+ * Measures one program after the other in each round, and returns the results by program. A measurement can call
+ * `onLoadEnd` when it only waits for its last responses: then the next one already starts.
+ */
+async function inRounds<T>(
+  bench: Bench,
+  all: readonly Program[],
+  kind: ServiceKind,
+  run: (program: Program, onLoadEnd: () => void) => Promise<T>,
+): Promise<Readonly<Record<string, readonly T[]>>> {
+  const subjects = all.map((program) => ({ program, results: [] as T[] }));
+  const running: Promise<void>[] = [];
+  for (let round = 1; round <= bench.longRounds; round++) {
+    for (const { program, results } of round % 2 === 1 ? subjects : [...subjects].reverse()) {
+      process.stderr.write(`${kind.name}: round ${round} of ${bench.longRounds}, ${program.name}\n`);
+      await new Promise<void>((next) => {
+        const measure = async (): Promise<void> => void results.push(await run(program, next));
+        running.push(bench.attempt(kind.name, program.name, measure).then(next));
+      });
+    }
+  }
+  await Promise.all(running);
+  return Object.fromEntries(subjects.map(({ program, results }) => [program.name, results]));
+}
+
+/** Makes changes that HAProxy and nginx can't run with. Those of one service run at the same time: they mostly wait. */
 export async function badChanges(bench: Bench): Promise<void> {
   const all = programs();
   const rows: string[][] = [];
+  const rounds: Record<string, BadChangeResult[]> = {};
   for (const kind of SERVICES) {
-    const resultsByProgram: (readonly BadChangeResult[] | undefined)[] = [];
-    for (const program of all)
-      resultsByProgram.push(await attempt(bench, program, kind, () => tryBadChanges(program, kind)));
-    for (const [at, change] of Object.keys(kind.badChanges(0)).entries())
-      rows.push([
-        `${kind.name} ${programVersion(kind.program, '-v')}: ${change}`,
-        ...resultsByProgram.map((results) => formatBadChangeResult(results?.[at])),
-      ]);
+    const changes = Object.keys(kind.badChanges(0)).map((change) => ({
+      change,
+      name: `${nameAndVersion(kind)}: ${change}`,
+      cells: all.map((program) => ({ program, results: [] as BadChangeResult[] })),
+    }));
+    for (let round = 1; round <= bench.longRounds; round++) {
+      process.stderr.write(`${kind.name}: round ${round} of ${bench.longRounds}\n`);
+      const attempts = changes.flatMap(({ change, name, cells }) =>
+        cells.map(({ program, results }) =>
+          bench.attempt(name, program.name, async () => {
+            results.push(await tryBadChange(program, kind, change));
+          }),
+        ),
+      );
+      await Promise.all(attempts);
+    }
+    for (const { name, cells } of changes) {
+      rows.push([name, ...cells.map(({ results }) => badChangeCell(results))]);
+      for (const { program, results } of cells) rounds[`${name}, ${program.name}`] = results;
+    }
   }
-  bench.report.addTable({ header: ['', ...all.map(({ name }) => name)], rows });
+  bench.report.addTable({ header: ['', ...all.map(({ name }) => name)], rows, rounds });
 }
 
-async function attempt<T>(
-  bench: Bench,
-  program: Program,
-  kind: ServiceKind,
-  run: () => Promise<T>,
-): Promise<T | undefined> {
-  process.stderr.write(`reloads: ${kind.name}, ${program.name}\n`);
-  try {
-    return await run();
-  } catch (error) {
-    bench.report.failed(kind.name, program.name, messageOf(error));
-    return undefined;
-  }
-}
-
-function formatFailures({ requests, failures }: Pick<ReloadResult, 'requests' | 'failures'>): string {
-  const kinds = new Map<string, number>();
-  for (const failure of failures) {
-    const kind = failure.replace(/ 127\.0\.0\.1.*|\s+$/g, '') || 'no response';
-    kinds.set(kind, (kinds.get(kind) ?? 0) + 1);
-  }
-  const details = [...kinds].map(([kind, count]) => `${count} × ${kind}`).join(', ');
-  return `${failures.length} of ${format(requests)}${details === '' ? '' : ` (${details})`}`;
-}
-
-function formatReloadResult(result: ReloadResult): string[] {
-  const { reloads, workers, workerBytes, p50Ms, p99Ms } = result;
-  return [
-    formatFailures(result),
-    String(reloads),
-    String(workers),
-    `${format(workerBytes / 2 ** 20)} MiB`,
-    `${format(p50Ms)} ms`,
-    `${format(p99Ms)} ms`,
-  ];
-}
-
-/** Lists only the problems, in bold. */
-function formatBadChangeResult(result: BadChangeResult | undefined): string {
-  if (result === undefined) return 'not measured';
-  const { failedSeconds, restarts, reported, exited } = result;
-  const problems = [
-    ...(failedSeconds > 0 ? [`requests fail for ${failedSeconds.toFixed(1)} s`] : []),
-    ...(restarts ? [] : ['can’t start again']),
-    ...(reported ? [] : ['no error logged']),
-    ...(exited ? ['the program exits'] : []),
-  ];
-  return problems.length > 0 ? `**${problems.join('; ')}**` : 'not affected, error logged';
+function nameAndVersion({ name, program }: ServiceKind): string {
+  return `${name} ${programVersion(program, '-v')}`;
 }

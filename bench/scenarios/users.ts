@@ -10,7 +10,7 @@ import { Server } from '../servers.js';
 const VALUE = Buffer.alloc(256, 'v');
 const KEYS = 10_000;
 /** Measurements alternate in this many pairs, because a server that has just started becomes faster. */
-const PAIRS = 11;
+const PAIRS = { total: 11, minPerRound: 5 };
 /** Time between two log-ins with a wrong password, in milliseconds. */
 const ATTACK_EVERY_MS = 5;
 
@@ -29,10 +29,11 @@ export function users(bench: Bench): Promise<void> {
 
 async function measure(bench: Bench, server: Server, clients: number): Promise<void> {
   const windowMs = bench.quick ? 200 : 1000;
+  const pairs = bench.perLongRound(PAIRS.total, PAIRS.minPerRound);
   const count = `${clients} client${clients === 1 ? '' : 's'}`;
   const cpu = { open: 0, authorized: 0 };
   const ratios: number[] = [];
-  for (let pair = 0; pair <= PAIRS; pair++) {
+  for (let pair = 0; pair <= pairs; pair++) {
     const modes = pair % 2 === 0 ? (['open', 'authorized'] as const) : (['authorized', 'open'] as const);
     for (const mode of modes) {
       const token = mode === 'open' ? undefined : await enable(server);
@@ -55,7 +56,7 @@ async function measure(bench: Bench, server: Server, clients: number): Promise<v
 
   const token = await enable(server);
   const shares: number[] = [];
-  for (let pair = 0; pair < PAIRS; pair++) {
+  for (let pair = 0; pair < pairs; pair++) {
     const baseline = await puts(server, clients, windowMs, token);
     const attacked = await duringAttack(server, () => puts(server, clients, windowMs, token));
     shares.push(attacked.perSecond / baseline.perSecond);

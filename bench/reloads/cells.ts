@@ -1,0 +1,78 @@
+import type { LoadResult } from '../../test/e2e/services/load.js';
+import { percentiles } from '../closed-loop.js';
+import { format, median } from '../report.js';
+import type { BadChangeResult } from './bad-changes.js';
+import type { ReloadResult } from './changes.js';
+import type { DataFilesResult } from './data-files.js';
+
+const NOT_MEASURED = 'not measured';
+
+const milliseconds = (ms: number): string => `${format(ms)} ms`;
+
+/** Requests and times are those of all rounds together; the other figures are medians of the rounds. */
+export function reloadCells(rounds: readonly ReloadResult[]): readonly string[] {
+  if (rounds.length === 0) return [NOT_MEASURED];
+  const { p50Ms, p99Ms } = percentiles(rounds.flatMap(({ latenciesMs }) => latenciesMs));
+  return [
+    failuresCell(rounds),
+    format(median(rounds.map(({ reloads }) => reloads))),
+    format(median(rounds.map(({ workers }) => workers))),
+    `${format(median(rounds.map(({ workerBytes }) => workerBytes)) / 2 ** 20)} MiB`,
+    milliseconds(p50Ms),
+    milliseconds(p99Ms),
+  ];
+}
+
+/** Combines the rounds as {@link reloadCells} does. */
+export function dataFileCells(rounds: readonly DataFilesResult[]): readonly string[] {
+  if (rounds.length === 0) return [NOT_MEASURED];
+  const times = (['mapMs', 'certificateMs'] as const).flatMap((file) => {
+    const latencies = rounds.flatMap((round) => round[file]);
+    return [percentiles(latencies).p50Ms, Math.max(...latencies)].map(milliseconds);
+  });
+  return [failuresCell(rounds), format(median(rounds.map(({ reloads }) => reloads))), ...times];
+}
+
+/** A sum, because a median would hide the failures of a single round. */
+function failuresCell(rounds: readonly LoadResult[]): string {
+  const requests = rounds.reduce((sum, round) => sum + round.requests, 0);
+  const failures = rounds.flatMap((round) => round.failures);
+  const kinds = groupBy(failures, (failure) => failure.replace(/ 127\.0\.0\.1.*|\s+$/g, '') || 'no response');
+  const details = [...kinds].map(([kind, { length }]) => `${length} × ${kind}`).join(', ');
+  return `${failures.length} of ${format(requests)}${details === '' ? '' : ` (${details})`}`;
+}
+
+/** The outcome that all rounds agree on, or else each outcome with its number of rounds. */
+export function badChangeCell(rounds: readonly BadChangeResult[]): string {
+  if (rounds.length === 0) return NOT_MEASURED;
+  const outcomes = groupBy(rounds, ({ failedSeconds, restarts, reported, exited }) =>
+    [failedSeconds > 0, restarts, reported, exited].join(),
+  );
+  const describe = (alike: readonly BadChangeResult[]): string =>
+    outcomes.size === 1
+      ? describeOutcome(alike)
+      : `${describeOutcome(alike)} (${alike.length} of ${rounds.length} rounds)`;
+  return [...outcomes.values()].map(describe).join(', or ');
+}
+
+/** Lists only the problems, in bold. */
+function describeOutcome(alike: readonly BadChangeResult[]): string {
+  const failedSeconds = median(alike.map((round) => round.failedSeconds));
+  const problems = [
+    ...(failedSeconds > 0 ? [`requests fail for ${failedSeconds.toFixed(1)} s`] : []),
+    ...(alike.every(({ restarts }) => restarts) ? [] : ['can’t start again']),
+    ...(alike.every(({ reported }) => reported) ? [] : ['no error logged']),
+    ...(alike.some(({ exited }) => exited) ? ['the program exits'] : []),
+  ];
+  return problems.length > 0 ? `**${problems.join('; ')}**` : 'not affected, error logged';
+}
+
+function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): ReadonlyMap<string, readonly T[]> {
+  const groups = new Map<string, T[]>();
+  for (const item of items) {
+    const group = groups.get(keyOf(item)) ?? [];
+    group.push(item);
+    groups.set(keyOf(item), group);
+  }
+  return groups;
+}

@@ -1,0 +1,66 @@
+import { expect, test } from 'vitest';
+import { Samples } from '../../../bench/footprint/samples.js';
+import { footprintTable } from '../../../bench/footprint/table.js';
+import { badChangeCell, reloadCells } from '../../../bench/reloads/cells.js';
+import { Report } from '../../../bench/report.js';
+
+const harmless = { failedSeconds: 0, restarts: true, reported: true, exited: false };
+
+test('rounds of a bad change that differ only in their times agree', () => {
+  const rounds = [2.4, 9, 2.5].map((failedSeconds) => ({ ...harmless, failedSeconds }));
+  expect(badChangeCell(rounds)).toBe('**requests fail for 2.5 s**');
+});
+
+test('says how the rounds of a bad change differ', () => {
+  expect(badChangeCell([harmless, { ...harmless, restarts: false }, harmless])).toBe(
+    'not affected, error logged (2 of 3 rounds), or **can’t start again** (1 of 3 rounds)',
+  );
+});
+
+test('a failed request or a slow change of one round is not hidden by the others', () => {
+  const round = {
+    requests: 100,
+    failures: [],
+    reloads: 4,
+    workers: 2,
+    workerBytes: 2 ** 20,
+    latenciesMs: [10],
+  };
+  const bad = { ...round, failures: ['HTTP/1.1 503'], reloads: 9, latenciesMs: [900] };
+  expect(reloadCells([round, bad, round])).toEqual([
+    '1 of 300 (1 × HTTP/1.1 503)',
+    '4',
+    '2',
+    '1 MiB',
+    '10 ms',
+    '900 ms',
+  ]);
+});
+
+test('a figure that is zero in most rounds has no ratio', () => {
+  const report = new Report();
+  for (const [at, confetd] of [0, 0, 2].entries()) {
+    report.round = at + 1;
+    report.add({ name: 'growth', unit: 'MiB', better: 'lower' }, 'confetd', confetd);
+    report.add({ name: 'growth', unit: 'MiB', better: 'lower' }, 'etcd', 4);
+  }
+  expect(report.rows()).toMatchObject([{ confetd: 0, baselineValue: 4, ratio: undefined }]);
+});
+
+test('the footprint compares each figure with what its target names, round by round', () => {
+  const samples = new Samples();
+  for (const slowdown of [1, 3, 2]) {
+    samples.add('replace', 'executable', 80 * slowdown);
+    samples.add('replace', 'Node.js of the executable', 40 * slowdown);
+    samples.add('replace', 'peer', 20 * slowdown);
+  }
+  samples.add('renderOnlyMemory', 'executable', 90);
+  samples.add('renderOnlyMemory', 'Node.js of the executable', 40);
+  const { rows } = footprintTable(samples, { name: 'executable', nodeVersion: '26.0.0' }, false);
+  expect(rows.map((row) => row.join(' | '))).toEqual(
+    expect.arrayContaining([
+      'one-shot that replaces a file | ms | 160 | confd: 40 | 0.25 | 80 | 2 × Node.js | ≤ 2.3: reached',
+      'idle render-only host: resident memory | MiB | 90 | – | – | 40 | 50 MiB above Node.js | ≤ 48: missed',
+    ]),
+  );
+});
