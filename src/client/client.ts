@@ -55,12 +55,28 @@ const CHECK_TIMEOUT_MS = 5 * 60_000;
 export class Client {
   readonly #pool: Pool;
 
-  constructor(options: ClientOptions) {
-    this.#pool = new Pool(options);
+  /** For `shared`, see {@link withTimeout}. */
+  constructor(options: ClientOptions, shared?: Pool) {
+    this.#pool = new Pool(options, shared);
+  }
+
+  /**
+   * Returns a client with another timeout and without `connectAdvice`, which uses the connections of this one. Closing
+   * either closes both.
+   */
+  withTimeout(requestTimeoutMs: number): Client {
+    const { connectAdvice: _advice, ...options } = this.#pool.options;
+    return new Client({ ...options, requestTimeoutMs }, this.#pool);
   }
 
   range(request: Partial<RangeRequest>, options?: Partial<CallOptions>): Promise<RangeResponse> {
     return this.call(KVService.range, RangeRequest.fromPartial(request), 'read', options);
+  }
+
+  /** Like {@link range}, for a caller that decodes the response itself. */
+  encodedRange(request: Partial<RangeRequest>, options?: Partial<CallOptions>): Promise<Buffer> {
+    const method = { ...KVService.range, responseDeserialize: (bytes: Buffer) => bytes };
+    return this.call(method, RangeRequest.fromPartial(request), 'read', options);
   }
 
   /** Uses a linearizable read, so that the revision includes every write that was acknowledged before. */

@@ -15,4 +15,4 @@ export type { Method, UserCredentials } from './connection.js';
 export type { CallKind, ClientOptions } from './pool.js';
 export { diagnoseTlsFailure } from './tls-diagnosis.js';
 export { type TlsOptions, tlsOptions } from './tls-options.js';
-export type { WatchEnd, WatchHandle, WatchOptions } from './watch.js';
+export type { WatchEnd, WatchHandle, WatchListener, WatchOptions } from './watch.js';

@@ -35,16 +35,25 @@ export type CallKind = 'read' | 'write';
 const CONNECT_BACKOFF: Backoff = { initialMs: 20, maxMs: 250 };
 const RETRY_BACKOFF: Backoff = { initialMs: 20, maxMs: 500 };
 
+interface PoolState {
+  /** By the text of the endpoint. */
+  readonly connections: Map<string, Connection>;
+  /** The index of the endpoint that receives the calls. */
+  current: number;
+  isClosed: boolean;
+}
+
 /** Connections to the members of one cluster. Calls go to one endpoint until it fails, then to the next. */
 export class Pool {
   readonly endpoints: readonly Endpoint[];
   readonly options: ClientOptions & { readonly requestTimeoutMs: number };
-  readonly #connections = new Map<string, Connection>();
+  readonly #state: PoolState;
   #grpc: Promise<Grpc> | undefined;
-  #current = 0;
-  #closed = false;
 
-  constructor(options: ClientOptions) {
+  /** With `shared`, which must have the same endpoints and credentials, both pools use the same connections. */
+  constructor(options: ClientOptions, shared?: Pool) {
+    this.#state =
+      shared === undefined ? { connections: new Map(), current: 0, isClosed: false } : shared.#state;
     this.options = { ...options, requestTimeoutMs: options.requestTimeoutMs ?? 5_000 };
     const parsed = options.endpoints.filter((text) => text.trim() !== '').map(parseEndpoint);
     // Duplicate endpoints are removed, so that the next one is always a different one.
@@ -61,13 +70,13 @@ export class Pool {
     this.#grpc ??= import('@grpc/grpc-js');
     const grpc = await this.#grpc;
     const tls = await this.options.tls?.();
-    if (this.#closed) throw new ConfetdError('cancelled', 'the client is closed');
-    let connection = this.#connections.get(endpoint.text);
+    if (this.#state.isClosed) throw new ConfetdError('cancelled', 'the client is closed');
+    let connection = this.#state.connections.get(endpoint.text);
     if (connection === undefined || connection.tls !== tls) {
       // A channel can't switch to renewed certificates. Calls in progress finish on the previous one.
       connection?.close();
       connection = new Connection(grpc, endpoint, { ...this.options, tls });
-      this.#connections.set(endpoint.text, connection);
+      this.#state.connections.set(endpoint.text, connection);
     }
     return connection;
   }
@@ -105,7 +114,7 @@ export class Pool {
 
   /** The endpoint that currently receives the calls. */
   get current(): Endpoint {
-    const endpoint = this.endpoints[this.#current];
+    const endpoint = this.endpoints[this.#state.current];
     if (endpoint === undefined) throw new ConfetdError('usage', 'no endpoint is given');
     return endpoint;
   }
@@ -116,8 +125,8 @@ export class Pool {
    */
   failOver(from: Connection): void {
     const { endpoint } = from;
-    if (endpoint.isHostName && this.#connections.get(endpoint.text) === from) {
-      this.#connections.delete(endpoint.text);
+    if (endpoint.isHostName && this.#state.connections.get(endpoint.text) === from) {
+      this.#state.connections.delete(endpoint.text);
       from.close();
     }
     this.#advancePast(endpoint);
@@ -163,13 +172,13 @@ export class Pool {
   }
 
   close(): void {
-    this.#closed = true;
-    for (const connection of this.#connections.values()) connection.close();
-    this.#connections.clear();
+    this.#state.isClosed = true;
+    for (const connection of this.#state.connections.values()) connection.close();
+    this.#state.connections.clear();
   }
 
   #advancePast(endpoint: Endpoint): void {
-    if (this.current === endpoint) this.#current = (this.#current + 1) % this.endpoints.length;
+    if (this.current === endpoint) this.#state.current = (this.#state.current + 1) % this.endpoints.length;
   }
 }
 

@@ -1,14 +1,13 @@
-import type { WatchHandle } from '../../client/index.js';
-import { Client } from '../../client/index.js';
+import type { Client, WatchHandle } from '../../client/index.js';
 import type { Backoff } from '../../lib/index.js';
-import { backoffMs, messageOf, prefixEnd, toBytes, utf8ToByteString } from '../../lib/index.js';
+import { backoffMs, ConfetdError, messageOf, prefixEnd, toBytes, utf8ToByteString } from '../../lib/index.js';
 import type { Log, Timer } from '../../lib/io/index.js';
 import { type Clock, sleep } from '../../lib/io/index.js';
 import { NodeRandom } from '../../lib/node/index.js';
 import { bytesOf, byteText } from '../../lib/text/index.js';
 import { Event_EventType } from '../../proto/generated/etcd_kv.js';
 import type { SourceSpec } from '../../render/backends/index.js';
-import { openTls } from '../../render/backends/index.js';
+import { openClusterClient } from '../../render/backends/index.js';
 import { currentProcess, ProcessLeases } from '../registration/process-leases.js';
 import type { KeysAndLeases } from '../registration/store.js';
 import { remoteKeys } from '../registration/store.js';
@@ -44,7 +43,7 @@ export class FleetStore {
   readonly #random = new NodeRandom();
   readonly #abort = new AbortController();
   #opening: Promise<SlotDeps | undefined> | undefined;
-  #client: Client | undefined;
+  #client: Promise<Client> | undefined;
 
   constructor(options: FleetStoreOptions) {
     this.#options = options;
@@ -65,10 +64,26 @@ export class FleetStore {
     return this.#opening;
   }
 
+  /**
+   * The daemon's only client of an external cluster, which the renderer uses too.
+   * @throws `usage` if the backend's settings can't be used. The next call tries again.
+   */
+  async client(): Promise<Client> {
+    const { source, clock, log } = this.#options;
+    if (source.type !== 'etcdv3') throw new ConfetdError('internal', `${source.type} has no client for etcd`);
+    this.#client ??= openClusterClient(source, { clock, random: this.#random, log }).catch(
+      (error: unknown) => {
+        this.#client = undefined;
+        throw error;
+      },
+    );
+    return await this.#client;
+  }
+
   async close(): Promise<void> {
     this.#abort.abort();
     await this.#opening;
-    this.#client?.close();
+    (await this.#client?.catch(() => undefined))?.close();
   }
 
   async #open(): Promise<SlotDeps | undefined> {
@@ -79,16 +94,8 @@ export class FleetStore {
     let lastMessage = '';
     for (let failures = 0; !signal.aborted; failures++) {
       try {
-        const { endpoints, credentials, tls } = source;
-        this.#client = new Client({
-          endpoints,
-          clock,
-          random: this.#random,
-          requestTimeoutMs: REQUEST_TIMEOUT_MS,
-          ...(credentials === undefined ? {} : { credentials }),
-          ...(tls === undefined ? {} : { tls: await openTls(tls, { clock, log }) }),
-        });
-        return slotDeps(clientKeys(this.#client, clock), clock);
+        const client = (await this.client()).withTimeout(REQUEST_TIMEOUT_MS);
+        return slotDeps(clientKeys(client, clock), clock);
       } catch (error) {
         const message = messageOf(error);
         if (message !== lastMessage)

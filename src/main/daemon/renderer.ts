@@ -42,7 +42,7 @@ export function createRenderer(server: DaemonServer, context: DaemonContext): Re
         onStopped: lifecycle.replaceExitCode,
       }),
     );
-  const { registrations, slots, hooks, reports } = createFleetComponents(
+  const { store, registrations, slots, hooks, reports } = createFleetComponents(
     server,
     { status: () => renderer.status() },
     context,
@@ -57,6 +57,7 @@ export function createRenderer(server: DaemonServer, context: DaemonContext): Re
     flags: server.rendererFlags,
     dataDirectory: server.dataDirectory,
     feed: member && memberFeed(member),
+    clusterClient: () => store.client(),
     servesClients: usesBackend(flags, 'embedded'),
     clock,
     log,
@@ -115,7 +116,7 @@ function createFleetComponents(
   const reports = flags.report
     ? lifecycle.add(new FleetReports({ name, store, member, render, log }))
     : undefined;
-  return { registrations, slots, hooks, reports };
+  return { store, registrations, slots, hooks, reports };
 }
 
 /** Tells systemd and the terminal that every file has been rendered, or has failed, once. */

@@ -17,6 +17,8 @@ export type { EmbeddedFeed, FeedMessage, FeedRequest } from './embedded/feed.js'
 export { FeedServer } from './embedded/feed-server.js';
 export { EmbeddedSource } from './embedded/source.js';
 export { ENVIRONMENT, keyOfVariable, variableFor, variableOfKey } from './env/names.js';
+export type { ClusterClient } from './etcdv3/client.js';
+export { RelayedClient, type RelayMethods, RelayServer, type WatchNotice } from './etcdv3/relay.js';
 export { formatKeysFile } from './file/format.js';
 export { MAX_STRICT_BYTES, parseKeysFile, TOO_LARGE } from './file/keys-file.js';
 export { flatten } from './flatten.js';
@@ -27,6 +29,7 @@ export { inByteOrder, isHiddenKey, Mirror } from './mirror.js';
 export {
   type BackendSpec,
   layersOf,
+  openClusterClient,
   openSource,
   type SourceDeps,
   type SourceSpec,

@@ -1,3 +1,4 @@
+import type { Client } from '../../client/index.js';
 import type { Clock, Log, Random } from '../../lib/io/index.js';
 import { commandRunner } from '../../lib/subprocess/index.js';
 import { withoutUserinfo } from '../../lib/text/index.js';
@@ -6,6 +7,7 @@ import type { CommandBackendSpec } from './command/store.js';
 import type { ConsulSpec } from './consul/store.js';
 import type { DirectorySpec } from './directory/store.js';
 import type { EtcdSpec } from './etcd/source.js';
+import type { ClusterClient } from './etcdv3/client.js';
 import type { FileSpec, WatchPaths } from './file/source.js';
 import type { RedisSpec } from './redis/connection.js';
 import type { KeyStore, RelistOptions } from './relisting.js';
@@ -51,6 +53,8 @@ export interface SourceDeps {
   readonly watch: WatchPaths;
   /** Creates the source for the keys of this process's own member. */
   readonly embedded: () => Source;
+  /** Returns the client for the `etcdv3` backend. By default, the source gets one of its own. */
+  readonly clusterClient?: () => Promise<ClusterClient>;
 }
 
 /**
@@ -64,7 +68,9 @@ export async function openSource(spec: SourceSpec, deps: SourceDeps): Promise<So
     return new LayeredSource(layers, layers[spec.layers.findIndex(isStore)]);
   }
   const { timing } = spec;
-  const tlsFiles = 'tls' in spec ? spec.tls : undefined;
+  // The client of etcd's v3 API reads its TLS files itself.
+  const isV3Only = spec.type === 'etcdv3' && spec.v2 === undefined;
+  const tlsFiles = 'tls' in spec && !isV3Only ? spec.tls : undefined;
   const tls = tlsFiles && (await (await import('./tls.js')).openTls(tlsFiles, deps));
   const source = await openBackend(spec, deps, tls);
   if (timing?.loadAttempts === undefined) return source;
@@ -107,16 +113,8 @@ async function openBackend(
     // Also the `etcd` backend, which is `etcdv3` with a v2 client in front of it.
     case 'etcdv3': {
       const { EtcdV3Source } = await import('./etcdv3/source.js');
-      const { readTimeoutMs, ...otherTiming } = timing ?? {};
-      let v3: Source = new EtcdV3Source({
-        endpoints: spec.endpoints,
-        clock,
-        random,
-        ...otherTiming,
-        ...(readTimeoutMs === undefined ? {} : { requestTimeoutMs: readTimeoutMs }),
-        ...(spec.credentials === undefined ? {} : { credentials: spec.credentials }),
-        ...(tls === undefined ? {} : { tls }),
-      });
+      const client = await (deps.clusterClient?.() ?? openClusterClient(spec, deps));
+      let v3: Source = new EtcdV3Source({ ...spec, ...timing, clock, random, client });
       if (pollMs !== undefined) v3 = (await import('./polling.js')).withPolling(v3, pollMs, deps, timing);
       if (spec.v2 === undefined) return v3;
       const { EtcdSource } = await import('./etcd/source.js');
@@ -137,6 +135,17 @@ async function openBackend(
       return relistingSource(new VaultStore(spec, deps, tls), spec, deps);
     }
   }
+}
+
+/**
+ * Creates the client for an `etcdv3` backend, without connecting yet.
+ * @throws `usage` if an endpoint is malformed, or a TLS file can't be used.
+ */
+export async function openClusterClient(
+  spec: EtcdSpec,
+  deps: Pick<SourceDeps, 'clock' | 'random' | 'log'>,
+): Promise<Client> {
+  return await (await import('./etcdv3/open-client.js')).openClient(spec, deps);
 }
 
 async function relistingSource(

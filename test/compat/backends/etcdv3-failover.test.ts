@@ -2,10 +2,11 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { Client } from '../../../src/client/client.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../src/lib/node/random.js';
-import { EtcdV3Source } from '../../../src/render/backends/etcdv3/source.js';
+import type { EtcdV3Source } from '../../../src/render/backends/etcdv3/source.js';
 import { EtcdCluster, type EtcdMember } from '../../support/etcd-cluster.js';
 import { peer } from '../../support/peers.js';
 import { Recorder } from '../../unit/render/backends/recorder.js';
+import { etcdV3Source } from './relayed-source.js';
 
 const ports = { clock: new NodeClock(), random: new NodeRandom() };
 const bytes = (text: string) => Buffer.from(text, 'utf8');
@@ -57,7 +58,7 @@ describe.skipIf(peer('etcd') === undefined)('failover in a cluster of three', ()
 
   beforeEach(async () => {
     cluster = await EtcdCluster.start();
-    source = new EtcdV3Source({ ...ports, endpoints: cluster.endpoints });
+    source = etcdV3Source({ ...ports, endpoints: cluster.endpoints });
     recorder = new Recorder();
     source.subscribe([''], recorder);
     await recorder.until(() => recorder.connections.length === 1);
@@ -101,7 +102,7 @@ describe.skipIf(peer('etcd') === undefined)('failover in a cluster of three', ()
     await source.close();
     recorder = new Recorder();
     // The source knows only a and b.
-    source = new EtcdV3Source({ ...ports, endpoints: [a.endpoint, b.endpoint] });
+    source = etcdV3Source({ ...ports, endpoints: [a.endpoint, b.endpoint] });
     source.subscribe([''], recorder);
     await recorder.until(() => recorder.connections.length === 1);
     expect(watchedMember()).toBe(a);
@@ -141,7 +142,7 @@ describe.skipIf(peer('etcd') === undefined)('failover in a cluster of three', ()
     await expectEveryRevision(await writer.stop());
     expect(recorder.disconnections[0]).toMatch(/no leader|leader changed|timed out/);
     // A source that starts at the partitioned member still reads the current revision.
-    const late = new EtcdV3Source({ ...ports, endpoints: [member.endpoint, ...otherEndpoints(member)] });
+    const late = etcdV3Source({ ...ports, endpoints: [member.endpoint, ...otherEndpoints(member)] });
     const { revision } = await late.load([''], AbortSignal.timeout(10_000));
     expect(revision).toBe(recorder.revision);
     await late.close();

@@ -5,10 +5,10 @@ import { Client } from '../../../src/client/client.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../src/lib/node/random.js';
 import { PutRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { EtcdV3Source } from '../../../src/render/backends/etcdv3/source.js';
 import { freePort, type RealEtcd, startEtcdProgram } from '../../support/etcd.js';
 import { etcdWithV2, peer } from '../../support/peers.js';
 import { Recorder } from '../../unit/render/backends/recorder.js';
+import { etcdV3Source } from './relayed-source.js';
 
 const deps = { clock: new NodeClock(), random: new NodeRandom() };
 const programs = [...new Set([peer('etcd'), etcdWithV2()])].filter((path) => path !== undefined);
@@ -58,7 +58,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(programs)(
     }
 
     async function subscribe(username: string, subtrees: readonly string[]): Promise<Recorder> {
-      const source = new EtcdV3Source(login(username));
+      const source = etcdV3Source(login(username));
       onTestFinished(() => source.close());
       const recorder = new Recorder();
       source.subscribe(subtrees, recorder);

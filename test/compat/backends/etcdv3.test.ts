@@ -6,10 +6,11 @@ import { Event } from '../../../src/proto/generated/etcd_kv.js';
 import type { RequestOp } from '../../../src/proto/generated/etcd_rpc.js';
 import { WatchPosition } from '../../../src/render/backends/etcdv3/position.js';
 import { readNewest } from '../../../src/render/backends/etcdv3/read.js';
-import { EtcdV3Source } from '../../../src/render/backends/etcdv3/source.js';
+import type { EtcdV3Source } from '../../../src/render/backends/etcdv3/source.js';
 import { type RealEtcd, startEtcd } from '../../support/etcd.js';
 import { peer } from '../../support/peers.js';
 import { Recorder } from '../../unit/render/backends/recorder.js';
+import { etcdV3Source } from './relayed-source.js';
 
 const ports = { clock: new NodeClock(), random: new NodeRandom() };
 const bytes = (text: string) => Buffer.from(text, 'utf8');
@@ -42,7 +43,7 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
   beforeAll(async () => {
     etcd = await startEtcd();
     client = new Client({ ...ports, endpoints: [etcd.endpoint] });
-    source = new EtcdV3Source({ ...ports, endpoints: [`http://${etcd.endpoint}`], pageSize: 7 });
+    source = etcdV3Source({ ...ports, endpoints: [`http://${etcd.endpoint}`], pageSize: 7 });
   });
 
   afterAll(async () => {
@@ -281,7 +282,7 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
       client,
       Array.from({ length: 50_000 }, (_, n) => [`/services/up${n % 500}/host-${n}`, value] as const),
     );
-    const big = new EtcdV3Source({ ...ports, endpoints: [etcd.endpoint] });
+    const big = etcdV3Source({ ...ports, endpoints: [etcd.endpoint] });
     // A round trip per key would take longer than any test may.
     const { pairs } = await big.load(['/services'], signal());
     await big.close();
@@ -291,7 +292,7 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
 
 describe('etcdv3 source without a server', () => {
   test('load fails with a source error that says what was tried', async () => {
-    const source = new EtcdV3Source({ ...ports, endpoints: ['http://127.0.0.1:1'], dialTimeoutMs: 50 });
+    const source = etcdV3Source({ ...ports, endpoints: ['http://127.0.0.1:1'], dialTimeoutMs: 50 });
     await expect(source.load([''], AbortSignal.timeout(5_000))).rejects.toMatchObject({
       code: 'source',
       message: expect.stringMatching(/127\.0\.0\.1:1.*ECONNREFUSED/),
@@ -300,7 +301,7 @@ describe('etcdv3 source without a server', () => {
   });
 
   test('a subscription keeps retrying, reports one disconnection, and stops on close', async () => {
-    const source = new EtcdV3Source({ ...ports, endpoints: ['127.0.0.1:1'], dialTimeoutMs: 20 });
+    const source = etcdV3Source({ ...ports, endpoints: ['127.0.0.1:1'], dialTimeoutMs: 20 });
     const recorder = new Recorder();
     const subscription = source.subscribe([''], recorder);
     await recorder.until(() => recorder.disconnections.length > 0);

@@ -1,7 +1,7 @@
 import { ConfetdError } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
-import type { EmbeddedFeed } from '../../../render/backends/index.js';
-import { FeedServer } from '../../../render/backends/index.js';
+import type { ClusterClient, EmbeddedFeed } from '../../../render/backends/index.js';
+import { FeedServer, RelayServer } from '../../../render/backends/index.js';
 import type { RegistrationSpec } from '../../../render/confdir/index.js';
 import { type HookCoordinator, NO_COORDINATOR } from '../../../render/hooks/index.js';
 import type { RenderEvent, RolloutSlots } from '../../../render/index.js';
@@ -13,6 +13,8 @@ export interface RendererConnectionOptions {
   readonly log: Log;
   /** The keys of this process's member; undefined for other backends. */
   readonly feed: EmbeddedFeed | undefined;
+  /** Returns the client of the `etcdv3` backend; needed only with that backend. */
+  readonly clusterClient?: () => Promise<ClusterClient>;
   readonly onEvent: (event: RenderEvent) => void;
   /** Limits how many hosts apply a change at a time. If undefined, this host never waits. */
   readonly slots?: RolloutSlots | undefined;
@@ -27,6 +29,7 @@ export interface RendererConnectionOptions {
 /** The main thread's end of the connection to one renderer thread. A restarted thread gets a new connection. */
 export class RendererConnection {
   readonly #feedServer: FeedServer | undefined;
+  readonly #relay: RelayServer;
   readonly #rpc: Rpc<RendererMethods>;
   readonly call: Rpc<RendererMethods>['call'] = (method, ...args) => this.#rpc.call(method, ...args);
 
@@ -37,11 +40,17 @@ export class RendererConnection {
       log,
       slots,
       hooks = NO_COORDINATOR,
+      clusterClient = () => Promise.reject(new ConfetdError('internal', 'there is no client for etcd')),
       onEvent,
       onRegistrations,
       onUnquarantined,
     } = options;
+    this.#relay = new RelayServer({
+      client: clusterClient,
+      deliver: (id, notices) => this.call('watchNotices', id, notices),
+    });
     const methods: MainThreadMethods = {
+      ...this.#relay.methods,
       acquire: async (request) => (await slots?.acquire(request)) ?? { status: 'granted', revision: 0 },
       release: async (...args) => await slots?.release(...args),
       feed: (request) => this.#feedServer?.receive(request),
@@ -70,5 +79,6 @@ export class RendererConnection {
   close(reason: string): void {
     this.#rpc.close(new ConfetdError('unavailable', `confetd: the renderer has stopped: ${reason}`));
     this.#feedServer?.close();
+    this.#relay.close();
   }
 }

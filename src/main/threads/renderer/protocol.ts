@@ -1,5 +1,11 @@
 import type { Log, LogLevel } from '../../../lib/io/index.js';
-import type { FeedMessage, FeedRequest, SourceSpec } from '../../../render/backends/index.js';
+import type {
+  FeedMessage,
+  FeedRequest,
+  RelayMethods,
+  SourceSpec,
+  WatchNotice,
+} from '../../../render/backends/index.js';
 import type { LoadOptions, Problem, RegistrationSpec } from '../../../render/confdir/index.js';
 import type { HookCoordinator } from '../../../render/hooks/index.js';
 import type { RenderEvent, RenderOptions, RenderSummary, RolloutSlots } from '../../../render/index.js';
@@ -32,12 +38,14 @@ export interface RendererMethods extends Omit<RenderControl, 'preview' | 'check'
   shutdown(reloadTimeoutMs: number): Promise<void>;
   /** Delivers keys and their changes from the member in the main thread. */
   feed(message: FeedMessage): void;
+  /** Delivers what a watch of the main thread's client has reported. Resolves when that has been processed. */
+  watchNotices(id: number, notices: readonly WatchNotice[]): Promise<void>;
   /** A rollout limits how many hosts change a service at a time. One of its slots may now be free for this host. */
   slotAvailable(rollout: string): void;
 }
 
 /** The methods of the main thread, which the renderer's thread calls. */
-export interface MainThreadMethods extends Pick<RolloutSlots, 'acquire' | 'release'> {
+export interface MainThreadMethods extends Pick<RolloutSlots, 'acquire' | 'release'>, RelayMethods {
   /** Asks the member to read or watch keys. */
   feed(request: FeedRequest): void;
   event(event: RenderEvent): void;

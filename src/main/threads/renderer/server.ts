@@ -4,7 +4,7 @@ import { backoffMs, ConfetdError, Mutex, messageOf } from '../../../lib/index.js
 import type { Timer } from '../../../lib/io/index.js';
 import { logTo, withDeadline } from '../../../lib/io/index.js';
 import type { Source } from '../../../render/backends/index.js';
-import { EmbeddedSource, openSource } from '../../../render/backends/index.js';
+import { EmbeddedSource, openSource, RelayedClient } from '../../../render/backends/index.js';
 import {
   type Generation,
   NO_DEFINITIONS,
@@ -32,12 +32,19 @@ export type RendererThreadDeps = Omit<RenderDeps, 'log'>;
 /** Serves the {@link RendererMethods} on a message port. */
 export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
   const embedded = new EmbeddedSource({ post: (request) => rpc.notify('feed', request) });
+  const cluster = new RelayedClient({
+    range: (...args) => rpc.call('range', ...args),
+    encodedRange: (...args) => rpc.call('encodedRange', ...args),
+    watch: (...args) => rpc.notify('watch', ...args),
+    cancel: (...args) => rpc.notify('cancel', ...args),
+  });
   let started: Promise<RendererSession> | undefined;
   let quarantine: Quarantine | undefined;
   let onSlotAvailable: (rollout: string) => void = () => {};
 
   const methods: RendererMethods = {
     feed: (message) => embedded.receive(message),
+    watchNotices: (id, notices) => cluster.receive(id, notices).catch(crashThread),
     slotAvailable: (rollout) => onSlotAvailable(rollout),
     start: async (settings, quarantined = { current: new CurrentTemplate().shared, templates: [] }) => {
       quarantine = new Quarantine(quarantined, (template) => rpc.notify('unquarantined', template));
@@ -104,6 +111,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
       env,
       watch: (paths, listeners) => watchPaths(paths, { clock, ...listeners }),
       embedded: () => embedded,
+      clusterClient: () => rpc.call('openCluster').then(() => cluster),
     });
     const slots: RolloutSlots = {
       acquire: (request) => rpc.call('acquire', request),
@@ -120,6 +128,13 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     await created.start();
     return created;
   }
+}
+
+/** After a change was lost, the keys would stay wrong. The thread that replaces this one loads them again. */
+function crashThread(error: unknown): void {
+  queueMicrotask(() => {
+    throw error;
+  });
 }
 
 /** A running renderer with its source, its configuration directory and its hooks. */

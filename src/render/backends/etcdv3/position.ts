@@ -1,4 +1,3 @@
-import type { Client } from '../../../client/index.js';
 import {
   ALL_KEYS,
   type Backoff,
@@ -14,6 +13,7 @@ import { type Event, Event_EventType } from '../../../proto/generated/etcd_kv.js
 import type { RangeRequest } from '../../../proto/generated/etcd_rpc.js';
 import type { Change, Pair, SourceListener, Subtree } from '../source.js';
 import { inKeyRanges, revisionOfChange } from '../subtree.js';
+import type { ClusterClient } from './client.js';
 import { withLease } from './decode.js';
 import type { ClusterSnapshot } from './read.js';
 import { MAX_CONCURRENT_RANGES, rangeFields, type Span } from './spans.js';
@@ -23,7 +23,7 @@ const MAX_PENDING_CHANGES = 10_000;
 const LAGGING_WATCHER_BACKOFF: Backoff = { initialMs: 5, maxMs: 1_000 };
 
 export interface WatchPositionDeps {
-  readonly client: Pick<Client, 'range'>;
+  readonly client: Pick<ClusterClient, 'range'>;
   readonly clock: Clock;
   readonly listener: Pick<SourceListener, 'changes'>;
   /** Called if a read has failed. Changes may then stay undelivered, so the watch must start again. */

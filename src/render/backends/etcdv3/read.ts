@@ -1,15 +1,14 @@
-import type { Client } from '../../../client/index.js';
 import { ConfetdError, codeOf, type KeyRange, mapConcurrently, storeOrigin } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
-import { KVService, RangeRequest } from '../../../proto/generated/etcd_rpc.js';
+import type { RangeRequest } from '../../../proto/generated/etcd_rpc.js';
 import type { Pair, Snapshot, SourcePosition, Subtree } from '../source.js';
 import { keyRanges } from '../subtree.js';
+import type { ClusterClient } from './client.js';
 import { decodePage, type PairsPage } from './decode.js';
 import { findSpans, MAX_CONCURRENT_RANGES, rangeFields, type Span } from './spans.js';
 
 /** etcd's notation for the newest revision. */
 const NEWEST = 0;
-const RANGE_PAIRS = { ...KVService.range, responseDeserialize: decodePage };
 /** Used when there are no subtrees: a read that finds nothing still returns the revision. */
 const NO_KEY: KeyRange = { key: '\0', end: '' };
 /** Chosen by measurement: for each page, etcd walks the whole remaining range to count it. */
@@ -17,7 +16,7 @@ const PAGE_SIZE = 25_000;
 const MAX_READ_ATTEMPTS = 10;
 
 export interface ReadDeps {
-  readonly client: Pick<Client, 'call' | 'range'>;
+  readonly client: Pick<ClusterClient, 'encodedRange' | 'range'>;
   readonly clock: Clock;
   readonly pageSize?: number;
 }
@@ -90,8 +89,8 @@ export async function readAt(
 ): Promise<ClusterSnapshot> {
   // Doesn't read from a partitioned member: that could block, or return older data than was seen before.
   const options = { signal, requireLeader: true };
-  const call = (request: Partial<RangeRequest>): Promise<PairsPage> =>
-    client.call(RANGE_PAIRS, RangeRequest.fromPartial(request), 'read', options);
+  const call = async (request: Partial<RangeRequest>): Promise<PairsPage> =>
+    decodePage(await client.encodedRange(request, options));
 
   // The revision of the first response applies to all other requests.
   const [{ key } = NO_KEY] = keyRanges(subtrees);

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { Client, type ClientOptions, type UserCredentials } from '../../../client/index.js';
+import type { ClientOptions, UserCredentials } from '../../../client/index.js';
 import { type Backoff, backoffMs, ConfetdError, codeOf, messageOf } from '../../../lib/index.js';
 import { sleep, unlessAborted } from '../../../lib/io/index.js';
 import { bytesOf } from '../../../lib/text/index.js';
@@ -14,22 +14,19 @@ import {
   type Subtree,
 } from '../source.js';
 import { outermostSubtrees } from '../subtree.js';
+import type { ClusterClient } from './client.js';
 import { WatchPosition } from './position.js';
 import { type ClusterSnapshot, readAt, readAtPosition, readNewest, readResumed } from './read.js';
 import { rangeFields } from './spans.js';
 
-/** Longer than it takes to detect a hung member, so that time remains to try the next one. */
-const REQUEST_TIMEOUT_MS = 15_000;
-const CLIENT_DEFAULTS = {
-  requestTimeoutMs: REQUEST_TIMEOUT_MS,
-  connectAdvice: 'start the store, or take the keys from elsewhere with --backend',
-};
 const WATCH_BACKOFF: Backoff = { initialMs: 50, maxMs: 5_000 };
 /** Limit for one subscription. Each watcher costs a stream, and a read for each change that another one reports. */
 const MAX_WATCHERS = 64;
 const MAX_NAMED_SUBTREES = 10;
 
-export interface EtcdV3Options extends ClientOptions {
+export interface EtcdV3Options extends Pick<ClientOptions, 'endpoints' | 'credentials' | 'clock' | 'random'> {
+  /** Has the same endpoints and credentials, and is closed with the source. */
+  readonly client: ClusterClient;
   /** Maximum number of pairs per request; 25,000 by default. */
   readonly pageSize?: number;
   /** Delay before a broken watch is restored, and the maximum to which it is doubled; 50 ms and 5 s by default. */
@@ -42,11 +39,11 @@ export class EtcdV3Source implements Source {
   readonly name = 'etcdv3';
   readonly canResume = true;
   readonly history: History;
-  readonly #cluster: Cluster;
+  readonly #cluster: EtcdV3Options;
   readonly #subscriptions = new Subscriptions();
 
   constructor(options: EtcdV3Options) {
-    this.#cluster = { ...options, client: new Client({ ...CLIENT_DEFAULTS, ...options }) };
+    this.#cluster = options;
     this.history = {
       loadAt: (subtrees, revision, signal) => this.#loadAt(subtrees, revision, signal),
       deletedAt: (key, from, to, signal) => this.#deletedAt(key, from, to, signal),
@@ -122,17 +119,12 @@ export class EtcdV3Source implements Source {
   }
 }
 
-/** The connection to a cluster, and the settings of its source. */
-interface Cluster extends EtcdV3Options {
-  readonly client: Client;
-}
-
 /**
  * Runs one subscription: loads a snapshot, and watches its spans. When a watcher breaks, all of them start again where
  * the listener is. `onWatch` gets the position of each watch, and undefined when it has ended.
  */
 async function listAndWatch(
-  cluster: Cluster,
+  cluster: EtcdV3Options,
   subtrees: readonly Subtree[],
   listener: SourceListener,
   onWatch: (position: WatchPosition | undefined) => void,
@@ -239,7 +231,7 @@ async function listAndWatch(
  * Implements {@link SourceSubscription.catchUp}. `position` returns the position of the current watch, if there is one.
  */
 async function catchUp(
-  { clock, random }: Cluster,
+  { clock, random }: EtcdV3Options,
   position: () => WatchPosition | undefined,
   revision: number,
   signal: AbortSignal,
