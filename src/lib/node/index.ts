@@ -16,7 +16,7 @@ export { type ClientTlsOptions, HttpTimeoutError, HttpTransport, httpClient } fr
 export { createLog, logConsoleErrors } from './log.js';
 export { logDestination } from './log-destination.js';
 export { NodeMemory } from './memory.js';
-export { isolate } from './mounts/isolate.js';
+export { isOnRemoteMount, isolate } from './mounts/isolate.js';
 export type { PathOperation } from './mounts/protocol.js';
 export { type Account, findAccount, findGroup, findUser } from './name-service.js';
 export { alternativeNames, certificateIn, certificateWithKey, type PemFile } from './pem.js';

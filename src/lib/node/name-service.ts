@@ -1,5 +1,6 @@
 import { constants } from 'node:os';
 import { getSystemErrorName, promisify } from 'node:util';
+import { Mutex } from '../concurrency.js';
 import { systemError } from '../errors.js';
 import { loadPackage } from '../package.js';
 
@@ -116,9 +117,12 @@ function decodeId({ entry }: Buffers, index: 0 | 1): number {
   return koffi.decode(entry, 2 * koffi.sizeof('void *') + 4 * index, 'uint32_t');
 }
 
+/** One lookup at a time: a name service that hangs must not take all threads of the pool, which also syncs the WAL. */
+const lookups = new Mutex();
+
 /** Runs the function in the thread pool, because a name service may take seconds. */
 function callAsync(func: ReturnType<typeof load>[Lookup], ...args: unknown[]): Promise<number> {
-  return (promisify(func.async) as (...args: unknown[]) => Promise<number>)(...args);
+  return lookups.run(() => (promisify(func.async) as (...args: unknown[]) => Promise<number>)(...args));
 }
 
 let loaded: ReturnType<typeof load> | undefined;

@@ -3,6 +3,8 @@ import { resolve } from 'node:path';
 import type { FSWatcher } from 'chokidar';
 import { Mutex, messageOf } from '../../lib/index.js';
 import type { Clock, Timer } from '../../lib/io/index.js';
+import { isOnRemoteMount } from '../../lib/node/index.js';
+import { PathEvents } from './path-events.js';
 
 export interface WatchOptions {
   readonly clock: Clock;
@@ -27,11 +29,10 @@ export interface PathWatcher {
 export const QUIET_PERIOD_MS = 200;
 /** Caps the debounce, so that continuous writes can't delay the callback forever. */
 const MAX_DEBOUNCE_MS = 5_000;
-/**
- * Interval for checking the paths themselves: events get lost when a directory is deleted and recreated, or swapped.
- */
-const CHECK_MS = 2_000;
-const CHECK_WHILE_MISSING_MS = 250;
+/** Interval for checking the paths themselves. Mounting a file system over one of them causes no event. */
+const CHECK_MS = 60_000;
+/** The interval if there are no events at all: for a network mount, or below a directory that can't be watched. */
+const CHECK_WITHOUT_EVENTS_MS = 2_000;
 /**
  * Interval for rereading everything while watching fails, because changes inside files would go unnoticed.
  */
@@ -40,31 +41,26 @@ const MAX_DEPTH = 32;
 
 /** Watches conf.d, templates and services. */
 export function watchConfdir(confdir: string, options: WatchOptions): Promise<PathWatcher> {
-  const required = [resolve(confdir, 'conf.d'), resolve(confdir, 'templates')];
-  return watchPaths(required, options, [resolve(confdir, 'services')]);
+  const paths = ['conf.d', 'templates', 'services'].map((name) => resolve(confdir, name));
+  return watchPaths(paths, options);
 }
 
 /**
  * Watches files, and directories with all of their contents. Links are followed, and missing paths may be created
- * later. Resolves once every later change will be reported. The `optional` paths are usually missing, so their
- * absence doesn't shorten the polling interval.
+ * later. Resolves once every later change will be reported.
  */
-export async function watchPaths(
-  paths: readonly string[],
-  options: WatchOptions,
-  optional: readonly string[] = [],
-): Promise<PathWatcher> {
-  const watch = new DebouncedWatcher(paths, options, optional);
+export async function watchPaths(paths: readonly string[], options: WatchOptions): Promise<PathWatcher> {
+  const watch = new DebouncedWatcher(paths, options);
   await watch.open();
   return watch;
 }
 
 class DebouncedWatcher implements PathWatcher {
-  /** The required paths come first. */
   readonly #paths: readonly string[];
-  readonly #required: number;
   readonly #options: WatchOptions;
   #watcher: FSWatcher | undefined;
+  #pathEvents: PathEvents | undefined;
+  #isCheckQueued = false;
   #states: readonly PathState[] = [];
   #checkTimer: Timer | undefined;
   #debounceTimer: Timer | undefined;
@@ -75,16 +71,17 @@ class DebouncedWatcher implements PathWatcher {
   #closed = false;
   readonly #checkMutex = new Mutex();
 
-  constructor(paths: readonly string[], options: WatchOptions, optional: readonly string[]) {
-    this.#paths = [...paths, ...optional];
-    this.#required = paths.length;
+  constructor(paths: readonly string[], options: WatchOptions) {
+    this.#paths = paths;
     this.#options = options;
   }
 
-  async open(): Promise<void> {
-    this.#states = await Promise.all(this.#paths.map(statPath));
-    await this.#restartWatcher();
-    this.#scheduleCheck();
+  open(): Promise<void> {
+    return this.#checkMutex.run(async () => {
+      this.#states = await this.#observePaths();
+      await this.#restartWatcher();
+      this.#scheduleCheck();
+    });
   }
 
   async close(): Promise<void> {
@@ -92,7 +89,17 @@ class DebouncedWatcher implements PathWatcher {
     this.#checkTimer?.cancel();
     this.#debounceTimer?.cancel();
     await this.#checkMutex.idle();
+    this.#pathEvents?.close();
     await this.#watcher?.close();
+  }
+
+  /** Returns the states of the paths, and causes a check when one of them may have changed. */
+  async #observePaths(): Promise<readonly PathState[]> {
+    const events = new PathEvents(() => this.#check());
+    await Promise.all(this.#paths.map((path) => events.add(path)));
+    this.#pathEvents?.close();
+    this.#pathEvents = events;
+    return await Promise.all(this.#paths.map(statPath));
   }
 
   /** Creates a new watcher, because a watcher whose directory was replaced would keep watching the old one. */
@@ -117,9 +124,10 @@ class DebouncedWatcher implements PathWatcher {
   }
 
   #scheduleCheck(): void {
+    this.#checkTimer?.cancel();
     if (this.#closed) return;
-    const missing = this.#states.slice(0, this.#required).some(({ identity }) => identity === MISSING);
-    const usualMs = missing ? CHECK_WHILE_MISSING_MS : CHECK_MS;
+    const hasEvents = this.#pathEvents?.isComplete === true && !this.#paths.some(isOnRemoteMount);
+    const usualMs = hasEvents ? CHECK_MS : CHECK_WITHOUT_EVENTS_MS;
     this.#checkTimer = this.#options.clock.schedule(this.#failing ? CHECK_WHILE_FAILING_MS : usualMs, () =>
       this.#check(),
     );
@@ -127,7 +135,10 @@ class DebouncedWatcher implements PathWatcher {
 
   /** Checks the paths now, and then schedules the next check. If a check is in progress, another one follows it. */
   #check(): void {
+    if (this.#isCheckQueued || this.#closed) return;
+    this.#isCheckQueued = true;
     void this.#checkMutex.run(async () => {
+      this.#isCheckQueued = false;
       this.#checkTimer?.cancel();
       await this.#compare().catch((error: unknown) => this.#fail(messageOf(error)));
       this.#scheduleCheck();
@@ -136,7 +147,7 @@ class DebouncedWatcher implements PathWatcher {
 
   async #compare(): Promise<void> {
     const before = this.#states;
-    const states = await Promise.all(this.#paths.map(statPath));
+    const states = await this.#observePaths();
     if (this.#closed) return;
     this.#states = states;
     const replaced =
@@ -166,6 +177,7 @@ class DebouncedWatcher implements PathWatcher {
     this.#isWatchLost = true;
     if (this.#failing || this.#closed) return;
     this.#failing = true;
+    this.#scheduleCheck();
     this.#options.onError(`can't watch ${this.#paths.join(' and ')}: ${message}`);
   }
 }

@@ -56,7 +56,10 @@ export interface RendererSettings {
   readonly onEvent?: (event: RenderEvent) => void;
 }
 
-/** How often services are asked whether they run, and files with `on_drift = "report"` whether they were edited. */
+/**
+ * How often services are asked whether they run, and files with `on_drift = "report"` whether they were edited. There is
+ * no timer without either. The exit of another parent's process causes no event, and neither does an edit on a network mount.
+ */
 const POLL_INTERVAL_MS = 5_000;
 /** A service that doesn't answer must not delay the status. Its answer counts once it arrives. */
 const HEALTH_TIMEOUT_MS = 1_000;

@@ -6,9 +6,6 @@ import type { MountHelpers } from './helpers.js';
 import type { PathOperation } from './protocol.js';
 import { MountTable, type RemoteMount } from './table.js';
 
-/** A timer reads the mount table, because that takes 0.2 ms, which would otherwise delay a change. */
-const REFRESH_MS = 1_000;
-
 let table: MountTable | undefined;
 /** Loaded when a remote mount is first used. All callers on this thread share them, and so the order of their calls. */
 let helpers: Promise<MountHelpers> | undefined;
@@ -47,11 +44,10 @@ function firstRemoteMount(paths: readonly (string | undefined)[]): RemoteMount |
 function mountTable(): MountTable {
   if (table === undefined) {
     table = new MountTable({
+      schedule: (delayMs, task) => void setTimeout(task, delayMs).unref(),
       read: () => readFileSync('/proc/self/mountinfo', 'utf8'),
       onChange: (mounts) => void helpers?.then((all) => all.abandonUnmounted(mounts)),
     });
-    table.refresh();
-    setInterval(() => table?.refresh(), REFRESH_MS).unref();
   }
   return table;
 }

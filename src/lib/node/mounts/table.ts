@@ -15,17 +15,23 @@ export interface MountTableDeps {
   /** Returns the text of /proc/self/mountinfo, which the kernel produces without asking any server. */
   readonly read: () => string;
   readonly onChange: (mounts: readonly RemoteMount[]) => void;
+  /** Runs a task later, without keeping the process alive. */
+  readonly schedule: (delayMs: number, task: () => void) => void;
 }
 
 const REMOTE_TYPE =
   /^(nfs4?|cifs|smb3|9p|virtiofs|vboxsf|ceph|afs|coda|lustre|gpfs|beegfs|pvfs2|gfs2|ocfs2|autofs|fuse(blk)?(\..*)?)$/;
 /** As on Linux. */
 const MAX_LINKS = 40;
+/** Maximum age of the table. Node.js can't wait for the kernel's event, which is POLLPRI on the file. */
+const MAX_AGE_MS = 1_000;
 
 /** Finds out whether a path leads to a remote mount, without touching that mount. */
 export class MountTable {
   readonly #deps: MountTableDeps;
   #text = '';
+  /** `used`: there was a lookup after the one, if any, for which the table was read. */
+  #freshness: 'stale' | 'fresh' | 'used' = 'stale';
   /** By mount point. */
   #mounts: ReadonlyMap<string, RemoteMount> = new Map();
   /** The targets of local paths that were used as directories; undefined for those that aren't links. */
@@ -35,8 +41,16 @@ export class MountTable {
     this.#deps = deps;
   }
 
-  /** Reads the table, and forgets the cached links. */
-  refresh(): void {
+  /**
+   * Reads the table, and forgets the cached links. That takes 0.2 ms, so while there are lookups, a timer does it ahead of
+   * them. An idle process has no timer.
+   */
+  #refresh(): void {
+    this.#freshness = 'fresh';
+    this.#deps.schedule(MAX_AGE_MS, () => {
+      if (this.#freshness === 'used') this.#refresh();
+      else this.#freshness = 'stale';
+    });
     this.#targets.clear();
     let text: string;
     try {
@@ -53,6 +67,8 @@ export class MountTable {
 
   /** Follows the symbolic links on local file systems, including one in the last component. */
   find(path: string): RemoteMount | undefined {
+    if (this.#freshness === 'stale') this.#refresh();
+    else this.#freshness = 'used';
     if (this.#mounts.size === 0) return undefined;
     const names = namesIn(path.startsWith('/') ? path : `${process.cwd()}/${path}`);
     let directory = '/';

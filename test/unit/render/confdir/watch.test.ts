@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { type PathWatcher, watchConfdir } from '../../../../src/render/confdir/watch.js';
+import { type PathWatcher, QUIET_PERIOD_MS, watchConfdir } from '../../../../src/render/confdir/watch.js';
 
 let root: string;
 let watching: PathWatcher | undefined;
@@ -23,16 +23,16 @@ afterEach(async () => {
   await rm(root, { recursive: true });
 });
 
-/** Runs timers five times as fast. */
+/** Runs the debounce five times as fast, and never a periodic check, so that only events are reported. */
 class QuickClock extends NodeClock {
   override schedule(delayMs: number, task: () => void) {
-    return super.schedule(delayMs / 5, task);
+    return super.schedule(delayMs / 5, delayMs > QUIET_PERIOD_MS ? () => {} : task);
   }
 }
 
-async function start(clock: NodeClock = new NodeClock()): Promise<void> {
+async function start(clock: NodeClock = new NodeClock(), confdir = root): Promise<void> {
   const errors: string[] = [];
-  watching = await watchConfdir(root, {
+  watching = await watchConfdir(confdir, {
     clock,
     onChange: () => {
       calls++;
@@ -110,6 +110,16 @@ describe('watching conf.d and templates', () => {
     });
     // The watch must be on the new directory now; a late event of the swap may still be reported first.
     await expectReported(() => writeFile(at('conf.d/a.toml'), 'again'));
+  });
+
+  it('sees a link further up switched to another release, and parents that are created later', async () => {
+    await symlink('releases/1', at('current'));
+    await start(new QuickClock(), at('current/confd'));
+    await expectReported(() => mkdir(at('releases/1/confd/conf.d'), { recursive: true }));
+    await mkdir(at('releases/2/confd/conf.d'), { recursive: true });
+    await symlink(at('releases/2'), at('next'));
+    await expectReported(() => rename(at('next'), at('current')));
+    await expectReported(() => writeFile(at('releases/2/confd/conf.d/a.toml'), '1'));
   });
 
   it('follows links: to a file, and through a directory that is switched over, as Kubernetes does', async () => {

@@ -14,9 +14,10 @@ function tableOf(mounts: [point: string, type: string][]) {
     mounts.map(([point, type], id) => `${id} 1 0:9 / ${point} rw shared:1 - ${type} source rw\n`).join(''),
   );
   const onChange = vi.fn();
-  const table = new MountTable({ read, onChange });
-  table.refresh();
-  return { pointOf: (path: string) => table.find(path)?.point, read, onChange, table };
+  const timers: (() => void)[] = [];
+  const table = new MountTable({ read, onChange, schedule: (_delayMs, task) => void timers.push(task) });
+  const passSecond = () => timers.shift()?.();
+  return { pointOf: (path: string) => table.find(path)?.point, read, onChange, timers, passSecond };
 }
 
 test.each([
@@ -77,17 +78,31 @@ test('the mounts below an automount point are told apart', () => {
 
 test('a refresh finds new mounts and links, and the last table outlasts an error', () => {
   const mounts: [string, string][] = [[`${top}/a`, 'nfs']];
-  const { pointOf, read, table } = tableOf(mounts);
+  const { pointOf, read, passSecond } = tableOf(mounts);
   symlinkSync('a', `${top}/link`);
   expect(pointOf(`${top}/link/file`)).toBe(`${top}/a`);
   mounts.push([`${top}/b`, 'nfs']);
   rmSync(`${top}/link`);
   symlinkSync('b', `${top}/link`);
-  table.refresh();
+  passSecond();
   expect(pointOf(`${top}/link/file`)).toBe(`${top}/b`);
   read.mockImplementation(() => {
     throw new Error('EMFILE');
   });
-  table.refresh();
+  passSecond();
+  passSecond();
   expect(pointOf(`${top}/link/file`)).toBe(`${top}/b`);
+});
+
+test('a timer reads the table ahead of lookups, and stops when there are none', () => {
+  const { pointOf, read, timers, passSecond } = tableOf([]);
+  pointOf('/a');
+  pointOf('/b');
+  passSecond();
+  expect(read).toHaveBeenCalledTimes(2);
+  passSecond();
+  expect(timers).toEqual([]);
+  expect(read).toHaveBeenCalledTimes(2);
+  pointOf('/a');
+  expect(read).toHaveBeenCalledTimes(3);
 });

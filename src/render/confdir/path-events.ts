@@ -1,0 +1,67 @@
+import { type FSWatcher, watch } from 'node:fs';
+import { readlink } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
+import { systemCode } from '../../lib/index.js';
+
+/** As on Linux. */
+const MAX_LINKS = 40;
+
+/**
+ * Reports when a path may have come to name something else: one of the directories or links that lead to it has been
+ * created, deleted or replaced. A watch on the path itself stays with the old file or directory. After an event, the
+ * route may be another one, so it takes a new instance.
+ */
+export class PathEvents {
+  readonly #onEvent: () => void;
+  readonly #watchers: FSWatcher[] = [];
+  #isComplete = true;
+
+  constructor(onEvent: () => void) {
+    this.#onEvent = onEvent;
+  }
+
+  /** False if a directory can't be watched, for example because this user may not list it. */
+  get isComplete(): boolean {
+    return this.#isComplete;
+  }
+
+  /** Watches the route to a path as far as it exists, and the file or the entries of the directory at its end. */
+  async add(path: string): Promise<void> {
+    const names = resolve(path).split('/');
+    let directory = '/';
+    let links = 0;
+    for (let name = names.shift(); name !== undefined && links <= MAX_LINKS; name = names.shift()) {
+      if (name === '..') directory = dirname(directory);
+      if (['', '.', '..'].includes(name)) continue;
+      // The watch comes first, so that a change after the link has been read is reported.
+      if (!this.#watch(directory, name)) return;
+      const entry = join(directory, name);
+      const target = await readlink(entry).catch(() => undefined);
+      if (target === undefined) directory = entry;
+      else {
+        links++;
+        names.unshift(...target.split('/'));
+        if (target.startsWith('/')) directory = '/';
+      }
+    }
+    this.#watch(directory, undefined);
+  }
+
+  close(): void {
+    for (const watcher of this.#watchers.splice(0)) watcher.close();
+  }
+
+  /** Watches one entry of a directory, or all of them. Returns false if the directory doesn't exist. */
+  #watch(directory: string, name: string | undefined): boolean {
+    try {
+      const watcher = watch(directory, (_type, changed) => {
+        if (name === undefined || changed === null || changed === name) this.#onEvent();
+      });
+      this.#watchers.push(watcher.on('error', this.#onEvent));
+    } catch (error) {
+      if (['ENOENT', 'ENOTDIR'].includes(systemCode(error) ?? '')) return false;
+      this.#isComplete = false;
+    }
+    return true;
+  }
+}
