@@ -97,7 +97,10 @@ const programs = await build({
         { name: 'commands', test: /src\/cli\/confetctl\/(run|command|arguments)\.ts$/, priority: 2 },
         // The renderer needs this too, and must not load the client for it.
         { name: 'pem', test: /src\/lib\/node\/pem\.ts$/, priority: 2 },
-        { name: 'client', test: /src\/(client\/(client|tls-options)|cli\/output\/simple)\.ts$/, priority: 1 },
+        // Daemons need these without the client.
+        { name: 'tls-options', test: /src\/client\/tls-options\.ts$/, priority: 2 },
+        { name: 'protocol', test: /src\/proto\/generated\/etcd_rpc\.ts$/, priority: 2 },
+        { name: 'client', test: /src\/(client\/client|cli\/output\/simple)\.ts$/, priority: 1 },
       ],
     },
   },

@@ -24,9 +24,10 @@ export { type ListenerTls, renewableTls, type TlsDeps, type TlsProtocol } from '
 export { probeAddress, waitForAddresses } from './listener/wait-for-addresses.js';
 export type { CheckRequest, RenderControl } from './methods/render-control.js';
 export { apiVersions } from './methods/versions.js';
+export { metricsAddresses } from './metrics/addresses.js';
 export { registerCertificateMetrics } from './metrics/certificates.js';
 export { registerClusterMetrics } from './metrics/cluster.js';
-export { metricsAddresses, openMetricsListeners } from './metrics/listener.js';
+export { openMetricsListeners } from './metrics/listener.js';
 export {
   type MemberMeters,
   registerMemberCounts,

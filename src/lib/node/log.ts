@@ -1,5 +1,4 @@
 import { inspect } from 'node:util';
-import { pino, stdTimeFunctions } from 'pino';
 import type { Log, LogLevel } from '../io/log.js';
 import { printableData, printableJson } from '../text/printable.js';
 import { logDestination } from './log-destination.js';
@@ -8,6 +7,8 @@ const PINO_LEVELS: Readonly<Record<number, keyof Log>> = { 20: 'debug', 30: 'inf
 
 /** Logs JSON lines to `outputs` (see {@link logDestination}), or readable lines to a terminal. */
 export async function createLog(level: LogLevel, outputs: readonly string[] | 'terminal'): Promise<Log> {
+  // A daemon that logs text doesn't load it.
+  const { pino, stdTimeFunctions } = await import('pino');
   const options = {
     level,
     base: { pid: process.pid },

@@ -1,8 +1,7 @@
 import { closeSync, writeFileSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import { openMetricsListeners } from '../../server/index.js';
 import type { Config } from '../flags/config.js';
-import { logsIn, sourceSpec } from '../flags/source-spec.js';
+import { sourceSpec } from '../flags/source-spec.js';
 import type { RendererClient } from '../threads/renderer/client.js';
 import type { DaemonContext } from './context.js';
 import { createContext } from './context.js';
@@ -44,7 +43,8 @@ async function runUntilStopped(mode: DaemonMode, context: DaemonContext): Promis
     const server = await startServer(mode, context);
     context.unit.setConflicts(() => server.conflicts());
     renderer = context.flags['no-render'] ? undefined : createRenderer(server, context);
-    await serveMetrics(server, renderer, context);
+    if (context.flags['metrics-addr'] !== '' || metricsUrls(context.flags).length > 0)
+      await (await import('./metrics.js')).serveMetrics(server, renderer, context);
     await waitUntilCaughtUp(server, context);
     // The ports are bound before the first file is written.
     await serveClients(server, renderer, context);
@@ -82,19 +82,6 @@ async function serveClients(
   await server.serve(renderer);
   for (const warning of [...server.exposure.warnings(), ...server.conflicts()]) log.warn({}, warning);
   progress.serving(server.member, renderer && sourceSpec(server.rendererFlags));
-}
-
-/** Listens on --metrics-addr and --listen-metrics-urls, if they are set. */
-async function serveMetrics(
-  { member, registry, tls }: DaemonServer,
-  renderer: RendererClient | undefined,
-  { flags, clock, log, lifecycle }: DaemonContext,
-): Promise<void> {
-  const [address, urls] = [flags['metrics-addr'], metricsUrls(flags)];
-  if (address === '' && urls.length === 0) return;
-  const access = { hasStoreCredentials: logsIn(flags), hasAdminGroup: flags['admin-group'] !== '' };
-  const options = { render: renderer, member, registry, clock, log, ...access };
-  for (const listener of await openMetricsListeners(address, urls, options, tls)) lifecycle.add(listener);
 }
 
 /** systemd learns that the daemon is ready after the first render (see renderer.ts), or here if there won't be one. */

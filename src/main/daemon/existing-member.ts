@@ -15,9 +15,9 @@ import {
 import type { DirectoryIdentity, StoredCluster } from '../../store/index.js';
 import { archiveUnusedMember, findUnusedMember, type UnusedMemberDeps } from '../../store/index.js';
 import type { Config } from '../flags/config.js';
+import { dataDirectory } from '../flags/data-directory.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { backendNames } from '../flags/layers.js';
-import { dataDirectory } from '../flags/member-config.js';
 
 /**
  * Archives a member that never had keys or users, if the flags ask for a proxy or for another cluster.

@@ -94,6 +94,11 @@ export function metricsUrls(flags: DaemonFlags): readonly string[] {
   return flags['listen-metrics-urls'].filter((url) => url !== '');
 }
 
+/** Whether a client or metrics URL needs a certificate. */
+export function listensWithTls(flags: DaemonFlags): boolean {
+  return [...flags['listen-client-urls'], ...flags['listen-metrics-urls']].some(isTlsUrl);
+}
+
 /** The client URL for programs on this host; preferably one without TLS. */
 export function localClientUrl(flags: DaemonFlags): string {
   const urls = flags['listen-client-urls'];

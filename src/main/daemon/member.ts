@@ -25,6 +25,8 @@ import { prepareDirectory, setRootPassword, startMember } from '../../store/inde
 import { DamagedStateError } from '../../store/mvcc/index.js';
 import { ScheduledSnapshots, type ScheduledSnapshotsDeps, Snapshots } from '../../store/snapshot/index.js';
 import { lmdbStateDeps } from '../adapters/lmdb-state.js';
+import { memberFeed } from '../adapters/member-feed.js';
+import { memberKeys } from '../adapters/member-keys.js';
 
 import { createTokens, readRootPassword } from '../flags/auth-flags.js';
 import type { DaemonFlags } from '../flags/flags.js';
@@ -148,6 +150,8 @@ export async function startMemberServer(
     member,
     dataDirectory: directory,
     registry,
+    feed: memberFeed(member),
+    keys: memberKeys(member),
     rendererFlags: context.flags,
     tls: clientTls,
     exposure,

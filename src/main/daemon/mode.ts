@@ -1,20 +1,16 @@
-// A daemon runs as a member, as a proxy, or only renders the keys of another backend.
+// A daemon runs as a member, as a proxy, or only renders the keys of another backend. Each mode loads only its own code,
+// which test/e2e/daemon/imports.test.ts checks.
 
-import { httpClient, NodeDisk, nodeDns } from '../../lib/node/index.js';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { NodeDisk } from '../../lib/node/index.js';
 import { probeAddress, waitForAddresses } from '../../server/index.js';
-import { lmdbStateDeps } from '../adapters/lmdb-state.js';
+import { dataDirectory, quotaBytes } from '../flags/data-directory.js';
 import { usesBackend } from '../flags/layers.js';
 import type { MemberConfig } from '../flags/member-config.js';
-import { memberConfig, quotaBytes } from '../flags/member-config.js';
 import type { DaemonContext } from './context.js';
-import type { DiscoveryNetwork } from './discovery.js';
-import { clusterFullError, discoverMember } from './discovery.js';
-import { abandonedMemberWarnings, archiveMemberIfUnused } from './existing-member.js';
-import type { AccessPolicy } from './listeners.js';
 import { createAccessPolicy, listenAddresses } from './listeners.js';
-import { startMemberServer } from './member.js';
-import type { ProxyConfig } from './proxy.js';
-import { findPeerUrls, proxyConfig, startProxyServer } from './proxy.js';
+import { type ProxyConfig, proxyConfig } from './proxy-config.js';
 import { createRenderOnlyServer } from './render-only.js';
 import type { DaemonServer } from './server.js';
 
@@ -27,13 +23,27 @@ export type DaemonMode =
  * Chooses the mode from the flags and the data directory. A member that was never used may be moved aside first.
  * @throws `usage` if the cluster flags are invalid, and the errors of `lockDirectory`.
  */
-export async function chooseMode({ config, flags, clock, log }: DaemonContext): Promise<DaemonMode> {
-  const deps = { ...lmdbStateDeps(new NodeDisk(), quotaBytes(flags)), clock, log };
+export async function chooseMode(context: DaemonContext): Promise<DaemonMode> {
+  const { config, flags } = context;
+  const existing = await existingMember(context);
   if (!usesBackend(flags, 'embedded'))
-    return { kind: 'render-only', conflicts: await abandonedMemberWarnings(flags, deps) };
-  await archiveMemberIfUnused(flags, deps);
+    return { kind: 'render-only', conflicts: (await existing?.warnings()) ?? [] };
+  await existing?.archiveIfUnused();
   const proxy = proxyConfig(config);
-  return proxy === undefined ? { kind: 'member', member: memberConfig(config) } : { kind: 'proxy', proxy };
+  if (proxy !== undefined) return { kind: 'proxy', proxy };
+  return { kind: 'member', member: (await import('../flags/member-config.js')).memberConfig(config) };
+}
+
+/** Returns undefined if the data directory has no member. */
+async function existingMember({ flags, clock, log }: DaemonContext) {
+  if (!existsSync(join(dataDirectory(flags), 'member'))) return undefined;
+  const { abandonedMemberWarnings, archiveMemberIfUnused } = await import('./existing-member.js');
+  const { lmdbStateDeps } = await import('../adapters/lmdb-state.js');
+  const deps = { ...lmdbStateDeps(new NodeDisk(), quotaBytes(flags)), clock, log };
+  return {
+    warnings: () => abandonedMemberWarnings(flags, deps),
+    archiveIfUnused: () => archiveMemberIfUnused(flags, deps),
+  };
 }
 
 /** Waits for the network, starts the server of this mode, and registers it with the lifecycle. It serves no clients yet. */
@@ -49,55 +59,10 @@ export async function startServer(mode: DaemonMode, context: DaemonContext): Pro
   );
   switch (mode.kind) {
     case 'member':
-      return lifecycle.add(await startAsMember(mode.member, access, context));
+      return lifecycle.add(await (await import('./join.js')).startAsMember(mode.member, access, context));
     case 'proxy':
-      return lifecycle.add(await startAsProxy(mode.proxy, access, context));
+      return lifecycle.add(await (await import('./join.js')).startAsProxy(mode.proxy, access, context));
     case 'render-only':
       return lifecycle.add(await createRenderOnlyServer(mode.conflicts, access, context));
   }
-}
-
-/** A new member that finds its cluster full becomes a proxy, unless --discovery-fallback is `exit`. */
-async function startAsMember(
-  member: MemberConfig,
-  access: AccessPolicy,
-  context: DaemonContext,
-): Promise<DaemonServer> {
-  const { config, flags, log, progress, lifecycle, unit } = context;
-  progress.starting();
-  const found = await lifecycle.interruptibly((signal) =>
-    unit.waitFor(
-      'discovering the cluster',
-      discoverMember(config, member, discoveryNetwork(context), signal),
-    ),
-  );
-  if (found.kind === 'member') return await startMemberServer(found.flags, found.member, access, context);
-  if (flags['discovery-fallback'] === 'exit') throw clusterFullError(found, flags);
-  log.warn({}, 'discovery: the cluster is full: this daemon becomes a proxy (--discovery-fallback)');
-  const peerUrls = found.members.flatMap((peer) => peer.peerUrls);
-  return await startProxyServer(member.directory, async () => peerUrls, access, context);
-}
-
-function startAsProxy(
-  { directory, warnings }: ProxyConfig,
-  access: AccessPolicy,
-  context: DaemonContext,
-): Promise<DaemonServer> {
-  const { flags, log, lifecycle, unit } = context;
-  for (const warning of warnings) log.warn({}, warning);
-  return lifecycle.interruptibly((signal) =>
-    unit.waitFor(
-      'looking for the members of the cluster',
-      startProxyServer(
-        directory,
-        () => findPeerUrls(flags, discoveryNetwork(context), signal),
-        access,
-        context,
-      ),
-    ),
-  );
-}
-
-function discoveryNetwork({ clock, log, progress }: DaemonContext): DiscoveryNetwork {
-  return { clock, log, waiting: progress.discovering, dns: nodeDns, http: httpClient };
 }

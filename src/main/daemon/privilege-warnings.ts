@@ -6,9 +6,9 @@ import { isTlsUrl, parseUnixUrl } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { untrustedDirectoryWarning } from '../../lib/node/index.js';
 import type { RenderEvent } from '../../render/index.js';
+import { dataDirectory } from '../flags/data-directory.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { usesBackend } from '../flags/layers.js';
-import { dataDirectory } from '../flags/member-config.js';
 
 /**
  * Returns a listener for the renderer's events. When the first file is rendered, it warns if this daemon runs as root and

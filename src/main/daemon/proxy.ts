@@ -1,14 +1,11 @@
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { httpClient, lockDirectory, NodeDisk, NodeRandom } from '../../lib/node/index.js';
 import { hostPort, parseListenUrl, registerCertificateMetrics } from '../../server/index.js';
 import { ClusterProxy, SavedPeers } from '../../server/proxy/index.js';
 import { findSrvUrls, parseMembers, waitForRegisteredMembers } from '../../store/cluster/index.js';
 import { prepareDirectory } from '../../store/index.js';
-import type { Config } from '../flags/config.js';
 import type { DaemonFlags } from '../flags/flags.js';
-import { usesBackend, withMemberAsEtcd } from '../flags/layers.js';
-import { dataDirectory } from '../flags/member-config.js';
+import { withMemberAsEtcd } from '../flags/layers.js';
 import { commandWithOtherPorts } from '../flags/other-ports.js';
 import { logsIn } from '../flags/source-spec.js';
 import type { DaemonContext } from './context.js';
@@ -17,33 +14,6 @@ import type { AccessPolicy } from './listeners.js';
 import { createExposure, localClientUrl } from './listeners.js';
 import type { DaemonServer } from './server.js';
 import { clientCertificate, loadClientTls, loadPeerTls, loadUpstreamTls } from './tls.js';
-
-export interface ProxyConfig {
-  readonly directory: string;
-  /** Messages to log. */
-  readonly warnings: readonly string[];
-}
-
-/**
- * The configuration of a proxy, or undefined if this daemon is a member. As in etcd, existing data decides: a daemon
- * that has become a proxy stays one, and a member keeps its vote regardless of --proxy.
- */
-export function proxyConfig(
-  { flags }: Pick<Config, 'flags'>,
-  exists: (path: string) => boolean = existsSync,
-): ProxyConfig | undefined {
-  if (!usesBackend(flags, 'embedded')) return undefined;
-  const directory = dataDirectory(flags);
-  const [isMember, isProxy] = [exists(join(directory, 'member')), exists(join(directory, 'proxy'))];
-  if (isMember || (flags.proxy === 'off' && !isProxy)) return undefined;
-  if (flags.proxy !== 'off') return { directory, warnings: [] };
-  return {
-    directory,
-    warnings: [
-      `this daemon continues as a proxy, because it was one before; to make it a member, stop it, remove ${join(directory, 'proxy')} and add it with \`confetctl member add\``,
-    ],
-  };
-}
 
 /** The peer URLs of the initial members, from the flags, the discovery service or DNS. */
 export async function findPeerUrls(

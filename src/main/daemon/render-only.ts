@@ -1,15 +1,14 @@
 import { resolve } from 'node:path';
 import { storeOf } from '../../render/backends/index.js';
-import { RenderApi } from '../../server/index.js';
+import type { RenderApi } from '../../server/index.js';
+import { dataDirectory } from '../flags/data-directory.js';
 import type { DaemonFlags } from '../flags/flags.js';
-import { dataDirectory } from '../flags/member-config.js';
 import { commandWithOtherPorts } from '../flags/other-ports.js';
 import { logsIn, sourceSpec } from '../flags/source-spec.js';
 import type { DaemonContext } from './context.js';
 import type { AccessPolicy } from './listeners.js';
-import { createExposure } from './listeners.js';
+import { createExposure, listensWithTls } from './listeners.js';
 import type { DaemonServer } from './server.js';
-import { loadClientTls } from './tls.js';
 
 /**
  * The server of a daemon that has neither a member nor a proxy. If --listen-client-urls is given, it serves the
@@ -20,7 +19,10 @@ export async function createRenderOnlyServer(
   { adminGroup, browsers }: AccessPolicy,
   { config, flags, clock, log }: DaemonContext,
 ): Promise<DaemonServer> {
-  const tls = await loadClientTls(flags, resolve(flags['state-dir'] || dataDirectory(flags)), { clock, log });
+  const directory = resolve(flags['state-dir'] || dataDirectory(flags));
+  const tls = listensWithTls(flags)
+    ? await (await import('./tls.js')).loadClientTls(flags, directory, { clock, log })
+    : undefined;
   const exposure = createExposure(flags);
   let api: RenderApi | undefined;
   return {
@@ -35,6 +37,8 @@ export async function createRenderOnlyServer(
           'without --state-dir, pending reloads and the last valid version of conf.d are lost at a restart',
         );
       if (render === undefined || !config.clientUrlsGiven) return;
+      // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
+      const { RenderApi } = await import('../../server/render-api.js');
       api = new RenderApi({
         render,
         stores: etcdUrls(flags),

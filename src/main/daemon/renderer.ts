@@ -11,8 +11,6 @@ import { storeOf } from '../../render/backends/index.js';
 import type { RenderEvent } from '../../render/index.js';
 import { terminal } from '../../render/index.js';
 import type { RenderControl } from '../../server/index.js';
-import { memberFeed } from '../adapters/member-feed.js';
-import { memberKeys } from '../adapters/member-keys.js';
 import { backendNames, usesBackend } from '../flags/layers.js';
 import { logsIn, sourceSpec } from '../flags/source-spec.js';
 import { RendererClient } from '../threads/renderer/client.js';
@@ -56,7 +54,7 @@ export function createRenderer(server: DaemonServer, context: DaemonContext): Re
   const renderer: RendererClient = new RendererClient({
     flags: server.rendererFlags,
     dataDirectory: server.dataDirectory,
-    feed: member && memberFeed(member),
+    feed: server.feed,
     clusterClient: () => store.client(),
     servesClients: usesBackend(flags, 'embedded'),
     clock,
@@ -99,7 +97,7 @@ function createFleetComponents(
   render: Pick<RenderControl, 'status'>,
   { config, flags, clock, log, lifecycle }: DaemonContext,
 ) {
-  const member = server.member && memberKeys(server.member);
+  const member = server.keys;
   const name = fleetHostName(flags.name);
   const store = lifecycle.add(
     new FleetStore({ member, source: storeOf(sourceSpec(server.rendererFlags)), clock, log }),

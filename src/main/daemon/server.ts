@@ -1,4 +1,6 @@
 import type { Registry } from 'prom-client';
+import type { LocalMember } from '../../fleet/index.js';
+import type { EmbeddedFeed } from '../../render/backends/index.js';
 import type { Exposure, ListenerTls, RenderControl } from '../../server/index.js';
 import type { Member } from '../../store/index.js';
 import type { DaemonFlags } from '../flags/flags.js';
@@ -7,6 +9,9 @@ import type { DaemonFlags } from '../flags/flags.js';
 export interface DaemonServer {
   /** Undefined unless the daemon is a member. */
   readonly member?: Member;
+  /** The member's keys, for the renderer and for the coordination with other hosts. */
+  readonly feed?: EmbeddedFeed;
+  readonly keys?: LocalMember;
   /** The locked data directory of a member or a proxy. */
   readonly dataDirectory?: string;
   /** The Prometheus metrics of a member or a proxy. */

@@ -1,5 +1,5 @@
 // Turns the TLS flags into the certificates of listeners and of outgoing connections.
-import { isTlsUrl, parseUnixUrl } from '../../lib/index.js';
+import { parseUnixUrl } from '../../lib/index.js';
 import { nodeTlsOptions, openTls } from '../../render/backends/index.js';
 import {
   checkPeerIdentity,
@@ -12,6 +12,7 @@ import {
 import type { PeerTls } from '../../store/transport/index.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { requiresPeerCertificate, tlsProtocol } from '../flags/tls-settings.js';
+import { listensWithTls } from './listeners.js';
 
 /**
  * Loads the certificates for https:// client and metrics URLs; returns undefined if there is no such URL. With --auto-tls
@@ -23,7 +24,7 @@ export async function loadClientTls(
   directory: string,
   deps: TlsDeps,
 ): Promise<(() => Promise<ListenerTls>) | undefined> {
-  if (![...flags['listen-client-urls'], ...flags['listen-metrics-urls']].some(isTlsUrl)) return undefined;
+  if (!listensWithTls(flags)) return undefined;
   const trustedCaFile = flags['trusted-ca-file'];
   const keyPair =
     flags['cert-file'] === ''

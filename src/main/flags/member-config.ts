@@ -1,10 +1,11 @@
 import { existsSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { ConfetdError, parseDuration } from '../../lib/index.js';
 import { type InitialCluster, parseInitialCluster } from '../../store/cluster/index.js';
 import type { CompactionPolicy } from '../../store/index.js';
 import type { Config } from './config.js';
-import { type DaemonFlags, DEFAULT_QUOTA_BYTES } from './flags.js';
+import { dataDirectory, quotaBytes } from './data-directory.js';
+import type { DaemonFlags } from './flags.js';
 
 export interface MemberConfig {
   readonly directory: string;
@@ -15,15 +16,6 @@ export interface MemberConfig {
   readonly peerUrlsGiven: boolean;
   readonly quotaBytes: number;
   readonly autoCompaction: CompactionPolicy;
-}
-
-/** Where a member or a proxy keeps its data. */
-export function dataDirectory(flags: DaemonFlags): string {
-  return resolve(flags['data-dir'] || `${flags.name}.etcd`);
-}
-
-export function quotaBytes(flags: DaemonFlags): number {
-  return flags['quota-backend-bytes'] || DEFAULT_QUOTA_BYTES;
 }
 
 /**

@@ -1,5 +1,5 @@
 import { collectDefaultMetrics, Registry } from 'prom-client';
-import { ConfetdError, isTlsUrl, messageOf, parseUnixUrl, systemCode } from '../../lib/index.js';
+import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { type Clock, withTimeout } from '../../lib/io/index.js';
 import type { RenderStatusResponse } from '../../proto/generated/render.js';
@@ -11,13 +11,7 @@ import type { Route } from '../http/router.js';
 import { httpRouter } from '../http/router.js';
 import { DEFAULT_HTTP2_LIMITS } from '../http2/limits.js';
 import { Http2Server } from '../http2/server.js';
-import {
-  type ConfiguredAddress,
-  hostPort,
-  type ListenAddress,
-  parseListenUrl,
-  unavailableAddressReason,
-} from '../listener/listen-url.js';
+import { hostPort, type ListenAddress, unavailableAddressReason } from '../listener/listen-url.js';
 import { Listener } from '../listener/listener.js';
 import type { ListenerTls } from '../listener/tls-files.js';
 import { checkPaths, memberHealth } from '../methods/health.js';
@@ -31,6 +25,7 @@ import {
 } from '../methods/http-paths.js';
 import { method } from '../methods/method.js';
 import type { RenderControl } from '../methods/render-control.js';
+import { parseMetricsAddress, parseMetricsUrl } from './addresses.js';
 import { registerRenderMetrics } from './render.js';
 
 /** The components whose health and metrics the listener serves. */
@@ -87,14 +82,6 @@ export async function openMetricsListeners(
   }
 }
 
-/** The addresses that {@link openMetricsListeners} listens on. Fails with `usage`. */
-export function metricsAddresses(address: string, urls: readonly string[]): ConfiguredAddress[] {
-  return [
-    ...(address === '' ? [] : [{ flag: '--metrics-addr', ...parseMetricsAddress(address) }]),
-    ...urls.map((url) => ({ flag: '--listen-metrics-urls', ...parseMetricsUrl(url) })),
-  ];
-}
-
 /** Fails with `usage` for a bad address, with `unavailable` or with `port_in_use`; `flag` is named in the message. */
 export async function openMetricsListener(
   configured: string,
@@ -124,34 +111,6 @@ export async function openMetricsListener(
   const address = bound.path ?? hostPort(bound);
   log.info({ address }, `Starting metrics server on ${address}`);
   return { address, close: () => listener.destroy() };
-}
-
-/**
- * Parses `:9100`, `HOST:9100` or `[IPv6]:9100` as Go does; without a host it listens on all interfaces. Fails with
- * `usage`.
- */
-export function parseMetricsAddress(text: string): { readonly host: string; readonly port: number } {
-  const [, bracketed, plain = '', digits = ''] =
-    /^(?:\[([0-9a-fA-F:.]+)\]|([^:\s/]*)):(\d{1,5})$/.exec(text) ?? [];
-  const port = Number(digits);
-  if (digits === '' || port > 65_535) {
-    throw new ConfetdError(
-      'usage',
-      `--metrics-addr ${text}: expected HOST:PORT or :PORT, such as 127.0.0.1:9100`,
-    );
-  }
-  return { host: bracketed ?? plain, port };
-}
-
-/** Parses an entry of --listen-metrics-urls. Fails with `usage`. */
-function parseMetricsUrl(url: string): ListenAddress {
-  if (parseUnixUrl(url) !== undefined) return parseListenUrl(url);
-  const [, address] = /^https?:\/\/([^/]+:\d{1,5})\/?$/.exec(url) ?? [];
-  if (address !== undefined) return { ...parseMetricsAddress(address), tls: isTlsUrl(url) };
-  throw new ConfetdError(
-    'usage',
-    `--listen-metrics-urls ${url}: expected http://HOST:PORT or https://HOST:PORT, or unix://PATH`,
-  );
 }
 
 /** Explains a failure to listen. `setting` is the flag with its value. */

@@ -1,6 +1,5 @@
 import { access } from 'node:fs/promises';
-import type { Clock } from '../../../lib/io/index.js';
-import { httpClient } from '../../../lib/node/index.js';
+import type { Clock, SendHttp } from '../../../lib/io/index.js';
 import { commandRunner } from '../../../lib/subprocess/index.js';
 import type { Host } from '../host.js';
 import { linuxAccounts } from './accounts.js';
@@ -15,8 +14,7 @@ export function linuxHost(clock: Clock): Host {
     clock,
     run: commandRunner(clock),
     launch: launcher(clock),
-    // A probe only tests liveness, and a service's certificate is rarely issued for the probed address.
-    http: httpClient(undefined, () => Promise.resolve({ rejectUnauthorized: false })),
+    http: probeClient(),
     processes: linuxProcesses,
     sockets: linuxSockets,
     files: hostFiles,
@@ -26,5 +24,17 @@ export function linuxHost(clock: Clock): Host {
         () => true,
         () => false,
       ),
+  };
+}
+
+/** Loaded by the first request, because Node's modules for HTTP and TLS take more than a megabyte in each thread. */
+function probeClient(): SendHttp {
+  let send: SendHttp | undefined;
+  return async (request, signal) => {
+    // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
+    const { httpClient } = await import('../../../lib/node/http.js');
+    // A probe only tests liveness, and a service's certificate is rarely issued for the probed address.
+    send ??= httpClient(undefined, () => Promise.resolve({ rejectUnauthorized: false }));
+    return await send(request, signal);
   };
 }

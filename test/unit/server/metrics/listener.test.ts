@@ -5,11 +5,11 @@ import { silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { RenderStatusResponse, ResourceStatus } from '../../../../src/proto/generated/render.js';
 import type { RenderControl } from '../../../../src/server/methods/render-control.js';
+import { parseMetricsAddress } from '../../../../src/server/metrics/addresses.js';
 import {
   type MetricsListener,
   openMetricsListener,
   openMetricsListeners,
-  parseMetricsAddress,
 } from '../../../../src/server/metrics/listener.js';
 import { failed, pending, upToDate } from '../../../support/file-status.js';
 import { FakeMember } from '../../server/fake-member.js';

@@ -1,0 +1,59 @@
+// Finds the daemon's cluster, and starts a member or a proxy. Only the code of the one that is started is loaded.
+
+import { httpClient, nodeDns } from '../../lib/node/index.js';
+import type { MemberConfig } from '../flags/member-config.js';
+import type { DaemonContext } from './context.js';
+import { clusterFullError, type DiscoveryNetwork, discoverMember } from './discovery.js';
+import type { AccessPolicy } from './listeners.js';
+import type { ProxyConfig } from './proxy-config.js';
+import type { DaemonServer } from './server.js';
+
+/** A new member that finds its cluster full becomes a proxy, unless --discovery-fallback is `exit`. */
+export async function startAsMember(
+  member: MemberConfig,
+  access: AccessPolicy,
+  context: DaemonContext,
+): Promise<DaemonServer> {
+  const { config, flags, log, progress, lifecycle, unit } = context;
+  progress.starting();
+  const found = await lifecycle.interruptibly((signal) =>
+    unit.waitFor(
+      'discovering the cluster',
+      discoverMember(config, member, discoveryNetwork(context), signal),
+    ),
+  );
+  if (found.kind === 'member') {
+    const { startMemberServer } = await import('./member.js');
+    return await startMemberServer(found.flags, found.member, access, context);
+  }
+  if (flags['discovery-fallback'] === 'exit') throw clusterFullError(found, flags);
+  log.warn({}, 'discovery: the cluster is full: this daemon becomes a proxy (--discovery-fallback)');
+  const peerUrls = found.members.flatMap((peer) => peer.peerUrls);
+  const { startProxyServer } = await import('./proxy.js');
+  return await startProxyServer(member.directory, async () => peerUrls, access, context);
+}
+
+export async function startAsProxy(
+  { directory, warnings }: ProxyConfig,
+  access: AccessPolicy,
+  context: DaemonContext,
+): Promise<DaemonServer> {
+  const { flags, log, lifecycle, unit } = context;
+  for (const warning of warnings) log.warn({}, warning);
+  const { findPeerUrls, startProxyServer } = await import('./proxy.js');
+  return await lifecycle.interruptibly((signal) =>
+    unit.waitFor(
+      'looking for the members of the cluster',
+      startProxyServer(
+        directory,
+        () => findPeerUrls(flags, discoveryNetwork(context), signal),
+        access,
+        context,
+      ),
+    ),
+  );
+}
+
+function discoveryNetwork({ clock, log, progress }: DaemonContext): DiscoveryNetwork {
+  return { clock, log, waiting: progress.discovering, dns: nodeDns, http: httpClient };
+}

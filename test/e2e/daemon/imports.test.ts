@@ -1,0 +1,100 @@
+import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { BundledFile } from '../../support/bundle.js';
+import { Child } from '../../support/child.js';
+import { claimPort, Daemon, scratch, waitForFile, withArguments, writeFiles } from '../../support/daemon.js';
+import { NPM_CONFETD } from '../../support/programs.js';
+
+/** Runs in each thread, and appends the files and the modules of Node.js that it loads to a file of that thread. */
+const RECORDER = `const Module = require('node:module');
+const { appendFileSync } = require('node:fs');
+const list = process.env.LOADED + (require('node:worker_threads').isMainThread ? '.main' : '.renderer');
+const { require: original } = Module.prototype;
+Module.prototype.require = function (name) {
+  const path = Module.isBuiltin(name) ? name.replace(/^(node:)?/, 'node:') : Module._resolveFilename(name, this);
+  appendFileSync(list, path + '\\n');
+  return original.call(this, name);
+};`;
+
+/** Starts a daemon with one Go template, and waits for the file. */
+async function startRecorded(args: readonly string[]) {
+  const cwd = scratch();
+  writeFiles(cwd, {
+    'templates/a.tmpl': '{{getv "/a" "none"}}\n',
+    'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${cwd}/a.out"\nkeys = ["/a"]\n`,
+    'conf.d/b.toml': '[[register]]\nkey = "/a"\nvalue = "registered"\n',
+    'recorder.cjs': RECORDER,
+  });
+  const env = { LOADED: join(cwd, 'loaded'), NODE_OPTIONS: `--require ${join(cwd, 'recorder.cjs')}` };
+  const daemon = new Child(...withArguments(NPM_CONFETD, ['--confdir', cwd, ...args]), { cwd, env });
+  onTestFinished(async () => void (await daemon.end('SIGTERM')));
+  // The main thread has then written a key, and the renderer's thread has read it.
+  await waitForFile(join(cwd, 'a.out'), (text) => text === 'registered\n');
+  /** The matching modules that a thread has loaded: paths in src/, paths of packages, and `node:NAME`. */
+  const loaded = (thread: 'main' | 'renderer', pattern: RegExp): string[] =>
+    [...new Set(readFileSync(`${env.LOADED}.${thread}`, 'utf8').split('\n'))]
+      .flatMap((path) => (path.includes('/dist/main/') ? new BundledFile(path).modules : [path]))
+      .filter((path) => pattern.test(path));
+  return { daemon, loaded };
+}
+
+async function freeUrls(): Promise<string[]> {
+  const [client, peer] = [`http://127.0.0.1:${await claimPort()}`, `http://127.0.0.1:${await claimPort()}`];
+  return ['--listen-client-urls', client, '--advertise-client-urls', client, '--listen-peer-urls', peer];
+}
+
+async function startStore(): Promise<Daemon> {
+  const store = await Daemon.start({ args: ['--no-render'] });
+  onTestFinished(async () => void (await store.stop()));
+  return store;
+}
+
+const UNNEEDED_BY_RENDERER =
+  /^(store|server|fleet|cli\/confetctl)\/|^client\/client|^node:(tls|https?|http2|zlib)$|\/node_modules\/(@grpc|diff|execa|handlebars|lmdb|pino|prom-client|re2js|yaml)\//;
+const UNNEEDED_BY_MAIN =
+  /^render\/(template\/engines|engine\/controller)\/|^cli\/confetctl\/|\/node_modules\/(chokidar|execa|handlebars|pino-pretty)\//;
+
+test('a member loads neither the client nor the proxy', async () => {
+  const { loaded } = await startRecorded(await freeUrls());
+  expect(loaded('main', /^store\/raft\//)).not.toEqual([]);
+  expect(loaded('renderer', /^render\/engine\//)).not.toEqual([]);
+  expect(loaded('main', /^(client\/client|server\/proxy\/)|\/node_modules\/@grpc\//)).toEqual([]);
+  expect(loaded('main', UNNEEDED_BY_MAIN)).toEqual([]);
+  expect(loaded('renderer', UNNEEDED_BY_RENDERER)).toEqual([]);
+});
+
+test('a proxy loads no member', async () => {
+  const store = await startStore();
+  const cluster = `default=http://127.0.0.1:${store.peerPort}`;
+  const { loaded } = await startRecorded([
+    '--proxy',
+    'on',
+    '--initial-cluster',
+    cluster,
+    ...(await freeUrls()),
+  ]);
+  expect(loaded('main', /^store\/(raft|mvcc\/backend)\/|\/node_modules\/lmdb\//)).toEqual([]);
+  expect(loaded('renderer', UNNEEDED_BY_RENDERER)).toEqual([]);
+});
+
+test('a host that only renders loads no store, and has one connection to its cluster', async () => {
+  const store = await startStore();
+  const { daemon, loaded } = await startRecorded(['--backend', 'etcdv3', '--node', store.url, '--watch']);
+  const unneeded =
+    /^store\/|^server\/(grpc|http2|methods|proxy)\/|\/node_modules\/(koffi|lmdb|pino|prom-client)\//;
+  expect(loaded('main', unneeded)).toEqual([]);
+  expect(loaded('main', /^render\/(template\/engines|engine\/controller)\//)).toEqual([]);
+  expect(loaded('renderer', UNNEEDED_BY_RENDERER)).toEqual([]);
+  expect(connections(daemon.pid, store.clientPort)).toBe(1);
+});
+
+/** The number of TCP connections from a process to a port: see proc_net_tcp(5). */
+function connections(pid: number, port: number): number {
+  const sockets = readdirSync(`/proc/${pid}/fd`).map((fd) => readlinkSync(`/proc/${pid}/fd/${fd}`));
+  const remote = `:${port.toString(16).toUpperCase().padStart(4, '0')}`;
+  return readFileSync('/proc/net/tcp', 'utf8')
+    .split('\n')
+    .map((line) => line.trim().split(/\s+/))
+    .filter((fields) => fields[2]?.endsWith(remote) && sockets.includes(`socket:[${fields[9]}]`)).length;
+}
