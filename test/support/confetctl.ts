@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { createReadStream } from 'node:fs';
 import type { CliDeps, CommandExit } from '../../src/cli/confetctl/deps.js';
 import { runConfetctl } from '../../src/cli/confetctl/run.js';
+import type { Timer } from '../../src/lib/io/clock.js';
 import { NodeClock } from '../../src/lib/node/clock.js';
 import { nodeDns } from '../../src/lib/node/dns.js';
 import { NodeRandom } from '../../src/lib/node/random.js';
@@ -12,10 +13,34 @@ export interface Run {
   readonly stderr: string;
 }
 
-/** confetctl, running in this process: gives access to its output, its standard input and its signals. */
+/** Knows where each pending timer was set. */
+class TracingClock extends NodeClock {
+  readonly pending = new Set<Error>();
+
+  override schedule(delayMs: number, task: () => void): Timer {
+    const origin = new Error(`a timer of ${delayMs} ms has outlived its command`);
+    this.pending.add(origin);
+    const timer = super.schedule(delayMs, () => {
+      this.pending.delete(origin);
+      task();
+    });
+    return {
+      cancel: () => {
+        this.pending.delete(origin);
+        timer.cancel();
+      },
+    };
+  }
+}
+
+/**
+ * confetctl, running in this process: gives access to its output, its standard input and its signals. `result` rejects if
+ * the command leaves a timer behind.
+ */
 export class RunningCommand {
   readonly #stdin: (Buffer | string)[] = [];
   readonly #abort = new AbortController();
+  readonly #clock = new TracingClock();
   #stdout: Buffer[] = [];
   #stderr = '';
   #closed = false;
@@ -29,10 +54,13 @@ export class RunningCommand {
     env: Readonly<Record<string, string>> = {},
     more: Partial<CliDeps> = {},
   ) {
-    this.result = runConfetctl(argv, { ...this.#deps(env), ...more }).then((exitCode) => {
+    this.result = runConfetctl(argv, { ...this.#deps(env), ...more }).then(async (exitCode) => {
       const run = { exitCode, stdout: this.stdout, stderr: this.stderr };
       this.#closed = true;
       this.#wake();
+      // Requests that were cancelled at the end cancel their timers a moment later.
+      await this.#clock.yield();
+      for (const origin of this.#clock.pending) throw origin;
       return run;
     });
   }
@@ -89,7 +117,7 @@ export class RunningCommand {
     };
     return {
       program: 'confetctl',
-      clock: new NodeClock(),
+      clock: this.#clock,
       random: new NodeRandom(),
       dns: nodeDns,
       env,

@@ -29,7 +29,7 @@ function escaped(char: string, quote: string, ascii: boolean): string {
   if (code >= 0xd800 && code <= 0xdfff) return ascii ? '\\ufffd' : '\ufffd';
   if (code >= 0x20 && code < 0x7f) return char;
   if (code < 0x20 || code === 0x7f) return `\\x${code.toString(16).padStart(2, '0')}`;
-  if (!ascii && PRINTABLE.test(char)) return char;
+  if (!ascii && isPrintable(char)) return char;
   if (code < 0x10000) return `\\u${code.toString(16).padStart(4, '0')}`;
   return `\\U${code.toString(16).padStart(8, '0')}`;
 }
@@ -46,10 +46,9 @@ const SHORT_ESCAPES = new Map([
 
 /** Go's strconv.IsPrint: letters, marks, numbers, punctuation, symbols, and the space. */
 export function isPrintable(char: string): boolean {
-  return char === ' ' || PRINTABLE.test(char);
+  // Not a constant of the module, because each start would spend a millisecond on creating it.
+  return char === ' ' || /^[\p{L}\p{M}\p{N}\p{P}\p{S}]$/u.test(char);
 }
-
-const PRINTABLE = /^[\p{L}\p{M}\p{N}\p{P}\p{S}]$/u;
 
 /** Accepts what Go's strconv.ParseBool accepts. */
 export function parseBool(text: string): boolean | undefined {

@@ -1,5 +1,3 @@
-/** C0 except for line feed and tab, DEL, C1, the controls of text direction, and Unicode's line separators. */
-const CONTROLS = /[^\P{Cc}\n\t]|[\p{Bidi_Control}\u2028\u2029]/gu;
 const REPLACEMENT = '\ufffd';
 
 /**
@@ -7,7 +5,10 @@ const REPLACEMENT = '\ufffd';
  * feeds and tabs stay. All of our own messages pass through this function where they are written.
  */
 export function printable(text: string, replace: (character: string) => string = () => REPLACEMENT): string {
-  return text.replace(CONTROLS, replace);
+  // The pattern below takes a millisecond to create, and most short runs print only ASCII.
+  if (!/[^\t\n -~]/.test(text)) return text;
+  // C0 except for line feed and tab, DEL, C1, the controls of text direction, and Unicode's line separators.
+  return text.replace(/[^\P{Cc}\n\t]|[\p{Bidi_Control}\u2028\u2029]/gu, replace);
 }
 
 /** For one line of a table or a status, to which a key must not add lines or columns. */

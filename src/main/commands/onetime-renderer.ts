@@ -1,3 +1,18 @@
 // The modules that onetime.ts loads, with one dynamic import, after it has requested its keys.
+import { ConfetdError } from '../../lib/index.js';
+import type { Clock, Log } from '../../lib/io/index.js';
+import type { Resource } from '../../render/confdir/index.js';
+import type { RenderDeps } from '../../render/index.js';
+import { fileDeps } from '../adapters/file-deps.js';
+
 export { renderOnce, terminal } from '../../render/index.js';
-export { renderDeps } from '../adapters/render-deps.js';
+
+/** Loads the code that reloads services, a fifth of the renderer, only if a resource has a service. */
+export async function depsFor(resources: readonly Resource[], clock: Clock, log: Log): Promise<RenderDeps> {
+  if (resources.some(({ service }) => service !== undefined))
+    return (await import('../adapters/render-deps.js')).renderDeps(clock, log);
+  const services = (): never => {
+    throw new ConfetdError('internal', 'no resource has a service');
+  };
+  return { ...fileDeps(clock, log), services };
+}

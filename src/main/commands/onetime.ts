@@ -54,8 +54,8 @@ async function renderAll(config: Config): Promise<number> {
   try {
     progress.loading(spec);
     const prefetched = prefetch(source, generation, abort.signal, () => timeout.cancel());
-    const { renderOnce, renderDeps, terminal } = await import('./onetime-renderer.js');
-    const deps = renderDeps(clock, log);
+    const { renderOnce, depsFor, terminal } = await import('./onetime-renderer.js');
+    const deps = await depsFor(generation.resources, clock, log);
     const settings: OnceSettings = {
       templates: resolve(flags.confdir, 'templates'),
       stateDirectory: flags['state-dir'] === '' ? undefined : resolve(flags['state-dir']),

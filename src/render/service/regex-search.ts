@@ -7,10 +7,8 @@ const BLANK_LINES = new RegExp(`${LINE_END}\\s*${LINE_END}`, 'g');
 
 type Text = Buffer | string | undefined;
 
-/** Only code that runs in a `vm` context can be given a timeout. */
-const context: { search?: () => void } = {};
-createContext(context);
-const script = new Script('search()');
+/** Only code that runs in a `vm` context can be given a timeout. Created on first use, which takes a millisecond. */
+let sandbox: { readonly context: { search?: () => void }; readonly script: Script } | undefined;
 
 /**
  * Finds all matches of a regular expression from a service's definition in a file or log. Some inputs take quadratic
@@ -35,6 +33,8 @@ export function findMatchesInEach(
 
 function search(files: readonly Text[], pattern: string): readonly (RegExpExecArray[] | undefined)[] {
   const results: (RegExpExecArray[] | undefined)[] = [];
+  sandbox ??= { context: createContext({}), script: new Script('search()') };
+  const { context, script } = sandbox;
   context.search = () => {
     const expression = new RegExp(pattern, 'gm');
     for (const file of files.slice(results.length)) {

@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import { constants } from 'node:os';
 import { parseDuration } from '../../../lib/index.js';
 import type { CommandSpec } from '../../../lib/subprocess/index.js';
@@ -26,12 +27,9 @@ export function openDocument(bytes: Buffer, file: string, problems: Problem[]): 
     return undefined;
   };
   const standard = withoutConfdSyntax(bytes);
-  let text: string;
-  try {
-    text = new TextDecoder('utf-8', { fatal: true }).decode(standard);
-  } catch {
+  if (!isUtf8(standard))
     return fail(invalidUtf8Position(standard), 'not UTF-8 text: save the file in that encoding');
-  }
+  const text = standard.toString().replace(/^\ufeff/, '');
   // This is an error, because with a warning the files that it used to define would silently stop being updated.
   if (text.trim() === '') {
     return fail(

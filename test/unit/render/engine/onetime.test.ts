@@ -42,6 +42,20 @@ describe('a one-shot run', () => {
     expect(rig.out('x')).toBe('1');
   });
 
+  it.each([
+    ['succeed', undefined],
+    ['fail to check', 'check'],
+    ['fail to verify', 'verify'],
+    ['fail to reload', 'reload'],
+  ])('leaves no timer behind when its commands %s', async (_name, failing) => {
+    const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/gone');
+    rig.onRun = (command) => (command === failing ? 1 : 0);
+    const commands = { checkCmd: 'check', verifyCmd: 'verify', reloadCmd: 'reload' };
+    await once(rig, [resource('x', commands), resource('y')], {}, '/state');
+    expect(rig.commands).toContain(failing ?? 'reload');
+    expect(rig.clock.timers).toBe(0);
+  });
+
   it('does nothing the second time', async () => {
     const rig = new Rig().template('x', '$/a');
     rig.source.keys.set('/a', '1');
