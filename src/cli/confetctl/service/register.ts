@@ -8,7 +8,7 @@ import {
   remoteKeys,
 } from '../../../fleet/index.js';
 import { type FlagValues, flag } from '../../../lib/flags/index.js';
-import { type Clock, sleep } from '../../../lib/io/index.js';
+import { type Clock, sleep, unlessAborted } from '../../../lib/io/index.js';
 import { type ChildExit, PROBE_ADDRESSES, type Probe, shellExitCode } from '../../../render/service/index.js';
 import { ExitError } from '../../exit-error.js';
 import { badArguments, command, type Invocation } from '../command.js';
@@ -83,7 +83,9 @@ export const register = command({
     else report(revision === 0 ? 'there is no key to remove' : 'removed');
     if (earlyExit === undefined && revision !== 0) {
       const removal = { key, revision, minDrainMs: flags.drain };
-      await Promise.race([waitUntilDrained(invocation, removal, requestTimeoutMs), exited, requests.second]);
+      const abort = new AbortController();
+      void Promise.race([exited, requests.second]).then(() => abort.abort());
+      await waitUntilDrained(invocation, removal, requestTimeoutMs, abort.signal);
     }
     if (child === undefined) return;
     const signal = await Promise.race([exited.then(() => undefined), requests.first]);
@@ -135,23 +137,24 @@ interface Removal {
 
 /**
  * Waits for `minDrainMs`, and until the renderers at all endpoints have applied a removed key, so that no load balancer
- * uses the server any more.
+ * uses the server any more. Returns as soon as the signal aborts.
  */
 async function waitUntilDrained(
   invocation: Invocation,
   { key, revision, minDrainMs }: Removal,
   requestTimeoutMs: number,
+  signal: AbortSignal,
 ): Promise<void> {
   const { endpoints } = invocation.globals;
   await Promise.all([
-    sleep(invocation.deps.clock, minDrainMs),
+    sleep(invocation.deps.clock, minDrainMs, signal),
     ...(revision === undefined ? [] : endpoints.map((endpoint) => waitUntilRendered(endpoint, revision))),
   ]);
 
   async function waitUntilRendered(endpoint: string, revision: number): Promise<void> {
     const client = await invocation.createClient([endpoint], requestTimeoutMs);
     try {
-      await client.renderWait(revision, RENDER_TIMEOUT_MS, Buffer.from(key, 'utf8'));
+      await unlessAborted(client.renderWait(revision, RENDER_TIMEOUT_MS, Buffer.from(key, 'utf8')), signal);
     } catch {
       // etcd has no renderer, and a host that is down needs none.
     } finally {
