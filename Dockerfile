@@ -14,4 +14,4 @@ RUN --mount=type=bind,from=build,source=/confetd/out,target=/out \
   apt-get install -y --no-install-recommends /out/confetd_*.deb && rm -rf /var/log/apt /var/log/dpkg.log
 USER 900:900
 ENV CONFETD_CONFIG_FILE=/etc/confetd/confetd.yaml CONFETD_ADMIN_GROUP=confetd-admin
-ENTRYPOINT ["/usr/lib/confetd/packaging/confetd-init", "--data-dir", "/var/lib/confetd"]
+ENTRYPOINT ["confetd", "--data-dir", "/var/lib/confetd"]

@@ -14,6 +14,8 @@ const ROOT = paths.dirname(__dirname);
 exports.enable = (directory) => {
   // Node.js 20 finds no source maps for such files.
   if (process.env.NODE_DISABLE_COMPILE_CACHE || process.sourceMapsEnabled) return;
+  // Without /proc, Node.js doesn't know its own file.
+  if (!paths.isAbsolute(process.execPath)) return;
   // Cached code crashes any other build of Node.js, and V8 checks only its own version.
   const { size, mtimeMs } = statSync(process.execPath);
   const runtime = crc32([process.execPath, process.version, size, mtimeMs].join());

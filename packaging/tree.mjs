@@ -43,7 +43,6 @@ for (const [name, path] of Object.entries(bin)) {
   mkdirSync(join(tree, 'usr/bin'), { recursive: true });
   symlinkSync(`../lib/confetd/${path}`, join(tree, 'usr/bin', name));
 }
-copy('packaging/confetd-init', join(home, 'packaging/confetd-init'), 0o755);
 
 const platform = `node-linux-${process.arch}`;
 const runtime = `packaging/runtime/node_modules/${platform}`;

@@ -40,6 +40,8 @@ process.stdout.on('error', (error) => {
 });
 
 export async function main(argv = process.argv.slice(2)): Promise<void> {
+  // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
+  if (process.pid === 1) (await import('../lib/node/init-process.js')).actAsInit();
   const exitCode = await runConfetctl(argv, deps);
   // Exit explicitly: a terminal that was read from would keep the event loop alive.
   process.stdout.write('', () => process.exit(exitCode));

@@ -2,7 +2,7 @@
 import { isatty } from 'node:tty';
 import { packageVersion } from '../cli/index.js';
 import { codeOf, messageOf } from '../lib/index.js';
-import { logToStderr, writeStdout } from '../lib/node/index.js';
+import { logToStderr, raise, writeStdout } from '../lib/node/index.js';
 import { type Config, readConfig } from './flags/config.js';
 import { PREVIEW_ALIASES } from './flags/settings.js';
 import { SUBCOMMANDS } from './subcommands.js';
@@ -12,7 +12,7 @@ const EXIT_TIMEOUT_MS = 5_000;
 
 /** Even `process.exit()` waits for I/O on an unresponsive disk, such as a network share. Only SIGKILL interrupts it. */
 function scheduleForcedExit(): void {
-  setTimeout(() => process.kill(process.pid, 'SIGKILL'), EXIT_TIMEOUT_MS).unref();
+  setTimeout(() => raise('SIGKILL'), EXIT_TIMEOUT_MS).unref();
 }
 
 /**
@@ -30,6 +30,8 @@ function handleEarlySignals(): () => void {
 /** Sets the exit code: 0 on success, otherwise see {@link exitCodeForError}. */
 export async function main(): Promise<void> {
   if (process.argv[2] === 'ctl') return await (await import('./confetctl.js')).main(process.argv.slice(3));
+  // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
+  if (process.pid === 1) (await import('../lib/node/init-process.js')).actAsInit();
   process.exitCode = await run();
 }
 

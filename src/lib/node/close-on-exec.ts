@@ -1,11 +1,14 @@
-import { readdirSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import koffi from 'koffi';
+import { ConfetdError } from '../errors.js';
 import { withChildStartLock } from './child-start.js';
 
 // fcntl(2)
 const F_SETFD = 2;
 const FD_CLOEXEC = 1;
 const FIRST_AFTER_STDERR = 3;
+/** A minimal root file system may lack the link /dev/fd. */
+const DESCRIPTORS = process.platform === 'linux' ? '/proc/self/fd' : '/dev/fd';
 
 const fcntl = koffi.load(null).func('int fcntl(int fd, int command, ...)');
 
@@ -14,9 +17,14 @@ const fcntl = koffi.load(null).func('int fcntl(int fd, int command, ...)');
  * files with that flag, so it is simply set for every descriptor but the standard streams.
  */
 export function openCloseOnExec<T>(open: () => T): T {
+  if (!existsSync(DESCRIPTORS))
+    throw new ConfetdError(
+      'config',
+      '/proc must be mounted to open a data directory: mount -t proc proc /proc',
+    );
   return withChildStartLock(() => {
     const opened = open();
-    for (const name of readdirSync('/dev/fd')) {
+    for (const name of readdirSync(DESCRIPTORS)) {
       const descriptor = Number(name);
       // Fails for the descriptor that has read the directory, which is closed by now.
       if (descriptor >= FIRST_AFTER_STDERR) fcntl(descriptor, F_SETFD, 'int', FD_CLOEXEC);

@@ -20,6 +20,7 @@ export { isOnRemoteMount, isolate } from './mounts/isolate.js';
 export type { PathOperation } from './mounts/protocol.js';
 export { type Account, findAccount, findGroup, findUser } from './name-service.js';
 export { alternativeNames, certificateIn, certificateWithKey, type PemFile } from './pem.js';
+export { raise, raiseUnlessHandled } from './raise.js';
 export { NodeRandom } from './random.js';
 export { readToEnd } from './read-to-end.js';
 export { REAL_PATH, realPath, realPaths } from './real-path.js';
@@ -29,6 +30,7 @@ export { SdNotify } from './sd-notify.js';
 export { serverName } from './server-name.js';
 export type { ConnectionOwner } from './socket-owner.js';
 export { logToStderr, writeStderr, writeStdout } from './stdio.js';
+export { makeTemporaryDirectory, openMemoryFile } from './temporary.js';
 export { jsonLog, textLog } from './text-log.js';
 export { untrustedDirectoryWarning } from './untrusted-directory.js';
 export {

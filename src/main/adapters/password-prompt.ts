@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
-import { writeStderr } from '../../lib/node/index.js';
+import { raise, writeStderr } from '../../lib/node/index.js';
 
 /** Lines that were typed or pasted before their prompt appeared. */
 const typedAhead: string[] = [];
@@ -25,7 +25,7 @@ export function promptSecret(prompt: string): Promise<string> {
     });
     terminal.once('SIGINT', () => {
       terminal.close();
-      process.kill(process.pid, 'SIGINT');
+      raise('SIGINT');
     });
     terminal.once('close', () => {
       writeStderr('\n');

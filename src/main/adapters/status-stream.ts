@@ -1,4 +1,5 @@
 import type { StatusStream } from '../../cli/index.js';
+import { raiseUnlessHandled } from '../../lib/node/index.js';
 
 /** Clears the current line of the terminal. */
 const CLEAR = '\r\u001b[2K';
@@ -15,8 +16,7 @@ export function statusStream(terminal: NodeJS.WriteStream): StatusStream {
     for (const signal of SIGNALS) {
       process.once(signal, () => {
         terminal.write(CLEAR);
-        // If there are other listeners, they stop the process. Otherwise send the signal again for its default action.
-        if (process.listenerCount(signal) === 0) process.kill(process.pid, signal);
+        raiseUnlessHandled(signal);
       });
     }
   };

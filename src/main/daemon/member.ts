@@ -1,5 +1,7 @@
+import { access, constants } from 'node:fs/promises';
 import { relative, resolve } from 'node:path';
 import { Registry } from 'prom-client';
+import { ConfetdError, systemCode } from '../../lib/index.js';
 import { lockDirectory, NodeDisk, NodeRandom } from '../../lib/node/index.js';
 import {
   apiVersions,
@@ -60,6 +62,7 @@ export async function startMemberServer(
   const disk = new NodeDisk();
   const random = new NodeRandom();
   await prepareDirectory(disk, directory);
+  await rejectReadOnly(directory);
   const lock = await lockDirectory(directory);
   const [peerTls, clientTls, tokens, rootPassword] = await Promise.all([
     loadPeerTls(flags, directory, { clock, log }),
@@ -246,4 +249,15 @@ function announceServing(
   if (!isInteractive) return;
   const path = relative(process.cwd(), directory);
   progress.write(`member ${name} serves ${clients}, data in ${path.startsWith('..') ? directory : path}\n`);
+}
+
+/** In a container with a read-only root, the image may have the directory although no volume is mounted there. */
+async function rejectReadOnly(directory: string): Promise<void> {
+  await access(directory, constants.W_OK).catch((error: unknown) => {
+    if (systemCode(error) !== 'EROFS') return;
+    throw new ConfetdError(
+      'config',
+      `the data directory ${directory} is on a read-only file system: mount a writable volume there, or set --data-dir to another directory`,
+    );
+  });
 }

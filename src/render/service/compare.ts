@@ -1,4 +1,4 @@
-import { backoffMs, mapConcurrently } from '../../lib/index.js';
+import { backoffMs, mapConcurrently, messageOf } from '../../lib/index.js';
 import { sleep, withDeadline } from '../../lib/io/index.js';
 import {
   type CommandResult,
@@ -64,9 +64,9 @@ async function ask(
   const run = (spec: CommandSpec) => runForFiles(host.run, spec, { dests: [dest], revision: 0 }, limits);
   if (!hasPreviousPlaceholder(command)) return comparisonOf(await run(command));
   for (const content of previous.length === 0 ? [Buffer.alloc(0)] : previous) {
-    const answer = comparisonOf(
-      await host.files.withPrivateCopy(content, (path) => run(substitutePrevious(command, path))),
-    );
+    const answer = await host.files
+      .withPrivateCopy(content, (path) => run(substitutePrevious(command, path)))
+      .then(comparisonOf, (error): Comparison => ({ state: 'unknown', detail: messageOf(error) }));
     if (answer.state !== 'same') return answer;
   }
   return { state: 'same', detail: '' };

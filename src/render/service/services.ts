@@ -234,7 +234,7 @@ class ManagedService implements Service {
     this.#preSwapPolls = new Map();
     this.#preSwapProbe = undefined;
     if (!(await host.processes.visible())) {
-      const reason = `${NO_PROC} and has not reloaded it: set a reload_cmd`;
+      const reason = `${NO_PROC} and has not reloaded it: mount /proc, or set a reload_cmd`;
       return { status: 'unverified', reason, output: '', notified: false, steps: [] };
     }
     let activation: Activation | undefined;

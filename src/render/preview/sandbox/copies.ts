@@ -1,6 +1,6 @@
-import { chmod, chown, mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { chmod, chown, mkdir, readdir, rm, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { makeTemporaryDirectory } from '../../../lib/node/index.js';
 import { commandText, hasSrcPlaceholder, type RunCommand } from '../../../lib/subprocess/index.js';
 import type { RenderDeps } from '../../engine/index.js';
 import { runForFiles } from '../../service/index.js';
@@ -30,7 +30,7 @@ export async function runOnCopies(
     type: 'skipped',
     reason: `${why}, and there is no sandbox here (${unavailable})`,
   });
-  const root = await mkdtemp(join(tmpdir(), 'confetd-check-'));
+  const root = await makeTemporaryDirectory('confetd-check-');
 
   const runCommand = async ({ kind, command, dests, revision, timeoutMs }: SandboxCommand) => {
     const [dest = ''] = dests;

@@ -1,10 +1,15 @@
 import { closeSync, constants, read } from 'node:fs';
-import { access, mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { access, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { compileGlob, messageOf, systemCode } from '../../../lib/index.js';
-import { isTrusted, type OpenFile, openFile, readToEnd } from '../../../lib/node/index.js';
+import {
+  isTrusted,
+  makeTemporaryDirectory,
+  type OpenFile,
+  openFile,
+  readToEnd,
+} from '../../../lib/node/index.js';
 import { searchPath } from '../../../lib/subprocess/index.js';
 import type { HostFiles } from '../host.js';
 
@@ -86,7 +91,7 @@ export const hostFiles: HostFiles = {
   },
 
   async withPrivateCopy(content, use) {
-    const directory = await mkdtemp(join(tmpdir(), 'confetd-compare-'));
+    const directory = await makeTemporaryDirectory('confetd-compare-');
     try {
       const path = join(directory, 'previous');
       await writeFile(path, content, { mode: 0o600 });

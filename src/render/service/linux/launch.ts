@@ -1,9 +1,7 @@
 import { spawn } from 'node:child_process';
-import { type FileHandle, mkdtemp, open, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import type { FileHandle } from 'node:fs/promises';
 import { type Clock, withTimeout } from '../../../lib/io/index.js';
-import { withChildStartLock } from '../../../lib/node/index.js';
+import { openMemoryFile, withChildStartLock } from '../../../lib/node/index.js';
 import { commandEnvironment, killProcessGroup } from '../../../lib/subprocess/index.js';
 import type { Launch } from '../host.js';
 
@@ -24,11 +22,8 @@ const SCRIPT =
 export function launcher(clock: Clock): Launch {
   return async (command) => {
     const argv = typeof command === 'string' ? ['/bin/sh', '-c', command] : command;
-    const directory = await mkdtemp(join(tmpdir(), 'confetd-start-'));
-    const output = await open(join(directory, 'output'), 'w+');
-    const status = await open(join(directory, 'status'), 'w+');
-    // The descriptors remain usable, and nothing is left behind if confetd is killed.
-    await rm(directory, { recursive: true });
+    const output = await openMemoryFile('confetd-start-output');
+    const status = await openMemoryFile('confetd-start-status');
     const child = withChildStartLock(() =>
       spawn('/bin/sh', ['-c', SCRIPT, 'confetd-start', ...argv], {
         detached: true,

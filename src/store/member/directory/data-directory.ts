@@ -208,7 +208,17 @@ export async function createMember(directory: string, member: NewMember, deps: N
 export async function prepareDirectory(disk: Disk, directory: string): Promise<void> {
   const path = resolve(directory);
   const isNew = !(await disk.exists(path));
-  if (isNew) await disk.makeDirectory(path);
+  if (isNew) {
+    await disk.makeDirectory(path).catch((error: unknown) => {
+      // Node.js reports ENOENT for a read-only file system.
+      if (systemCode(error) !== 'EROFS' && systemCode(error) !== 'ENOENT') throw error;
+      throw new ConfetdError(
+        'config',
+        `can't create the data directory ${path}: mount a writable volume there, or set --data-dir to another directory`,
+        { cause: error },
+      );
+    });
+  }
   for (let parent = dirname(path); ; parent = dirname(parent)) {
     // Ignore an ancestor that this user may not read: the process can't have created a directory in it.
     await disk.syncDirectory(parent).catch((error: unknown) => {
