@@ -31,6 +31,16 @@ export class VirtualClock implements Clock {
     return this.#nowMs + this.#wallOffsetMs;
   }
 
+  /** The time until the next task is due; Infinity if there is none. */
+  get idleMs(): number {
+    return (
+      this.#heap.reduce(
+        (min, { atMs, cancelled }) => (cancelled ? min : Math.min(min, atMs)),
+        Number.POSITIVE_INFINITY,
+      ) - this.#nowMs
+    );
+  }
+
   /** Changes only the wall clock, like an administrator or NTP. */
   jumpWall(byMs: number): void {
     this.#wallOffsetMs += byMs;

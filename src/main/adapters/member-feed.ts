@@ -15,6 +15,7 @@ export type FeedMember = Pick<
   | 'caughtUp'
   | 'linearizable'
   | 'readApplied'
+  | 'onHealthChange'
   | 'watch'
 >;
 
@@ -33,6 +34,7 @@ export function memberFeed(member: FeedMember): EmbeddedFeed {
     get isCorrupt() {
       return member.isCorrupt;
     },
+    onHealthChange: (listener) => member.onHealthChange(listener),
     nameOf: (id) => member.nameOf(id),
     grantedTtl: (lease) => member.grantedTtl(lease),
     // A member that has never caught up may have only part of the cluster's keys, and files rendered from them would be

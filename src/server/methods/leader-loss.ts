@@ -2,24 +2,27 @@ import type { Clock, Timer } from '../../lib/io/index.js';
 import type { MemberService } from '../../store/index.js';
 
 /** Number of election timeouts without a leader after which a stream that requires a leader ends. */
-const LEADERLESS_TICKS = 3;
+const LEADERLESS_ELECTIONS = 3;
+
+type MonitoredMember = Pick<MemberService, 'leader' | 'onHealthChange'>;
 
 /**
  * Ends streams that require a leader after three election timeouts without one, so that their clients try another
  * member instead of waiting.
  */
 export class LeaderLossMonitor {
-  readonly #member: Pick<MemberService, 'leader'>;
+  readonly #member: MonitoredMember;
   readonly #clock: Clock;
-  readonly #tickMs: number;
+  readonly #timeoutMs: number;
   readonly #streams = new Set<() => void>();
-  #leaderlessTicks = 0;
+  #unsubscribe: (() => void) | undefined;
+  /** Runs while there is no leader. */
   #timer: Timer | undefined;
 
-  constructor(member: Pick<MemberService, 'leader'>, clock: Clock, electionTimeoutMs: number) {
+  constructor(member: MonitoredMember, clock: Clock, electionTimeoutMs: number) {
     this.#member = member;
     this.#clock = clock;
-    this.#tickMs = electionTimeoutMs;
+    this.#timeoutMs = LEADERLESS_ELECTIONS * electionTimeoutMs;
   }
 
   /** Calls `onLost` once if there is no leader for too long; the returned function cancels this. */
@@ -27,34 +30,34 @@ export class LeaderLossMonitor {
     // A new function each time, so that the same callback can be registered twice.
     const stream = () => onLost();
     this.#streams.add(stream);
-    this.#arm();
+    this.#unsubscribe ??= this.#member.onHealthChange(() => this.#check());
+    this.#check();
     return () => {
       this.#streams.delete(stream);
     };
   }
 
   stop(): void {
-    this.#timer?.cancel();
-    this.#timer = undefined;
+    this.#unsubscribe?.();
+    this.#unsubscribe = undefined;
+    this.#cancelTimer();
     this.#streams.clear();
   }
 
-  #arm(): void {
-    if (this.#timer !== undefined || this.#streams.size === 0) return;
-    this.#timer = this.#clock.schedule(this.#tickMs, () => {
-      this.#timer = undefined;
-      this.#tick();
-    });
+  #check(): void {
+    if (this.#member.leader !== 0n) this.#cancelTimer();
+    else this.#timer ??= this.#clock.schedule(this.#timeoutMs, () => this.#endStreams());
   }
 
-  #tick(): void {
-    this.#leaderlessTicks = this.#member.leader === 0n ? this.#leaderlessTicks + 1 : 0;
-    if (this.#leaderlessTicks >= LEADERLESS_TICKS) {
-      this.#leaderlessTicks = 0;
-      const streams = [...this.#streams];
-      this.#streams.clear();
-      for (const onLost of streams) onLost();
-    }
-    this.#arm();
+  #cancelTimer(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  #endStreams(): void {
+    this.#timer = undefined;
+    const streams = [...this.#streams];
+    this.#streams.clear();
+    for (const onLost of streams) onLost();
   }
 }

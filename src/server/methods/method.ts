@@ -121,7 +121,7 @@ export function method<Request, Response>(spec: UnarySpec<Request, Response>): M
 
 type GateMember = Pick<
   MemberService,
-  'isLearner' | 'leader' | 'authRules' | 'authenticator' | 'linearizable'
+  'isLearner' | 'leader' | 'authRules' | 'authenticator' | 'linearizable' | 'onHealthChange'
 >;
 
 /**

@@ -10,7 +10,7 @@ import type { Clock } from '../../lib/io/index.js';
 export class LeaseClock implements Pick<Clock, 'monotonicMs'> {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #maxGapMs: number;
-  /** The time of the last progress, by the underlying clock. */
+  /** The time of the last progress, or the end of the idle time after it, by the underlying clock. */
   #progressMs: number;
   /** Total duration of the stalls before the last progress. */
   #stalledMs = 0;
@@ -24,6 +24,11 @@ export class LeaseClock implements Pick<Clock, 'monotonicMs'> {
 
   monotonicMs(): number {
     return Math.min(this.#clock.monotonicMs(), this.#progressMs + this.#maxGapMs) - this.#stalledMs;
+  }
+
+  /** Keeps the clock running until `untilMs`, by the underlying clock, or until the next {@link recordProgress}. */
+  idleUntil(untilMs: number): void {
+    this.#progressMs = untilMs;
   }
 
   /**

@@ -21,6 +21,8 @@ const EXPIRY_RETRY_MS = 3_000;
 const LOAD_ROWS = 1_000;
 /** The heap is rebuilt when it has this many entries more than twice the number of leases. */
 const SWEEP_SLACK = 1_000;
+/** Maximum number of outdated entries of the heap that one search for the next deadline updates. */
+const MAX_HEAP_UPDATES = 500;
 const NO_PATH = Buffer.alloc(0);
 
 export interface LessorOptions {
@@ -242,6 +244,19 @@ export class Lessor {
       this.#deadlines.push(now + EXPIRY_RETRY_MS, lease);
     }
     return ids;
+  }
+
+  /** A lower bound of the time until {@link expired} reports a lease; Infinity if there is no lease. */
+  timeToNextExpiryMs(): number {
+    for (let updates = 0; updates < MAX_HEAP_UPDATES; updates++) {
+      const { earliestMs } = this.#deadlines;
+      const lease = this.#deadlines.pop();
+      if (lease === undefined) break;
+      if (this.#leases.get(lease.id) !== lease) continue;
+      this.#deadlines.push(Math.max(earliestMs, lease.deadlineMs), lease);
+      if (lease.deadlineMs <= earliestMs) break;
+    }
+    return this.#deadlines.earliestMs - this.#clock.monotonicMs();
   }
 
   #add(id: bigint, ttl: number): void {

@@ -45,6 +45,8 @@ export interface MemberService {
   /** Users, roles and permissions, as far as this member has applied the log. */
   readonly authRules: AuthRules;
   readonly authenticator: Authenticator;
+  /** Calls `listener` when the leader or the CORRUPT alarm may have changed, until the returned function is called. */
+  onHealthChange(listener: () => void): () => void;
   status(): MemberStatus;
   statistics(): MemberStatistics;
   /** Returns free space of this member's state to the disk. Requests are served meanwhile. */

@@ -57,6 +57,7 @@ import { streamRange } from './services/range-stream.js';
 import type { UserService } from './services/users.js';
 import type { CatchUp } from './tasks/catch-up.js';
 import { hashKv } from './tasks/corruption-checker.js';
+import type { HealthNotifier } from './tasks/health-notifier.js';
 
 /** Rows converted into a response in one iteration of the event loop. */
 const RESPONSE_SLICE_ROWS = 500;
@@ -69,6 +70,7 @@ export interface MemberDeps {
   readonly cluster: Pick<RaftCluster, 'isRemoved' | 'isSingleMember' | 'members'>;
   readonly localState: Pick<LocalState, 'caughtUp'>;
   readonly catchUp: Pick<CatchUp, 'done'>;
+  readonly healthNotifier: Pick<HealthNotifier, 'subscribe'>;
   readonly store: Store;
   readonly alarms: Pick<Alarms, 'isRaised' | 'matching' | 'raised' | 'rejectIfCorrupt'>;
   readonly auth: AuthRules;
@@ -134,6 +136,10 @@ export class Member implements MemberService {
   /** Whether the CORRUPT alarm is raised, for any member. */
   get isCorrupt(): boolean {
     return this.#deps.alarms.isRaised(AlarmType.Corrupt);
+  }
+
+  onHealthChange(listener: () => void): () => void {
+    return this.#deps.healthNotifier.subscribe(listener);
   }
 
   get isLearner(): boolean {

@@ -12,7 +12,7 @@ import { Alarms } from './apply/alarms.js';
 import { EntryApplier } from './apply/entry-applier.js';
 import { OperationCounts } from './apply/operation-counts.js';
 import { ApplyAuthorizer } from './apply/permissions.js';
-import type { BackgroundTask, MemberEvent } from './consensus/events.js';
+import type { BackgroundTask } from './consensus/events.js';
 import { Leadership } from './consensus/leadership.js';
 import { PendingProposals } from './consensus/proposals.js';
 import { Proposer } from './consensus/proposer.js';
@@ -44,6 +44,7 @@ import { CorruptionChecker } from './tasks/corruption-checker.js';
 import { Departure } from './tasks/departure.js';
 import { DowngradeMonitor } from './tasks/downgrade-monitor.js';
 import { ElectionMonitor } from './tasks/election-monitor.js';
+import { HealthNotifier } from './tasks/health-notifier.js';
 import { LeaseExpiry } from './tasks/lease-expiry.js';
 import { MembershipLogger, PeerUpdater } from './tasks/membership-changes.js';
 import { StorageMonitor } from './tasks/storage-monitor.js';
@@ -94,13 +95,15 @@ async function run(options: MemberOptions, deps: StartMemberDeps, storage: Membe
   const corruptionChecker = new CorruptionChecker(components);
   const departure = new Departure({ ...components, drainClients: deps.drainClients ?? (async () => {}) });
   const catchUp = new CatchUp(components);
-  const tasks = [...createTasks(components), departure];
+  const healthNotifier = new HealthNotifier(components);
+  const tasks = [...createTasks(components), departure, healthNotifier];
   const member = new Member({
     ...components,
     leases,
     membership,
     authenticator,
     catchUp,
+    healthNotifier,
     users: new Users({ ...components, authenticator }),
     v2: new MemberV2Keys(components),
     defragmenter: new Defragmenter(components),
@@ -125,15 +128,16 @@ async function run(options: MemberOptions, deps: StartMemberDeps, storage: Membe
       deps.halted(reason);
       void member.halt();
     });
-    const emit = (event: MemberEvent): void => {
-      for (const task of tasks) task.onEvent(event);
-      if (event.type === 'members' && raft.status.confState.voters.length > 1) resolve();
-    };
+    tasks.push({
+      onEvent(event) {
+        if (event.type === 'members' && raft.status.confState.voters.length > 1) resolve();
+      },
+    });
     deps.network.connect(peerHandler);
     transport.setPeers(directory.peers);
-    loop.start(emit);
+    loop.start(tasks);
     corruptionChecker.start();
-    emit({ type: 'members' });
+    for (const task of tasks) task.onEvent({ type: 'members' });
     // A joining member can't reach anyone until the leader contacts it.
     if (directory.identity.joinedExistingCluster) resolve();
     void catchUp.run().then(resolve);

@@ -341,6 +341,12 @@ export class RawNode {
     return this.#state.term;
   }
 
+  /** Whether this member leads, has nobody to replicate to, and has applied its whole log. A tick then has no effect. */
+  get isQuiescent(): boolean {
+    const { role, membership, log } = this.#state;
+    return role === 'leader' && membership.progress.size === 1 && log.applied === log.lastIndex;
+  }
+
   get isLearner(): boolean {
     const { membership, id } = this.#state;
     return membership.progress.get(id)?.isLearner === true;

@@ -8,6 +8,8 @@ import type { Violations } from './violations.js';
 export const MAX_RATE = 1.02;
 /** This much of a stall may count against a lease, because the leader can't distinguish it from a late timer. */
 const UNDETECTABLE_STALL_MS = 4 * HEARTBEAT_MS;
+/** A lone member doesn't tick while it is idle, so this fraction of a lease's TTL may count in addition. */
+const IDLE_FRACTION = 0.1;
 
 interface Lease {
   readonly ttlSeconds: number;
@@ -80,11 +82,13 @@ export class LeaseCheck {
   }
 
   /** Called at the start of a stall of `ms`, during which no member can renew leases. */
-  stalled(ms: number): void {
+  stalled(ms: number, members: number): void {
     for (const lease of this.#leases.values()) {
       const untilMs = Math.max(lease.guaranteedUntilMs, lease.withStallsUntilMs);
-      if (lease.revokedMs === undefined && untilMs > this.#clock.monotonicMs() + UNDETECTABLE_STALL_MS)
-        lease.withStallsUntilMs = untilMs + Math.max(0, ms - UNDETECTABLE_STALL_MS);
+      const undetectableMs =
+        UNDETECTABLE_STALL_MS + (members === 1 ? IDLE_FRACTION * lease.ttlSeconds * 1_000 : 0);
+      if (lease.revokedMs === undefined && untilMs > this.#clock.monotonicMs() + undetectableMs)
+        lease.withStallsUntilMs = untilMs + Math.max(0, ms - undetectableMs);
     }
   }
 

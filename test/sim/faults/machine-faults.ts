@@ -66,7 +66,7 @@ export class MachineFaults {
     const ms = Math.min(this.#prng.float() * MAX_STALL_MS, profile.faultMs - clock.monotonicMs());
     if (ms <= 0 || !processes.every((process) => process?.paused === false)) return;
     trace.add('sim', `all members are paused for ${ms.toFixed(0)} ms`);
-    leases.stalled(ms);
+    leases.stalled(ms, machines.length);
     for (const process of processes) process?.pause();
     clock.schedule(ms, () => {
       for (const process of processes) process?.resume();

@@ -35,7 +35,8 @@ export class FakeMember implements MemberService {
     directoryId: 5n,
     name: 'default',
   };
-  leader = this.identity.memberId;
+  #leader = this.identity.memberId;
+  readonly #healthListeners = new Set<() => void>();
   readonly authRules = new FakeRules();
   readonly authenticator: Authenticator = this.authRules;
   readonly users = new FakeUsers();
@@ -84,6 +85,20 @@ export class FakeMember implements MemberService {
 
   get appliedIndex(): number {
     return this.revision + 2;
+  }
+
+  get leader(): bigint {
+    return this.#leader;
+  }
+
+  set leader(id: bigint) {
+    this.#leader = id;
+    for (const listener of this.#healthListeners) listener();
+  }
+
+  onHealthChange(listener: () => void): () => void {
+    this.#healthListeners.add(listener);
+    return () => void this.#healthListeners.delete(listener);
   }
 
   status(): MemberStatus {

@@ -57,8 +57,7 @@ export class FeedServer {
     this.#options = options;
     this.#leader = new LeaderMonitor({
       clock: options.clock,
-      leaderKnown: () => feed.leaderKnown,
-      isCorrupt: () => feed.isCorrupt,
+      feed,
       onChange: () => {
         for (const subscription of this.#subscriptions.values()) subscription.report();
       },

@@ -62,6 +62,8 @@ export interface EmbeddedFeed {
   readonly leaderKnown: boolean;
   /** Whether the CORRUPT alarm is raised. It is uncertain which member's keys are right, so none are trusted. */
   readonly isCorrupt: boolean;
+  /** Calls `listener` when `leaderKnown` or `isCorrupt` may have changed, until the returned function is called. */
+  onHealthChange(listener: () => void): () => void;
   /** The name of a member of the cluster; its ID in hex if it has none. */
   nameOf(member: bigint): string;
   /** The TTL in seconds with which a lease was granted; undefined if it has ended. */

@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../../../lib/io/index.js';
+import type { EmbeddedFeed } from './feed.js';
 
 /**
  * Whether a member knows its leader: `unknown` during an election or just after the start, `partitioned` when that
@@ -6,24 +7,23 @@ import type { Clock, Timer } from '../../../lib/io/index.js';
  */
 type LeaderState = 'known' | 'unknown' | 'partitioned' | 'corrupt';
 
-export const LEADER_POLL_INTERVAL_MS = 250;
 /** Time without a leader after which a member counts as partitioned; an election among connected members takes less. */
 export const PARTITIONED_AFTER_MS = 3_000;
 
 interface LeaderMonitorOptions {
   readonly clock: Clock;
-  readonly leaderKnown: () => boolean;
-  readonly isCorrupt: () => boolean;
+  readonly feed: Pick<EmbeddedFeed, 'isCorrupt' | 'leaderKnown' | 'onHealthChange'>;
   /** Called when the state changes. */
   readonly onChange: () => void;
 }
 
-/** Checks periodically whether a member knows a leader, because without one it receives no changes. */
+/** Tracks whether a member knows a leader, because without one it receives no changes. */
 export class LeaderMonitor {
   readonly #options: LeaderMonitorOptions;
   #state: LeaderState = 'unknown';
   #unknownSince: { readonly monotonicMs: number; readonly wallMs: number } | undefined;
   #timer: Timer | undefined;
+  #unsubscribe: (() => void) | undefined;
 
   constructor(options: LeaderMonitorOptions) {
     this.#options = options;
@@ -33,34 +33,40 @@ export class LeaderMonitor {
     return this.#state;
   }
 
-  /** The Clock.wallMs() of the first poll that found no leader; undefined while a leader is known. */
+  /** The Clock.wallMs() at which the leader was found missing; undefined while a leader is known. */
   get sinceMs(): number | undefined {
     return this.#unknownSince?.wallMs;
   }
 
-  /** Checks immediately, and then periodically. */
   start(): void {
-    if (this.#timer === undefined) this.#poll();
+    if (this.#unsubscribe !== undefined) return;
+    this.#unsubscribe = this.#options.feed.onHealthChange(() => this.#check());
+    this.#check();
   }
 
   stop(): void {
+    this.#unsubscribe?.();
+    this.#unsubscribe = undefined;
     this.#timer?.cancel();
-    this.#timer = undefined;
+    // A leader may come and go before the next start.
+    this.#unknownSince = undefined;
   }
 
-  #poll(): void {
-    const { clock, leaderKnown, isCorrupt, onChange } = this.#options;
-    this.#timer = clock.schedule(LEADER_POLL_INTERVAL_MS, () => this.#poll());
+  #check(): void {
+    const { clock, feed, onChange } = this.#options;
+    this.#timer?.cancel();
     const before = this.#state;
-    if (leaderKnown()) {
+    if (feed.leaderKnown) {
       this.#unknownSince = undefined;
       this.#state = 'known';
     } else {
       const now = clock.monotonicMs();
       this.#unknownSince ??= { monotonicMs: now, wallMs: clock.wallMs() };
-      this.#state = now - this.#unknownSince.monotonicMs >= PARTITIONED_AFTER_MS ? 'partitioned' : 'unknown';
+      const remainingMs = PARTITIONED_AFTER_MS - (now - this.#unknownSince.monotonicMs);
+      this.#state = remainingMs > 0 ? 'unknown' : 'partitioned';
+      if (remainingMs > 0) this.#timer = clock.schedule(remainingMs, () => this.#check());
     }
-    if (isCorrupt()) this.#state = 'corrupt';
+    if (feed.isCorrupt) this.#state = 'corrupt';
     if (this.#state !== before) onChange();
   }
 }

@@ -20,7 +20,7 @@ import { staleDirectoryError } from '../directory/errors.js';
 import type { SnapshotInstaller } from '../directory/snapshot-installer.js';
 import type { LogRetention } from '../log/log-retention.js';
 import type { RaftLogStorage } from '../log/log-storage.js';
-import type { MemberEvent } from './events.js';
+import type { BackgroundTask, MemberEvent } from './events.js';
 import { ProposalForwarder } from './proposal-forwarder.js';
 import type { PendingProposals } from './proposals.js';
 import { ReadIndexQueue } from './read-index-queue.js';
@@ -38,7 +38,7 @@ export interface RaftLoopDeps {
   readonly wal: Pick<Wal, 'append' | 'saveSnapshot'>;
   readonly logStorage: Pick<RaftLogStorage, 'start' | 'append' | 'applySnapshot'>;
   readonly retention: Pick<LogRetention, 'release' | 'snapshotStarted'>;
-  readonly store: Pick<Store, 'applied' | 'backpressure'>;
+  readonly store: Pick<Store, 'applied' | 'backpressure' | 'flushedIndex'>;
   readonly applier: Pick<EntryApplier, 'apply'>;
   readonly installer: Pick<SnapshotInstaller, 'install' | 'removePrevious'>;
   readonly proposals: PendingProposals;
@@ -53,6 +53,9 @@ export interface RaftLoopDeps {
  * Drives raft: writes its entries to the WAL, passes its messages to the transport, and applies committed entries. One
  * batch is written at a time; entries that arrive meanwhile form the next one. All input that arrives in one iteration
  * of the event loop is handled together.
+ *
+ * A member without peers needs no heartbeats and no election, so it ticks only while it has work, and when a background
+ * task has a deadline: see docs/decisions/0029-an-idle-member-does-not-tick.md.
  */
 export class RaftLoop {
   readonly #deps: RaftLoopDeps;
@@ -61,7 +64,8 @@ export class RaftLoop {
   readonly #applyQueue: ApplyQueue;
   /** Member ID → Clock.monotonicMs() of its last response to this member as its leader. */
   readonly #respondedMs = new Map<bigint, number>();
-  #emit: (event: MemberEvent) => void = () => undefined;
+  #tasks: readonly BackgroundTask[] = [];
+  #isIdle = false;
   #isLeader = false;
   #isScheduled = false;
   #isStopped = false;
@@ -115,11 +119,11 @@ export class RaftLoop {
     return this.#reads.failures;
   }
 
-  /** Starts participating in the cluster. From now on `listener` receives the events. */
-  start(listener: (event: MemberEvent) => void): void {
-    this.#emit = listener;
+  /** Starts participating in the cluster. From now on the tasks receive the events, in this order. */
+  start(tasks: readonly BackgroundTask[]): void {
+    this.#tasks = tasks;
     this.#deps.logStorage.start(() => this.withRaft((raft) => raft.entriesFetched()));
-    this.#scheduleTick();
+    this.#scheduleTick(this.#deps.options.heartbeatMs);
     this.wake();
   }
 
@@ -198,21 +202,57 @@ export class RaftLoop {
     });
   }
 
-  #scheduleTick(): void {
-    this.#tickTimer = this.#deps.clock.schedule(this.#deps.options.heartbeatMs, () => {
+  #emit(event: MemberEvent): void {
+    for (const task of this.#tasks) task.onEvent(event);
+  }
+
+  #scheduleTick(delayMs: number): void {
+    this.#tickTimer?.cancel();
+    if (delayMs === Number.POSITIVE_INFINITY) return;
+    this.#tickTimer = this.#deps.clock.schedule(delayMs, () => {
       if (this.#isStopped) return;
-      this.#scheduleTick();
-      this.#guard(() => {
-        const { clock, raft, proposals, retention } = this.#deps;
-        const nowMs = clock.monotonicMs();
-        raft.tick();
-        this.#reads.expire(nowMs);
-        proposals.expire(nowMs);
-        retention.release();
-        this.#emit({ type: 'tick', nowMs });
-      });
-      this.wake();
+      this.#guard(() => this.#tick());
+      if (!this.#isIdle) this.wake();
     });
+  }
+
+  #tick(): void {
+    const { clock, options, raft, proposals, retention } = this.#deps;
+    this.#isIdle = false;
+    this.#scheduleTick(options.heartbeatMs);
+    const nowMs = clock.monotonicMs();
+    raft.tick();
+    this.#reads.expire(nowMs);
+    proposals.expire(nowMs);
+    retention.release();
+    this.#emit({ type: 'tick', nowMs });
+    this.#idleIfPossible(nowMs);
+  }
+
+  /** Postpones the next tick to the first deadline of a task, if the loop itself needs none. */
+  #idleIfPossible(nowMs: number): void {
+    const { options, store } = this.#deps;
+    // The log can be truncated only when the state is on disk.
+    if (this.#isStopped || this.#hasWork || this.#reads.size > 0 || store.flushedIndex < this.appliedIndex)
+      return;
+    const untilMs = Math.min(
+      ...this.#tasks.map((task) => task.nextTickMs?.(nowMs) ?? Number.POSITIVE_INFINITY),
+    );
+    if (untilMs <= nowMs + options.heartbeatMs) return;
+    this.#isIdle = true;
+    this.#scheduleTick(untilMs - nowMs);
+    this.#emit({ type: 'idle', untilMs });
+  }
+
+  /** Reads don't count: a quiescent member responds to them at once. */
+  get #hasWork(): boolean {
+    return this.#deps.proposals.size > 0 || !this.#deps.raft.isQuiescent;
+  }
+
+  #resumeTicks(nowMs: number): void {
+    this.#isIdle = false;
+    this.#scheduleTick(this.#deps.options.heartbeatMs);
+    this.#emit({ type: 'resume', nowMs });
   }
 
   #guard(work: () => void): void {
@@ -241,6 +281,8 @@ export class RaftLoop {
   #processReady(): void {
     const nowMs = this.#deps.clock.monotonicMs();
     this.#forwarder.flush();
+    // All input passes through here before it takes effect, including the entry that adds a member.
+    if (this.#isIdle && this.#hasWork) this.#resumeTicks(nowMs);
     this.#reads.flush(nowMs);
     const { raft } = this.#deps;
     while (raft.hasReady()) {

@@ -51,6 +51,10 @@ export class ReadIndexQueue {
     this.#options = options;
   }
 
+  get size(): number {
+    return this.#size;
+  }
+
   /** Number of reads that have failed while they were waiting. */
   get failures(): number {
     return this.#failures;

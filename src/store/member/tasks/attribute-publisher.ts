@@ -25,10 +25,16 @@ export class AttributePublisher implements BackgroundTask {
   readonly #deps: AttributePublisherDeps;
   #isLeader = false;
   #publishing = false;
+  /** Whether the last check found nothing to publish. */
+  #isPublished = false;
   #nextCheckMs = 0;
 
   constructor(deps: AttributePublisherDeps) {
     this.#deps = deps;
+  }
+
+  nextTickMs(): number {
+    return this.#isPublished ? Number.POSITIVE_INFINITY : this.#nextCheckMs;
   }
 
   onEvent(event: MemberEvent): void {
@@ -37,7 +43,7 @@ export class AttributePublisher implements BackgroundTask {
     } else if (event.type === 'tick') {
       if (event.nowMs < this.#nextCheckMs) return;
       this.#nextCheckMs = event.nowMs + this.#deps.options.electionMs;
-    }
+    } else if (event.type !== 'members') return;
     // This also runs when the members change: a joining member finds itself in the log only after it has learned the
     // leader.
     this.#publish();
@@ -46,7 +52,8 @@ export class AttributePublisher implements BackgroundTask {
   #publish(): void {
     const { identity, store, raft } = this.#deps;
     const { clientUrls } = this.#deps.options;
-    if (this.#publishing || raft.status.leader === 0n) return;
+    this.#isPublished = !this.#publishing && raft.status.leader !== 0n;
+    if (!this.#isPublished) return;
     const { memberId: member, name } = identity;
     const published = getMember(store.table('members'), member);
     if (
@@ -68,6 +75,7 @@ export class AttributePublisher implements BackgroundTask {
 
   #propose(action: string, kind: RequestKind): void {
     this.#publishing = true;
+    this.#isPublished = false;
     this.#deps.proposer.proposeInBackground({
       action,
       kind,

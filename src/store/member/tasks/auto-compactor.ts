@@ -42,6 +42,7 @@ export class AutoCompactor {
   readonly #ages: RevisionAges | undefined;
   #nextSaveMs = 0;
   #nextCompactionMs: number;
+  #checkedMs = 0;
   #nextLogMs = 0;
   #running = false;
 
@@ -55,10 +56,21 @@ export class AutoCompactor {
       this.#ages = new RevisionAges(policy.retentionMs, nowMs, localState.revisionMarks);
   }
 
+  get isRunning(): boolean {
+    return this.#running;
+  }
+
+  /** When a leader whose keys don't change must call {@link check} again. */
+  get nextCheckMs(): number {
+    if (this.#deps.options.autoCompaction.mode === 'revision') return this.#nextCompactionMs;
+    return this.#ages?.nextChangeMs(this.#checkedMs) ?? Number.POSITIVE_INFINITY;
+  }
+
   /** Must be called regularly, with the size of the history in bytes. */
   check(nowMs: number, isLeader: boolean, historyBytes: number): void {
     const { options, store } = this.#deps;
     const policy = options.autoCompaction;
+    this.#checkedMs = nowMs;
     this.#mark(nowMs);
     if (!isLeader || this.#running) return;
     if (policy.mode === 'revision') {

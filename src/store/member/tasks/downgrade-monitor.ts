@@ -33,6 +33,11 @@ export class DowngradeMonitor implements BackgroundTask {
     this.#deps = deps;
   }
 
+  nextTickMs(): number {
+    const isDowngrading = this.#loggedTarget !== '' || downgradeTarget(this.#deps.store) !== '';
+    return isDowngrading ? this.#nextCheckMs : Number.POSITIVE_INFINITY;
+  }
+
   onEvent(event: MemberEvent): void {
     const { self, log, options, raft, store } = this.#deps;
     if (event.type !== 'tick' || event.nowMs < this.#nextCheckMs) return;

@@ -41,7 +41,10 @@ export class ElectionMonitor implements BackgroundTask {
       else log.info({ leader: cluster.nameOf(leader), term }, 'a leader was elected');
     } else if (event.type === 'members') {
       this.#campaignIfOnlyVoter();
-    } else {
+    } else if (event.type === 'resume') {
+      // Only a leader is ever idle.
+      this.#leaderSeenMs = event.nowMs;
+    } else if (event.type === 'tick') {
       this.#checkForLeader(event.nowMs);
     }
   }

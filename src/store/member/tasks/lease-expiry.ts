@@ -11,14 +11,19 @@ const INTERVAL_MS = 500;
 const MAX_REVOKES = 500;
 /** After a stall of an election timeout or more, clients may have to reconnect, after a backoff. They get this long. */
 const RECONNECT_GRACE_MS = 3_000;
+/**
+ * An idle member notices a stall only by a late tick, so the time until that tick may count against a lease although
+ * the process was stopped. It waits for at most this fraction of the time that any lease has left.
+ */
+const MAX_IDLE_FRACTION = 0.1;
 
 export interface LeaseExpiryDeps {
   readonly self: bigint;
   readonly options: { readonly electionMs: number };
   readonly log: Log;
   readonly raft: Pick<RawNode, 'status'>;
-  readonly lessor: Pick<Lessor, 'demote' | 'expired' | 'extend' | 'promote'>;
-  readonly leaseClock: Pick<LeaseClock, 'recordProgress'>;
+  readonly lessor: Pick<Lessor, 'demote' | 'expired' | 'extend' | 'promote' | 'timeToNextExpiryMs'>;
+  readonly leaseClock: Pick<LeaseClock, 'idleUntil' | 'recordProgress'>;
   readonly loop: Pick<RaftLoop, 'appliedIndex' | 'hasQuorumSince'>;
   readonly proposer: Pick<Proposer, 'proposeInBackground'>;
 }
@@ -39,10 +44,18 @@ export class LeaseExpiry implements BackgroundTask {
     this.#deps = deps;
   }
 
+  nextTickMs(nowMs: number): number {
+    return nowMs + MAX_IDLE_FRACTION * this.#deps.lessor.timeToNextExpiryMs();
+  }
+
   onEvent(event: MemberEvent): void {
     if (event.type === 'leader') {
       const isLeader = event.state.leader === this.#deps.self;
       if (isLeader !== this.#isLeader) this.#leadershipChanged(isLeader);
+    } else if (event.type === 'idle') {
+      this.#deps.leaseClock.idleUntil(event.untilMs);
+    } else if (event.type === 'resume') {
+      this.#recordProgress();
     } else if (event.type === 'tick' && this.#isLeader) {
       this.#checkProgress(event.nowMs);
       if (event.nowMs < this.#nextCheckMs) return;
@@ -68,12 +81,17 @@ export class LeaseExpiry implements BackgroundTask {
    * and a blocked log as a pending entry while none is applied. A leader that is merely busy still applies entries.
    */
   #checkProgress(nowMs: number): void {
-    const { loop, raft, leaseClock, lessor, options, log } = this.#deps;
+    const { loop, raft } = this.#deps;
     const { appliedIndex } = loop;
     const before = this.#progress;
     const isStuck = appliedIndex === before.appliedIndex && appliedIndex < before.lastIndex;
     if (isStuck || !loop.hasQuorumSince(before.atMs)) return;
     this.#progress = { atMs: nowMs, appliedIndex, lastIndex: raft.status.lastIndex };
+    this.#recordProgress();
+  }
+
+  #recordProgress(): void {
+    const { leaseClock, lessor, options, log } = this.#deps;
     const stallMs = Math.round(leaseClock.recordProgress());
     if (stallMs < options.electionMs) return;
     lessor.extend(RECONNECT_GRACE_MS);

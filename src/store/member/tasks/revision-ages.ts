@@ -41,6 +41,14 @@ export class RevisionAges {
     return true;
   }
 
+  /** The first time after `nowMs` at which a mark is due or reaches the age. */
+  nextChangeMs(nowMs: number): number {
+    const last = this.#marks.at(-1);
+    if (last === undefined) return nowMs;
+    const young = this.#marks.find((mark) => mark.atMs > nowMs + this.#offsetMs - this.#ageMs) ?? last;
+    return Math.min(last.atMs + this.#stepMs, young.atMs + this.#ageMs) - this.#offsetMs;
+  }
+
   /** The newest revision known to have reached the age; undefined if there is none. */
   oldRevision(nowMs: number): number | undefined {
     const before = nowMs + this.#offsetMs - this.#ageMs;

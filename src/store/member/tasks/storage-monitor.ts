@@ -1,4 +1,5 @@
 import type { Log } from '../../../lib/io/index.js';
+import type { Store } from '../../mvcc/index.js';
 import type { BackgroundTask, MemberEvent } from '../consensus/events.js';
 import type { Leadership } from '../consensus/leadership.js';
 import type { Quota } from '../consensus/quota.js';
@@ -15,9 +16,10 @@ const STEP_DOWN_INTERVAL_MS = 30_000;
 export interface StorageMonitorDeps {
   readonly self: bigint;
   readonly log: Log;
+  readonly store: Pick<Store, 'applied' | 'flushedIndex' | 'isCompacting' | 'pendingBytes'>;
   readonly quota: Pick<Quota, 'isOutdated' | 'measure'>;
   readonly diskMonitor: Pick<DiskMonitor, 'isFull'>;
-  readonly autoCompactor: Pick<AutoCompactor, 'check'>;
+  readonly autoCompactor: Pick<AutoCompactor, 'check' | 'isRunning' | 'nextCheckMs'>;
   readonly leadership: Pick<Leadership, 'stepDown'>;
 }
 
@@ -26,14 +28,22 @@ export class StorageMonitor implements BackgroundTask {
   readonly #deps: StorageMonitorDeps;
   #isLeader = false;
   #nextMeasureMs = 0;
+  /** The applied index at the last measurement; undefined if the size was still changing then. */
+  #measuredIndex: number | undefined;
   #nextStepDownMs = 0;
 
   constructor(deps: StorageMonitorDeps) {
     this.#deps = deps;
   }
 
+  nextTickMs(): number {
+    const { store, autoCompactor } = this.#deps;
+    if (this.#measuredIndex !== store.applied.index) return this.#nextMeasureMs;
+    return Math.max(this.#nextMeasureMs, autoCompactor.nextCheckMs);
+  }
+
   onEvent(event: MemberEvent): void {
-    const { self, quota, diskMonitor, autoCompactor } = this.#deps;
+    const { self, store, quota, diskMonitor, autoCompactor } = this.#deps;
     if (event.type === 'leader') this.#isLeader = event.state.leader === self;
     if (event.type !== 'tick') return;
     const { nowMs } = event;
@@ -44,6 +54,8 @@ export class StorageMonitor implements BackgroundTask {
     if (nowMs >= this.#nextMeasureMs || quota.isOutdated) {
       this.#nextMeasureMs = nowMs + MEASURE_INTERVAL_MS;
       autoCompactor.check(nowMs, this.#isLeader, quota.measure());
+      const isChanging = store.pendingBytes > 0 || store.isCompacting || autoCompactor.isRunning;
+      this.#measuredIndex = isChanging ? undefined : store.flushedIndex;
     }
   }
 

@@ -25,6 +25,7 @@ function fakeMember(store: Store, more: Partial<FeedMember> = {}): FeedMember {
     leader: 1n,
     term: 2,
     isCorrupt: false,
+    onHealthChange: () => () => {},
     caughtUp: true,
     nameOf: (id) => (id === 1n ? 'm' : formatId(id)),
     grantedTtl: () => undefined,

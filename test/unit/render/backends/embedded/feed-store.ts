@@ -12,10 +12,25 @@ export class FeedStore implements EmbeddedFeed {
   /** Runs before each page is returned. */
   beforePage = (): void => {};
   broken = '';
-  leaderKnown = true;
+  #leaderKnown = true;
+  readonly #healthListeners = new Set<() => void>();
   isCorrupt = false;
   /** Why the applied state may not be rendered yet. */
   unready = '';
+
+  get leaderKnown(): boolean {
+    return this.#leaderKnown;
+  }
+
+  set leaderKnown(isKnown: boolean) {
+    this.#leaderKnown = isKnown;
+    for (const listener of this.#healthListeners) listener();
+  }
+
+  onHealthChange(listener: () => void): () => void {
+    this.#healthListeners.add(listener);
+    return () => void this.#healthListeners.delete(listener);
+  }
 
   grantedTtl(): undefined {
     return undefined;

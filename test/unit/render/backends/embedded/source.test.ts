@@ -2,28 +2,23 @@ import { describe, expect, it } from 'vitest';
 import type { Clock } from '../../../../../src/lib/io/clock.js';
 import type { FeedMessage, FeedRequest } from '../../../../../src/render/backends/embedded/feed.js';
 import { FeedServer } from '../../../../../src/render/backends/embedded/feed-server.js';
-import {
-  LEADER_POLL_INTERVAL_MS,
-  PARTITIONED_AFTER_MS,
-} from '../../../../../src/render/backends/embedded/leader-monitor.js';
+import { PARTITIONED_AFTER_MS } from '../../../../../src/render/backends/embedded/leader-monitor.js';
 import { EmbeddedSource } from '../../../../../src/render/backends/embedded/source.js';
 import { Mirror } from '../../../../../src/render/backends/mirror.js';
 import type { ChangeBatch, Snapshot } from '../../../../../src/render/backends/source.js';
+import { VirtualClock } from '../../../../sim/clock.js';
 import { FeedStore } from './feed-store.js';
 
 /**
- * The leader is polled when a test advances the time; all other timers fire in the next iteration of the event loop.
+ * The wait for a leader ends when a test advances the time; all other timers fire in the next iteration of the event
+ * loop.
  */
-let poll = (): void => {};
-let nowMs = 0;
+const time = new VirtualClock();
 const clock: Clock = {
-  monotonicMs: () => nowMs,
-  wallMs: () => 1_000_000 + nowMs,
+  monotonicMs: () => time.monotonicMs(),
+  wallMs: () => 1_000_000 + time.monotonicMs(),
   schedule: (delayMs, task) => {
-    if (delayMs === LEADER_POLL_INTERVAL_MS) {
-      poll = task;
-      return { cancel: () => {} };
-    }
+    if (delayMs === PARTITIONED_AFTER_MS) return time.schedule(delayMs, task);
     const timer = setImmediate(task);
     return { cancel: () => clearImmediate(timer) };
   },
@@ -38,10 +33,7 @@ async function runEventLoop(count = 20): Promise<void> {
 }
 
 async function advance(ms: number): Promise<void> {
-  for (const until = nowMs + ms; nowMs < until; ) {
-    nowMs += LEADER_POLL_INTERVAL_MS;
-    poll();
-  }
+  await time.advance(ms);
   await runEventLoop();
 }
 
@@ -290,7 +282,7 @@ describe('the embedded source', () => {
     channel.store.broken = 'no leader';
     channel.subscribe('/s');
     await runEventLoop(30);
-    expect(channel.connectionEvents).toEqual([`no leader since ${nowMs}`]);
+    expect(channel.connectionEvents).toEqual([`no leader since ${time.monotonicMs()}`]);
     channel.store.broken = '';
     await runEventLoop(30);
     expect(channel.snapshots).toHaveLength(1);
@@ -318,7 +310,7 @@ describe('the embedded source', () => {
     const channel = new Channel();
     channel.store.put({ '/s/a': '1' });
     channel.store.leaderKnown = false;
-    const bootMs = nowMs;
+    const bootMs = time.monotonicMs();
     channel.subscribe('/s');
     await runEventLoop();
     expect(channel.snapshots).toHaveLength(1);
@@ -327,17 +319,17 @@ describe('the embedded source', () => {
     await advance(PARTITIONED_AFTER_MS + 10_000);
     expect(channel.connectionEvents).toEqual([`cut off from the leader since ${bootMs}`]);
     channel.store.leaderKnown = true;
-    await advance(LEADER_POLL_INTERVAL_MS);
+    await advance(0);
     expect(channel.connectionEvents.slice(1)).toEqual(['connected']);
     // An election isn't reported.
     channel.store.leaderKnown = false;
-    await advance(PARTITIONED_AFTER_MS - LEADER_POLL_INTERVAL_MS);
+    await advance(PARTITIONED_AFTER_MS - 1);
     channel.store.leaderKnown = true;
-    await advance(LEADER_POLL_INTERVAL_MS);
+    await advance(1);
     expect(channel.connectionEvents).toHaveLength(2);
-    const cutMs = nowMs + LEADER_POLL_INTERVAL_MS;
+    const cutMs = time.monotonicMs();
     channel.store.leaderKnown = false;
-    await advance(PARTITIONED_AFTER_MS + LEADER_POLL_INTERVAL_MS);
+    await advance(PARTITIONED_AFTER_MS);
     expect(channel.connectionEvents.slice(2)).toEqual([`cut off from the leader since ${cutMs}`]);
     // Entries that the member still applies are delivered, but don't end the outage.
     channel.store.put({ '/s/a': '2' });

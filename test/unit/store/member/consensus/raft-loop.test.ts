@@ -34,7 +34,7 @@ function follower() {
     wal: { append: () => void steps.push('write'), saveSnapshot: async () => {} },
     logStorage: { start() {}, append: (written) => storage.append(written), applySnapshot() {} },
     retention: { release() {}, snapshotStarted() {} },
-    store: { applied: { index: 0, term: 0 }, backpressure: () => undefined },
+    store: { applied: { index: 0, term: 0 }, flushedIndex: 0, backpressure: () => undefined },
     applier: {
       apply({ index }) {
         busyMs += APPLY_MS;
