@@ -34,6 +34,7 @@ export {
   registerMetrics,
   registerSnapshotMetrics,
 } from './metrics/member.js';
+export { Registry } from './metrics/registry.js';
 export { registerRenderMetrics } from './metrics/render.js';
 export { registerPeerTraffic } from './metrics/traffic.js';
 export { PeerApi } from './peer-api.js';

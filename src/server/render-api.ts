@@ -1,4 +1,3 @@
-import { collectDefaultMetrics, Registry } from 'prom-client';
 import type { Clock, Log } from '../lib/io/index.js';
 import { RenderService } from '../proto/generated/render.js';
 import type { AdminGroup } from './authorization/admin-group.js';
@@ -17,6 +16,7 @@ import type { ListenerTls } from './listener/tls-files.js';
 import { renderPaths } from './methods/http-paths.js';
 import { renderMethods } from './methods/render.js';
 import type { RenderControl } from './methods/render-control.js';
+import { Registry } from './metrics/registry.js';
 import { registerRenderMetrics } from './metrics/render.js';
 
 const MAX_BODY_BYTES = 64 * 1024;
@@ -54,7 +54,6 @@ export class RenderApi extends Listener {
     const gate = new AdminGroupGate(adminGroup);
     const serve = gate.grpc(grpcServer([service], { clock, log, maxReceiveBytes: MAX_BODY_BYTES }));
     const registry = new Registry();
-    collectDefaultMetrics({ register: registry });
     registerRenderMetrics(registry, render, clock);
     const paths = renderPaths(render, registry, clock, hasStoreCredentials || adminGroup !== undefined);
     const routes = [...pathRoutes(paths, PATH_FORMATTERS), ...noPageRoutes(() => webPageHint(stores))];

@@ -1,6 +1,5 @@
 import { access, constants } from 'node:fs/promises';
 import { relative, resolve } from 'node:path';
-import { Registry } from 'prom-client';
 import { ConfetdError, systemCode } from '../../lib/index.js';
 import { lockDirectory, NodeDisk, NodeRandom } from '../../lib/node/index.js';
 import {
@@ -10,6 +9,7 @@ import {
   type MemberMeters,
   PeerApi,
   peerListenerAccess,
+  Registry,
   readPage,
   registerCertificateMetrics,
   registerClusterMetrics,

@@ -1,7 +1,6 @@
-import type { Registry } from 'prom-client';
 import type { LocalMember } from '../../fleet/index.js';
 import type { EmbeddedFeed } from '../../render/backends/index.js';
-import type { Exposure, ListenerTls, RenderControl } from '../../server/index.js';
+import type { Exposure, ListenerTls, Registry, RenderControl } from '../../server/index.js';
 import type { Member } from '../../store/index.js';
 import type { DaemonFlags } from '../flags/flags.js';
 

@@ -1,4 +1,3 @@
-import type { Registry } from 'prom-client';
 import { ConfetdError, etcdError, messageOf } from '../../lib/index.js';
 import { type Clock, withTimeout } from '../../lib/io/index.js';
 import { AlarmRequest, RangeRequest } from '../../proto/generated/etcd_rpc.js';
@@ -11,6 +10,7 @@ import { INTERNAL_PRINCIPAL } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
 import { alarmName } from '../../store/index.js';
 import { healthCounter } from '../metrics/health.js';
+import type { Registry } from '../metrics/registry.js';
 import type { ServerStreamHandler } from './method.js';
 import { type MemberGate, type Method, method, type StreamMethod } from './method.js';
 

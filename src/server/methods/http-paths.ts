@@ -1,10 +1,10 @@
-import type { Registry } from 'prom-client';
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import type { MemberListResponse } from '../../proto/generated/etcd_rpc.js';
 import type { RenderStatusResponse } from '../../proto/generated/render.js';
 import type { MemberService, MemberStatistics, MemberStatus } from '../../store/index.js';
 import { fileDescriptorLimit } from '../metrics/file-descriptors.js';
+import type { Registry } from '../metrics/registry.js';
 import { type CheckResult, checkPaths, type Health, memberHealth } from './health.js';
 import { type Method, method } from './method.js';
 import type { RenderControl } from './render-control.js';
@@ -60,16 +60,16 @@ export function memberPaths({ member, clock, versions, render, registry }: Membe
     ...(render === undefined ? {} : { '/readyz/render': renderReadiness(render, clock) }),
     ...(registry === undefined
       ? {}
-      : { '/metrics': metrics(registry), '/debug/vars': debugVariables(member, registry) }),
+      : { '/metrics': metrics(registry), '/debug/vars': debugVariables(member) }),
   };
 }
 
-function debugVariables(member: MemberService, registry: Registry): Method<unknown, DebugVariables> {
+function debugVariables(member: MemberService): Method<unknown, DebugVariables> {
   return method({
     permission: 'none',
     run: async () => {
       const { memberId, role } = member.statistics();
-      return { ...member.status(), memberId, role, fileDescriptorLimit: await fileDescriptorLimit(registry) };
+      return { ...member.status(), memberId, role, fileDescriptorLimit: await fileDescriptorLimit() };
     },
   });
 }
@@ -134,7 +134,7 @@ function version(
 export function metrics(registry: Registry): Method<unknown, PathResults['/metrics']> {
   return method({
     permission: 'none',
-    run: async () => ({ contentType: registry.contentType, body: await registry.metrics() }),
+    run: () => registry.scrape(),
   });
 }
 

@@ -1,4 +1,3 @@
-import type { Registry } from 'prom-client';
 import type { Clock } from '../../lib/io/index.js';
 import type { ElectionService } from '../../proto/generated/etcd_election.js';
 import type { LockService } from '../../proto/generated/etcd_lock.js';
@@ -16,6 +15,7 @@ import type { MemberService } from '../../store/index.js';
 import { parsePeerUrls } from '../../store/index.js';
 import type { Snapshots } from '../../store/snapshot/index.js';
 import { memberRenderAuthorizer } from '../authorization/render-authorizer.js';
+import type { Registry } from '../metrics/registry.js';
 import { type AuthMethods, authMethods } from './auth.js';
 import { electionMethods } from './concurrency/election.js';
 import { lockMethods } from './concurrency/lock.js';

@@ -1,9 +1,8 @@
-import { Gauge, type Registry } from 'prom-client';
 import { isStarted } from '../../store/cluster/index.js';
 import type { Member } from '../../store/index.js';
 import type { Transport } from '../../store/transport/index.js';
 import { type ApiVersions, duringDowngrade } from '../methods/versions.js';
-import { registerSeries } from './series.js';
+import type { Registry } from './registry.js';
 
 /** Registers who this member is, and which others it knows and reaches. As in etcd, the labels carry the information. */
 export function registerClusterMetrics(
@@ -14,12 +13,9 @@ export function registerClusterMetrics(
 ): void {
   const self = member.identity.memberId;
   const info = (name: string, label: string, meaning: string, read: () => string) =>
-    registerSeries(
-      registry,
-      Gauge,
-      { name, help: `Always 1; the label is ${meaning}.`, labelNames: [label] },
-      () => [[1, { [label]: read() }]],
-    );
+    registry.gauge({ name, help: `Always 1; the label is ${meaning}.`, labelNames: [label] }, () => [
+      [1, { [label]: read() }],
+    ]);
   info('etcd_server_id', 'server_id', 'the ID of this member', () => self.toString(16));
   info('etcd_server_version', 'server_version', 'the version of etcd that it reports', () => versions.server);
   info('etcd_cluster_version', 'cluster_version', 'the version of the cluster', () =>
@@ -39,13 +35,13 @@ export function registerClusterMetrics(
     help: '1 for each member, this one included.',
     labelNames,
   };
-  registerSeries(registry, Gauge, known, () => startedIds().map((id) => [1, labels(id)]));
+  registry.gauge(known, () => startedIds().map((id) => [1, labels(id)]));
   const active = {
     name: 'etcd_network_active_peers',
     help: 'Whether another member is connected (1 or 0).',
     labelNames,
   };
-  registerSeries(registry, Gauge, active, () =>
+  registry.gauge(active, () =>
     startedIds()
       .filter((id) => id !== self)
       .map((id) => [transport.activeSince(id) === undefined ? 0 : 1, labels(id)]),

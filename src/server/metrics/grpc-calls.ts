@@ -1,9 +1,8 @@
-import { Counter, type Registry } from 'prom-client';
 import { Histogram } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import type { Definition } from '../grpc/call.js';
 import { codeName } from '../grpc/status.js';
-import { registerHistogram, registerSeries } from './series.js';
+import type { Registry } from './registry.js';
 
 /** Upper bounds in seconds, as in etcd. */
 const BOUNDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
@@ -65,19 +64,14 @@ export class CallCounts {
     const labelNames = ['grpc_type', 'grpc_service', 'grpc_method'];
 
     const started = { name: 'grpc_server_started_total', help: 'Calls started on the server.', labelNames };
-    registerSeries(registry, Counter, started, () =>
-      [...methods.values()].map((counts) => [counts.started, counts.labels]),
-    );
+    registry.counter(started, () => [...methods.values()].map((counts) => [counts.started, counts.labels]));
     for (const [direction, field] of [
       ['received', 'messagesReceived'],
       ['sent', 'messagesSent'],
     ] as const) {
       const name = `grpc_server_msg_${direction}_total`;
-      registerSeries(
-        registry,
-        Counter,
-        { name, help: `Messages ${direction} by the server.`, labelNames },
-        () => [...methods.values()].map((counts) => [counts[field], counts.labels]),
+      registry.counter({ name, help: `Messages ${direction} by the server.`, labelNames }, () =>
+        [...methods.values()].map((counts) => [counts[field], counts.labels]),
       );
     }
     const handled = {
@@ -85,7 +79,7 @@ export class CallCounts {
       help: 'Calls completed on the server, by outcome.',
       labelNames: [...labelNames, 'grpc_code'],
     };
-    registerSeries(registry, Counter, handled, () =>
+    registry.counter(handled, () =>
       [...methods.values()].flatMap(({ labels, started, byCode }) =>
         // rate() misses the first error unless the series exists before it. Methods that were never called get only the
         // series for OK.
@@ -99,7 +93,7 @@ export class CallCounts {
       help: 'Time from the start of a call to its end, in seconds.',
       labelNames,
     };
-    registerHistogram(registry, handling, () =>
+    registry.histogram(handling, () =>
       [...methods.values()]
         .filter(({ started }) => started > 0)
         .map((counts) => [counts.durations, counts.labels]),

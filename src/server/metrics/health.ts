@@ -1,11 +1,25 @@
-import { Counter, type Registry } from 'prom-client';
+import type { Registry } from './registry.js';
+
+type CountAnswer = (healthy: boolean) => void;
+
+const counters = new WeakMap<Registry, CountAnswer>();
 
 /** Returns a function that counts an answer of `/health`. All listeners of a member share the counters. */
-export function healthCounter(registry: Registry): (healthy: boolean) => void {
-  const counter = (name: string, help: string) =>
-    (registry.getSingleMetric(name) as Counter | undefined) ??
-    new Counter({ name, help, registers: [registry] });
-  const successes = counter('etcd_server_health_success', 'Number of times that /health has succeeded.');
-  const failures = counter('etcd_server_health_failures', 'Number of times that /health has failed.');
-  return (healthy) => (healthy ? successes : failures).inc();
+export function healthCounter(registry: Registry): CountAnswer {
+  const count = counters.get(registry) ?? registerCounters(registry);
+  counters.set(registry, count);
+  return count;
+}
+
+function registerCounters(registry: Registry): CountAnswer {
+  let successes = 0;
+  let failures = 0;
+  const counter = (name: string, help: string, read: () => number) =>
+    registry.counter({ name, help }, () => [[read()]]);
+  counter('etcd_server_health_success', 'Number of times that /health has succeeded.', () => successes);
+  counter('etcd_server_health_failures', 'Number of times that /health has failed.', () => failures);
+  return (healthy) => {
+    if (healthy) successes++;
+    else failures++;
+  };
 }

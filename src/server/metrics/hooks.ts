@@ -1,27 +1,26 @@
-import { Counter, Gauge, type Registry } from 'prom-client';
 import type { HookStatus } from '../../proto/generated/render.js';
 import { reasonName, stateName } from '../../proto/index.js';
 import type { StatusPoller } from '../methods/render-status.js';
-import { registerSeries } from './series.js';
+import type { Registry } from './registry.js';
 
 /** Registers the metrics of each hook. Counters restart with the renderer. */
 export function registerHookMetrics(registry: Registry, poller: StatusPoller): void {
   type Read = (hook: HookStatus) => number;
-  const register = (Metric: typeof Gauge | typeof Counter, name: string, help: string, read: Read): void =>
-    registerSeries(registry, Metric, { name: `confetd_hook_${name}`, help, labelNames: ['hook'] }, async () =>
+  const register = (type: 'gauge' | 'counter', name: string, help: string, read: Read): void =>
+    registry[type]({ name: `confetd_hook_${name}`, help, labelNames: ['hook'] }, async () =>
       (await poller.get()).hooks.map((hook) => [read(hook), { hook: hook.name }]),
     );
-  register(Gauge, 'backlog', 'Number of changes that the hook has yet to process.', (hook) => hook.backlog);
-  register(Counter, 'runs_total', 'Number of runs of the hook on this host.', (hook) => hook.runs);
-  register(Counter, 'failures_total', 'Number of failed runs.', (hook) => hook.failures);
+  register('gauge', 'backlog', 'Number of changes that the hook has yet to process.', (hook) => hook.backlog);
+  register('counter', 'runs_total', 'Number of runs of the hook on this host.', (hook) => hook.runs);
+  register('counter', 'failures_total', 'Number of failed runs.', (hook) => hook.failures);
   register(
-    Counter,
+    'counter',
     'gaps_total',
     'Number of times that the hook may have missed changes.',
     (hook) => hook.gaps,
   );
   register(
-    Counter,
+    'counter',
     'skipped_total',
     'Number of changes that an operator has skipped.',
     (hook) => hook.skipped,
@@ -31,7 +30,7 @@ export function registerHookMetrics(registry: Registry, poller: StatusPoller): v
     help: 'The state of the hook, and the reason if it is not up to date (always 1).',
     labelNames: ['hook', 'state', 'reason'],
   };
-  registerSeries(registry, Gauge, byState, async () =>
+  registry.gauge(byState, async () =>
     (await poller.get()).hooks.map(({ name, status }) => [
       1,
       { hook: name, state: stateName(status), reason: status?.reason ? reasonName(status.reason.code) : '' },

@@ -1,4 +1,3 @@
-import { collectDefaultMetrics, Registry } from 'prom-client';
 import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { type Clock, withTimeout } from '../../lib/io/index.js';
@@ -26,6 +25,7 @@ import {
 import { method } from '../methods/method.js';
 import type { RenderControl } from '../methods/render-control.js';
 import { parseMetricsAddress, parseMetricsUrl } from './addresses.js';
+import { Registry } from './registry.js';
 import { registerRenderMetrics } from './render.js';
 
 /** The components whose health and metrics the listener serves. */
@@ -183,7 +183,6 @@ function createMethods({
 
 function createRegistry(render: RenderControl | undefined, clock: Clock): Registry {
   const registry = new Registry();
-  collectDefaultMetrics({ register: registry });
   if (render !== undefined) registerRenderMetrics(registry, render, clock);
   return registry;
 }

@@ -1,7 +1,7 @@
-import { Counter, collectDefaultMetrics, Gauge, Histogram, type Registry } from 'prom-client';
+import { Histogram } from '../../lib/index.js';
 import type { MemberCounts, MemberService } from '../../store/index.js';
 import { registerFileDescriptorMetrics } from './file-descriptors.js';
-import { registerSeries } from './series.js';
+import type { Registry } from './registry.js';
 
 /** Callbacks through which the member reports the durations of its disk operations. */
 export interface MemberMeters {
@@ -24,7 +24,7 @@ export function registerSnapshotMetrics(
 ): void {
   const name = 'confetd_snapshot_last_success_timestamp_seconds';
   const help = 'Unix time of the newest snapshot in --snapshot-dir; 0 if there is none.';
-  registerSeries(registry, Gauge, { name, help }, () => [[scheduled.lastSuccessMs / 1000]]);
+  registry.gauge({ name, help }, () => [[scheduled.lastSuccessMs / 1000]]);
 }
 
 const COUNTERS: Readonly<Record<keyof MemberCounts, readonly [name: string, help: string]>> = {
@@ -49,22 +49,21 @@ const COUNTERS: Readonly<Record<keyof MemberCounts, readonly [name: string, help
 /** Registers what the member counts itself. */
 export function registerMemberCounts(registry: Registry, member: { counts(): MemberCounts }): void {
   for (const [field, [name, help]] of Object.entries(COUNTERS))
-    registerSeries(registry, Counter, { name, help }, () => [[member.counts()[field as keyof MemberCounts]]]);
+    registry.counter({ name, help }, () => [[member.counts()[field as keyof MemberCounts]]]);
 }
 
-/** Registers metrics with etcd's names wherever the meaning is the same, and the process's own metrics. */
+/** Registers metrics with etcd's names wherever the meaning is the same. */
 export function registerMetrics(
   registry: Registry,
   member: MemberService,
   proposals: ProposalCounts,
   quotaBytes: number,
 ): MemberMeters {
-  collectDefaultMetrics({ register: registry });
   registerFileDescriptorMetrics(registry);
   const gauge = (name: string, help: string, read: () => number) =>
-    registerSeries(registry, Gauge, { name, help }, () => [[read()]]);
+    registry.gauge({ name, help }, () => [[read()]]);
   const counter = (name: string, help: string, read: () => number) =>
-    registerSeries(registry, Counter, { name, help }, () => [[read()]]);
+    registry.counter({ name, help }, () => [[read()]]);
   const flag = (condition: boolean) => (condition ? 1 : 0);
   const { memberId } = member.identity;
   gauge('etcd_server_has_leader', 'Whether a leader is known (1 or 0).', () => flag(member.leader !== 0n));
@@ -109,12 +108,8 @@ export function registerMetrics(
   // etcd's buckets: from 1 ms to 8 s, each twice the previous one.
   const buckets = Array.from({ length: 14 }, (_, power) => 0.001 * 2 ** power);
   const durations = (name: string, operation: string) => {
-    const histogram = new Histogram({
-      name,
-      help: `Duration of ${operation} in seconds.`,
-      buckets,
-      registers: [registry],
-    });
+    const histogram = new Histogram(buckets);
+    registry.histogram({ name, help: `Duration of ${operation} in seconds.` }, () => [[histogram]]);
     return (seconds: number) => histogram.observe(seconds);
   };
   return {

@@ -1,4 +1,3 @@
-import { Counter, Gauge, type Registry } from 'prom-client';
 import type { Clock } from '../../lib/io/index.js';
 import {
   Reason_Code,
@@ -10,7 +9,7 @@ import { reasonName, STATES, stateName } from '../../proto/index.js';
 import type { RenderControl } from '../methods/render-control.js';
 import { StatusPoller } from '../methods/render-status.js';
 import { registerHookMetrics } from './hooks.js';
-import { registerHistogram, registerSeries } from './series.js';
+import type { Registry } from './registry.js';
 
 /**
  * Registers metrics of the renderer and its source (the backend that the keys come from). They are requested from the
@@ -19,7 +18,7 @@ import { registerHistogram, registerSeries } from './series.js';
 export function registerRenderMetrics(registry: Registry, render: RenderControl, clock: Clock): void {
   const poller = new StatusPoller(render, clock);
   const gauge = (name: string, help: string, read: (status: RenderStatusResponse) => number): void =>
-    registerSeries(registry, Gauge, { name, help }, async () => [[read(await poller.get())]]);
+    registry.gauge({ name, help }, async () => [[read(await poller.get())]]);
   // The key source is `idle` if no resource needs any keys, which counts as connected.
   const connected = ({ sourceState }: RenderStatusResponse): boolean =>
     sourceState === 'connected' || sourceState === 'idle';
@@ -53,7 +52,7 @@ export function registerRenderMetrics(registry: Registry, render: RenderControl,
     help: 'Number of resources by state.',
     labelNames: ['state'],
   };
-  registerSeries(registry, Gauge, byState, async () => {
+  registry.gauge(byState, async () => {
     const { resources } = await poller.get();
     return STATES.map((state) => [
       resources.filter(({ status }) => stateName(status) === state).length,
@@ -69,21 +68,14 @@ const MAX_SERIES = 2_000;
 function registerResourceMetrics(registry: Registry, poller: StatusPoller): void {
   const labelNames = ['resource', 'dest'];
   type Read = (resource: ResourceStatus) => number;
-  const register = (Metric: typeof Gauge | typeof Counter, name: string, help: string, read: Read): void =>
-    registerSeries(
-      registry,
-      Metric,
-      { name: `confetd_render_resource_${name}`, help, labelNames },
-      async () => {
-        const resources = (await poller.get()).resources.slice(0, MAX_SERIES);
-        return resources.map((resource) => [
-          read(resource),
-          { resource: resource.name, dest: resource.dest },
-        ]);
-      },
-    );
-  const gauge = (name: string, help: string, read: Read) => register(Gauge, name, help, read);
-  const counter = (name: string, help: string, read: Read) => register(Counter, `${name}_total`, help, read);
+  const register = (type: 'gauge' | 'counter', name: string, help: string, read: Read): void =>
+    registry[type]({ name: `confetd_render_resource_${name}`, help, labelNames }, async () => {
+      const resources = (await poller.get()).resources.slice(0, MAX_SERIES);
+      return resources.map((resource) => [read(resource), { resource: resource.name, dest: resource.dest }]);
+    });
+  const gauge = (name: string, help: string, read: Read) => register('gauge', name, help, read);
+  const counter = (name: string, help: string, read: Read) =>
+    register('counter', `${name}_total`, help, read);
   gauge('ready', 'Whether the file is up to date (1 or 0).', ({ status }) =>
     stateName(status) === 'up_to_date' ? 1 : 0,
   );
@@ -148,7 +140,7 @@ function registerStates(registry: Registry, poller: StatusPoller): void {
     help: 'The state of the file, and the reason if it is not up to date (always 1).',
     labelNames: ['resource', 'dest', 'state', 'reason'],
   };
-  registerSeries(registry, Gauge, metric, async () =>
+  registry.gauge(metric, async () =>
     (await poller.get()).resources.slice(0, MAX_SERIES).map(({ name, dest, status }) => {
       const reason = status?.reason === undefined ? '' : reasonName(status.reason.code);
       return [1, { resource: name, dest, state: stateName(status), reason }];
@@ -161,7 +153,7 @@ function registerDurations(registry: Registry, poller: StatusPoller): void {
   const named = async (...names: readonly string[]) =>
     (await poller.get()).histograms.filter(({ name }) => names.includes(name));
   const histogram = (name: string, help: string, histogramName: string): void =>
-    registerHistogram(registry, { name: `confetd_render_${name}_seconds`, help }, async () =>
+    registry.histogram({ name: `confetd_render_${name}_seconds`, help }, async () =>
       (await named(histogramName)).map((durations) => [durations]),
     );
   histogram('duration', 'Duration of rendering a template in seconds, including lookups.', 'render');
@@ -172,7 +164,7 @@ function registerDurations(registry: Registry, poller: StatusPoller): void {
   );
   const name = 'confetd_render_command_duration_seconds';
   const help = 'Duration of check, verify and reload commands in seconds.';
-  registerHistogram(registry, { name, help, labelNames: ['command'] }, async () =>
+  registry.histogram({ name, help, labelNames: ['command'] }, async () =>
     (await named('check', 'verify', 'reload')).map((durations) => [durations, { command: durations.name }]),
   );
 }

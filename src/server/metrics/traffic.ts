@@ -1,6 +1,5 @@
-import { Counter, type Registry } from 'prom-client';
 import type { PeerStats } from '../../store/transport/index.js';
-import { registerHistogram, registerSeries } from './series.js';
+import type { Registry } from './registry.js';
 
 /** Registers the traffic of gRPC clients, including HTTP/2 framing. */
 export function registerClientTraffic(
@@ -12,18 +11,15 @@ export function registerClientTraffic(
     ['sent', 'Number of bytes sent to gRPC clients.'],
   ] as const) {
     const name = `etcd_network_client_grpc_${direction}_bytes_total`;
-    registerSeries(registry, Counter, { name, help }, () => [[bytes[direction]]]);
+    registry.counter({ name, help }, () => [[bytes[direction]]]);
   }
 }
 
 /** Registers the traffic between this member and each of the others, by member ID. */
 export function registerPeerTraffic(registry: Registry, peers: ReadonlyMap<bigint, PeerStats>): void {
   const counter = (name: string, help: string, label: 'To' | 'From', read: (counts: PeerStats) => number) =>
-    registerSeries(
-      registry,
-      Counter,
-      { name: `etcd_network_peer_${name}_total`, help, labelNames: [label] },
-      () => [...peers].map(([id, counts]) => [read(counts), { [label]: id.toString(16) }]),
+    registry.counter({ name: `etcd_network_peer_${name}_total`, help, labelNames: [label] }, () =>
+      [...peers].map(([id, counts]) => [read(counts), { [label]: id.toString(16) }]),
     );
   counter('sent_bytes', 'Number of bytes sent to a member.', 'To', ({ sentBytes }) => sentBytes);
   counter('received_bytes', 'Number of bytes received from a member.', 'From', (peer) => peer.receivedBytes);
@@ -35,7 +31,7 @@ export function registerPeerTraffic(registry: Registry, peers: ReadonlyMap<bigin
   );
   const name = 'etcd_network_peer_round_trip_time_seconds';
   const help = 'Time until a member responds to a ping, in seconds.';
-  registerHistogram(registry, { name, help, labelNames: ['To'] }, () =>
+  registry.histogram({ name, help, labelNames: ['To'] }, () =>
     [...peers].map(([id, { roundTrips }]) => [roundTrips, { To: id.toString(16) }]),
   );
 }

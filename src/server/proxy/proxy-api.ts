@@ -1,4 +1,3 @@
-import type { Registry } from 'prom-client';
 import type { Clock, Log } from '../../lib/io/index.js';
 import type { GoJson } from '../../lib/text/index.js';
 import { RenderService } from '../../proto/generated/render.js';
@@ -22,6 +21,7 @@ import type { ListenerTls } from '../listener/tls-files.js';
 import { livez, metrics, renderReadiness } from '../methods/http-paths.js';
 import { renderMethods } from '../methods/render.js';
 import type { RenderControl } from '../methods/render-control.js';
+import type { Registry } from '../metrics/registry.js';
 import type { GrpcForwarder } from './grpc-forwarder.js';
 
 const MAX_BODY_BYTES = 64 * 1024;

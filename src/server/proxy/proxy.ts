@@ -1,4 +1,3 @@
-import { Counter, collectDefaultMetrics, Gauge, Registry } from 'prom-client';
 import type { Clock, Log, Random } from '../../lib/io/index.js';
 import { rateLimitedLog } from '../../lib/io/index.js';
 import type { PeerTls } from '../../store/transport/index.js';
@@ -7,8 +6,8 @@ import type { BrowserPolicy } from '../http/browser-policy.js';
 import type { BoundAddress } from '../listener/listen-url.js';
 import type { ListenerTls } from '../listener/tls-files.js';
 import type { RenderControl } from '../methods/render-control.js';
+import { Registry } from '../metrics/registry.js';
 import { registerRenderMetrics } from '../metrics/render.js';
-import { registerSeries } from '../metrics/series.js';
 import { ClusterAuthentication } from './cluster-authentication.js';
 import { Endpoints } from './endpoints.js';
 import { GrpcForwarder } from './grpc-forwarder.js';
@@ -89,13 +88,13 @@ export class ClusterProxy {
     this.#grpc = new GrpcForwarder({
       ...common,
       connections: this.#connections,
-      onDropped: () => dropped.inc({ protocol: 'grpc' }),
+      onDropped: () => dropped.grpc++,
     });
     this.#http = new HttpForwarder({
       ...common,
       timeouts,
       tls,
-      onDropped: () => dropped.inc({ protocol: 'http' }),
+      onDropped: () => dropped.http++,
     });
   }
 
@@ -150,20 +149,24 @@ export class ClusterProxy {
     return response?.text.includes(this.#loopDetector.name) === true;
   }
 
-  #registerMetrics(): Counter<'protocol'> {
+  /** Returns the counts of dropped requests, for the caller to increase. */
+  #registerMetrics(): Record<'grpc' | 'http', number> {
     const endpoints = this.#endpoints;
-    collectDefaultMetrics({ register: this.registry });
     const name = 'confetd_proxy_members';
     const help = 'Client URLs of members, by whether requests are forwarded to them.';
-    registerSeries(this.registry, Gauge, { name, help, labelNames: ['state'] }, () => [
+    this.registry.gauge({ name, help, labelNames: ['state'] }, () => [
       [endpoints.available.length, { state: 'available' }],
       [endpoints.all.length - endpoints.available.length, { state: 'failed' }],
     ]);
-    return new Counter({
+    const dropped = { grpc: 0, http: 0 };
+    const description = {
       name: 'confetd_proxy_requests_dropped_total',
       help: 'Requests that the proxy rejected or could not forward.',
       labelNames: ['protocol'],
-      registers: [this.registry],
-    });
+    };
+    this.registry.counter(description, () =>
+      Object.entries(dropped).map(([protocol, count]) => [count, { protocol }]),
+    );
+    return dropped;
   }
 }

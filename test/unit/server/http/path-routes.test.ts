@@ -1,4 +1,3 @@
-import { Registry } from 'prom-client';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   AlarmRequest_AlarmAction,
@@ -7,6 +6,7 @@ import {
   PutRequest,
 } from '../../../../src/proto/generated/etcd_rpc.js';
 import { registerMetrics } from '../../../../src/server/metrics/member.js';
+import { Registry } from '../../../../src/server/metrics/registry.js';
 import type { FakeMember } from '../fake-member.js';
 import { Harness } from '../harness.js';
 
@@ -123,7 +123,6 @@ describe('/metrics', () => {
     await harness.callError(KVService.put, PutRequest.fromPartial({}));
     const { status, body } = await get('/metrics');
     await harness.stop();
-    registry.clear();
     expect(status).toBe(200);
     const put = 'grpc_type="unary",grpc_service="etcdserverpb.KV",grpc_method="Put"';
     for (const line of [

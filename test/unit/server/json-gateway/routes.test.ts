@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { createInterface } from 'node:readline';
-import { Registry } from 'prom-client';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { PutRequest } from '../../../../src/proto/generated/etcd_rpc.js';
+import { Registry } from '../../../../src/server/metrics/registry.js';
 import { Harness } from '../harness.js';
 
 const base64 = (text: string) => Buffer.from(text).toString('base64');
@@ -92,7 +92,7 @@ describe('the JSON gateway', () => {
     for await (const line of createInterface(response)) lines.push(JSON.parse(line).result.ID);
     expect(lines).toEqual(['7', '8', '7']);
     expect(await post('/lease/keepalive', '')).toEqual([200, '']);
-    expect(await registry.metrics()).toContain(
+    expect((await registry.scrape()).body).toContain(
       'grpc_server_handled_total{grpc_type="bidi_stream",grpc_service="etcdserverpb.Lease",grpc_method="LeaseKeepAlive",grpc_code="OK"} 2',
     );
   });

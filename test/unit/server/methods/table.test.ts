@@ -1,5 +1,4 @@
 import { Client, credentials, type ServiceDefinition, type ServiceError } from '@grpc/grpc-js';
-import { Registry } from 'prom-client';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { ConfetdError } from '../../../../src/lib/errors.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
@@ -13,6 +12,7 @@ import { RenderService } from '../../../../src/proto/generated/render.js';
 import { ClientApi } from '../../../../src/server/client-api.js';
 import { PATHS, PREFIXES } from '../../../../src/server/json-gateway/paths.js';
 import { createMethodTable, type MethodTable } from '../../../../src/server/methods/table.js';
+import { Registry } from '../../../../src/server/metrics/registry.js';
 import { v2Routes } from '../../../../src/server/v2-http/routes.js';
 import { FakeMember } from '../fake-member.js';
 

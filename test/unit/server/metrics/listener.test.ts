@@ -1,5 +1,4 @@
 import { createServer } from 'node:net';
-import { Registry } from 'prom-client';
 import { afterEach, describe, expect, it } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
@@ -11,6 +10,7 @@ import {
   openMetricsListener,
   openMetricsListeners,
 } from '../../../../src/server/metrics/listener.js';
+import { Registry } from '../../../../src/server/metrics/registry.js';
 import { failed, pending, upToDate } from '../../../support/file-status.js';
 import { FakeMember } from '../../server/fake-member.js';
 
@@ -104,9 +104,12 @@ describe('--metrics-addr', () => {
 
   it('shows a member’s series, and of a plain store nothing about files', async () => {
     const registry = new Registry();
-    registry.setDefaultLabels({ of: 'member' });
+    registry.gauge({ name: 'of_member', help: 'A series.' }, () => [[1]]);
     const get = await open(undefined, registry);
-    expect(await get('/metrics')).toEqual([200, '\n']);
+    const [status, series] = await get('/metrics');
+    expect(status).toBe(200);
+    expect(series).toContain('\nof_member 1\n');
+    expect(series).not.toContain('confetd_');
     expect(await get('/ready')).toEqual([200, 'ok']);
     expect((await get('/readyz/render'))[0]).toBe(404);
   });

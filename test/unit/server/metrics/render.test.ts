@@ -1,6 +1,6 @@
-import { Registry } from 'prom-client';
 import { expect, test } from 'vitest';
 import { RenderStatusResponse, ResourceStatus, type Status } from '../../../../src/proto/generated/render.js';
+import { Registry } from '../../../../src/server/metrics/registry.js';
 import { registerRenderMetrics } from '../../../../src/server/metrics/render.js';
 import { VirtualClock } from '../../../sim/clock.js';
 import { blocked, UNVERIFIED, upToDate } from '../../../support/file-status.js';
@@ -35,8 +35,8 @@ function setup() {
       status = next;
     },
     async scrape(): Promise<Record<string, number>> {
-      const text = await registry.metrics();
-      const lines = text.split('\n').filter((line) => line !== '' && !line.startsWith('#'));
+      const text = (await registry.scrape()).body;
+      const lines = text.split('\n').filter((line) => line.startsWith('confetd_'));
       return Object.fromEntries(
         lines.map((line) => {
           const [name = '', value] = line.split(' ');

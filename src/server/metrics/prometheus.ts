@@ -1,0 +1,79 @@
+// The only module that imports prom-client. It is loaded at the first scrape.
+import { setTimeout } from 'node:timers/promises';
+import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
+import type { Buckets, Metric, Sample } from './registry.js';
+
+/** Interval at which the delay of the event loop is sampled. */
+const SAMPLE_INTERVAL_MS = 10;
+
+/** All listeners share it, so that the event loop is sampled only once. */
+let processRegistry: Promise<Registry> | undefined;
+
+export async function scrape(metrics: readonly Metric[]): Promise<{ contentType: string; body: string }> {
+  const registry = Registry.merge([await processMetrics()]);
+  for (const metric of metrics) register(registry, metric);
+  return { contentType: registry.contentType, body: await registry.metrics() };
+}
+
+/** Reads one of the process's own gauges; undefined where the system doesn't have it. */
+export async function readProcessGauge(name: string): Promise<number | undefined> {
+  return (await (await processMetrics()).getSingleMetric(name)?.get())?.values[0]?.value;
+}
+
+function processMetrics(): Promise<Registry> {
+  processRegistry ??= startProcessMetrics();
+  return processRegistry;
+}
+
+async function startProcessMetrics(): Promise<Registry> {
+  const registry = new Registry();
+  collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: SAMPLE_INTERVAL_MS });
+  // prom-client counts processor time only from its own start.
+  const { user, system } = process.cpuUsage();
+  for (const [name, microseconds] of [
+    ['process_cpu_user_seconds_total', user],
+    ['process_cpu_system_seconds_total', system],
+    ['process_cpu_seconds_total', user + system],
+  ] as const)
+    (registry.getSingleMetric(name) as Counter).inc(microseconds / 1e6);
+  // The statistics are meaningless before the second sample. On a busy thread, one long wait could include only one.
+  for (let samples = 0; samples < 3; samples++) await setTimeout(SAMPLE_INTERVAL_MS);
+  return registry;
+}
+
+function register(registry: Registry, metric: Metric): void {
+  const { name, help, labelNames = [] } = metric;
+  const options = { name, help, labelNames, registers: [registry] };
+  if (metric.type === 'histogram') {
+    Object.assign(new Histogram(options), {
+      // The registry calls this for the text format, although its types don't declare it.
+      async getForPromString() {
+        const values = (await metric.read()).flatMap((sample) => histogramLines(name, sample));
+        return { name, help, type: 'histogram', aggregator: 'sum', values };
+      },
+    });
+    return;
+  }
+  new (metric.type === 'gauge' ? Gauge : Counter)({
+    ...options,
+    async collect(this: Gauge | Counter) {
+      for (const [value, labels = {}] of await metric.read()) this.inc(labels, value);
+    },
+  });
+}
+
+function histogramLines(name: string, [{ bounds, counts, sum }, sharedLabels = {}]: Sample<Buckets>) {
+  const line = (suffix: string, value: number, le?: number | string) => ({
+    metricName: `${name}_${suffix}`,
+    labels: le === undefined ? {} : { le },
+    sharedLabels,
+    value,
+  });
+  let cumulative = 0;
+  const buckets = bounds.map((bound, at) => {
+    cumulative += counts[at] ?? 0;
+    return line('bucket', cumulative, bound);
+  });
+  const count = counts.reduce((total, value) => total + value, 0);
+  return [...buckets, line('bucket', count, '+Inf'), line('sum', sum), line('count', count)];
+}

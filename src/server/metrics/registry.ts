@@ -1,0 +1,44 @@
+import type { Histogram } from '../../lib/index.js';
+
+export interface Description {
+  readonly name: string;
+  readonly help: string;
+  readonly labelNames?: readonly string[];
+}
+
+export type Sample<Value> = readonly [value: Value, labels?: Readonly<Record<string, string>>];
+/** Returns the value and the labels of each series. Series that it no longer returns are removed. */
+export type Read<Value> = () => readonly Sample<Value>[] | Promise<readonly Sample<Value>[]>;
+export type Buckets = Pick<Histogram, 'bounds' | 'counts' | 'sum'>;
+
+export type Metric = Description &
+  (
+    | { readonly type: 'gauge' | 'counter'; readonly read: Read<number> }
+    | { readonly type: 'histogram'; readonly read: Read<Buckets> }
+  );
+
+/**
+ * The metrics of a daemon. Their values are kept elsewhere, possibly in another thread, and are read at each scrape. So
+ * prom-client, and its sampling of the event loop, cost nothing until the first one.
+ */
+export class Registry {
+  readonly #metrics: Metric[] = [];
+
+  gauge(description: Description, read: Read<number>): void {
+    this.#metrics.push({ ...description, type: 'gauge', read });
+  }
+
+  counter(description: Description, read: Read<number>): void {
+    this.#metrics.push({ ...description, type: 'counter', read });
+  }
+
+  histogram(description: Description, read: Read<Buckets>): void {
+    this.#metrics.push({ ...description, type: 'histogram', read });
+  }
+
+  /** These metrics and those of the process, in Prometheus's text format. */
+  async scrape(): Promise<{ readonly contentType: string; readonly body: string }> {
+    const { scrape } = await import('./prometheus.js');
+    return await scrape(this.#metrics);
+  }
+}
