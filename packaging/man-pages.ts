@@ -1,5 +1,5 @@
 // Writes confetd(8) and confetctl(1) into a directory, from the definitions that --help uses.
-// Run by packaging/tree.mjs, which bundles it first.
+// Run by packaging/debian/rules.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { GLOBAL_FLAGS } from '../src/cli/confetctl/globals.js';

@@ -67,7 +67,8 @@ function loadAddon(name, module) {
     const advice = existsSync('/proc/self/fd')
       ? `it needs glibc 2.34 or newer, and permission to run code from memfd_create(2) (${cause.message})`
       : 'mount /proc';
-    throw new Error(`the executable can't load its addon ${name}: ${advice}`, { cause });
+    const error = new Error(`the executable can't load its addon ${name}: ${advice}`, { cause });
+    throw Object.assign(error, { code: 'ERR_DLOPEN_FAILED' });
   }
 }
 

@@ -101,3 +101,8 @@ export function systemError(code: string, message: string): Error {
 export function systemCode(error: unknown): string | undefined {
   return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
 }
+
+/** Whether an addon can't be loaded on this system. No advice about the file or the disk at hand would help then. */
+export function isAddonError(error: unknown): boolean {
+  return systemCode(error) === 'ERR_DLOPEN_FAILED';
+}

@@ -34,6 +34,7 @@ export {
   type ErrorCode,
   type ErrorPosition,
   GRPC_STATUS,
+  isAddonError,
   isErrorCode,
   messageOf,
   positionOf,

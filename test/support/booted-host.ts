@@ -9,14 +9,26 @@
 //
 // The first run needs a network: it downloads Debian and the package's Node.js.
 import { type ChildProcessWithoutNullStreams, execFileSync, spawn } from 'node:child_process';
-import { createHash, randomUUID } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
-import { basename, dirname, join, resolve } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import {
+  BUILD_TIMEOUT_MS,
+  builtExecutable,
+  COMMAND_TIMEOUT_MS,
+  cached,
+  checkedOut,
+  debianPackage,
+  debianTree,
+  digest,
+  digestOfFiles,
+  succeed,
+} from './builds.js';
 import { type Result, run } from './child.js';
 import { NIGHTLY } from './nightly.js';
-import { missing, peers, peersDirectory } from './peers.js';
+import { missing, peers } from './peers.js';
 
 export type Suite = 'bookworm' | 'trixie';
 
@@ -24,15 +36,14 @@ export type Suite = 'bookworm' | 'trixie';
 export const SUITES: readonly Suite[] = NIGHTLY ? ['trixie', 'bookworm'] : ['trixie'];
 
 /** Installed on every host, besides Debian's minimal system. nginx and HAProxy run with Debian's own configuration. */
-const PACKAGES = 'systemd,systemd-sysv,dbus,adduser,procps,iproute2,curl,nginx,haproxy,etcd-client';
+const PACKAGES =
+  'systemd,systemd-sysv,dbus,adduser,procps,iproute2,curl,nginx,haproxy,etcd-client,libatomic1';
 
 /**
  * The timeout of a test or hook that may be the first to boot a host, and so has to build the base tree and the
  * package.
  */
-export const FIRST_BOOT_TIMEOUT_MS = 900_000;
-
-const COMMAND_TIMEOUT_MS = 120_000;
+export const FIRST_BOOT_TIMEOUT_MS = BUILD_TIMEOUT_MS;
 
 /** Returns false and prints the reason if hosts can't be booted here. With TEST_REQUIRE_PEERS=1 it throws instead. */
 export function canBootHosts(): boolean {
@@ -40,34 +51,8 @@ export function canBootHosts(): boolean {
   return peers('debootstrap', 'systemd-nspawn', 'dh');
 }
 
-async function succeed(program: string, args: readonly string[], timeoutMs?: number): Promise<string> {
-  const { code, stdout, stderr } = await run(program, args, { timeoutMs: timeoutMs ?? COMMAND_TIMEOUT_MS });
-  if (code !== 0) throw new Error(`${program} ${args.join(' ')}: exit ${code}\n${stdout}${stderr}`);
-  return stdout;
-}
-
-/** Creates `directory` unless it exists, with a script that fills the directory "$1". Safe with parallel test workers. */
-async function cached(directory: string, script: string): Promise<string> {
-  if (existsSync(directory)) return directory;
-  mkdirSync(dirname(directory), { recursive: true });
-  const create = `[ ! -e "$0" ] || exit 0; rm -rf "$1"; mkdir -m 755 "$1"; ${script}; mv "$1" "$0"`;
-  // debootstrap mounts /proc. The mount namespace keeps that from outliving an interrupted run.
-  const isolated = ['unshare', '--mount', 'sh', '-ec', create, directory, `${directory}.new`];
-  await succeed('flock', [`${dirname(directory)}/lock`, ...isolated], FIRST_BOOT_TIMEOUT_MS);
-  return directory;
-}
-
-function digest(parts: readonly (string | Buffer)[]): string {
-  const hash = createHash('sha256');
-  for (const part of parts) hash.update(part);
-  return hash.digest('hex').slice(0, 12);
-}
-
-/** The read-only lower layer of all hosts of a release. With an empty machine ID, each host generates its own. */
-export function baseTree(suite: Suite): Promise<string> {
-  const script = `debootstrap --variant=minbase --include=${PACKAGES} ${suite} "$1"; : >"$1/etc/machine-id"`;
-  return cached(join(peersDirectory(), 'hosts', `${suite}-${digest([script])}`), script);
-}
+/** The read-only lower layer of all hosts of a release. */
+export const baseTree = (suite: Suite): Promise<string> => debianTree(suite, PACKAGES);
 
 /** The base tree with the daemons of all recipes, none of which is enabled. It takes minutes to build, and 1 GB. */
 async function treeWithDaemons(suite: Suite): Promise<string> {
@@ -76,20 +61,12 @@ async function treeWithDaemons(suite: Suite): Promise<string> {
   return cached(`${base}-daemons-${digest([readFileSync(script)])}`, `${script} '${base}' "$1"`);
 }
 
-async function checkedOut(paths: string): Promise<string[]> {
-  const listed = await succeed('git', ['ls-files', '-co', '--exclude-standard', ...paths.split(' ')]);
-  return listed.split('\n').filter((path) => existsSync(path));
-}
-
-const digestOfFiles = (paths: readonly string[]) =>
-  digest(paths.flatMap((path) => [path, readFileSync(path)]));
-
-/** What hosts with a preinstalled package get from the checkout, so that a change of it needs no new package. */
-const MOUNTED = ['dist', 'services'];
-
-/** Returns a layer for `tree` with the files that installing the package adds or changes. */
+/**
+ * Returns a layer for `tree` with the files that installing the package adds or changes. Hosts mount the current
+ * executable over the package's, so that a change of the code needs no new layer.
+ */
 async function packageLayer(tree: string): Promise<string> {
-  const inputs = digestOfFiles(await checkedOut('bin packaging package-lock.json'));
+  const inputs = digestOfFiles(await checkedOut('packaging'));
   const directory = join(dirname(tree), 'packages', `${basename(tree)}-${inputs}`);
   if (existsSync(directory)) return directory;
   const script = `find '${dirname(directory)}' -mindepth 1 -maxdepth 1 -type d -mtime +1 -exec rm -r {} +
@@ -99,18 +76,6 @@ async function packageLayer(tree: string): Promise<string> {
     cp "$deb" /mnt/root/confetd.deb; chroot /mnt/root dpkg --install /confetd.deb; rm /mnt/root/confetd.deb
     cp -a /mnt/upper/. "$1"; touch "$1"`;
   return cached(directory, script);
-}
-
-/** Returns the Debian package of this checkout and its dist/. It is rebuilt only after a change. */
-async function debianPackage(): Promise<string> {
-  const sources = await checkedOut('bin conf.d packaging services templates package.json package-lock.json');
-  const built = ['dist/main', 'dist/ui'].flatMap((path) => readdirSync(path).map((name) => join(path, name)));
-  const directory = await cached(
-    resolve('out/test-deb', digestOfFiles([...sources, ...built])),
-    // Each package takes 150 MB, so those of earlier runs are removed.
-    'find out/test-deb -mindepth 1 -maxdepth 1 -type d -mmin +30 -exec rm -r {} +; packaging/deb --quick "$1"',
-  );
-  return join(directory, readdirSync(directory).find((name) => name.endsWith('.deb')) ?? '');
 }
 
 /**
@@ -218,7 +183,7 @@ export class BootedHost {
     const base = await (allDaemons ? treeWithDaemons(suite) : baseTree(suite));
     const tree = preinstalled ? `${await packageLayer(base)}:${base}` : base;
     const mounts = preinstalled
-      ? MOUNTED.map((path) => `--bind-ro=${resolve(path)}:/usr/lib/confetd/${path}`)
+      ? [`--bind-ro=${await builtExecutable()}:/usr/bin/confetd`]
       : [`--bind-ro=${await debianPackage()}:/opt/confetd.deb`];
     for (const [inside, outside] of Object.entries(options.mounts ?? {}))
       mounts.push(`--bind-ro=${outside}:${inside}`);

@@ -5,16 +5,14 @@ import { dirname, join, resolve } from 'node:path';
 export type CommandLine = readonly [program: string, ...args: string[]];
 
 const BIN = resolve(import.meta.dirname, '../../bin');
-const EXECUTABLE = process.env.TEST_EXECUTABLE;
+export const EXECUTABLE = process.env.TEST_EXECUTABLE && resolve(process.env.TEST_EXECUTABLE);
 
 /** For tests that need Node.js itself: the executable ignores NODE_OPTIONS, for example. */
 export const NPM_CONFETD: CommandLine = [process.execPath, join(BIN, 'confetd.cjs')];
 const NPM_CONFETCTL: CommandLine = [process.execPath, join(BIN, 'confetctl.cjs')];
 
-export const CONFETD: CommandLine = EXECUTABLE ? [resolve(EXECUTABLE)] : NPM_CONFETD;
-export const CONFETCTL: CommandLine = EXECUTABLE
-  ? [resolve(dirname(EXECUTABLE), 'confetctl')]
-  : NPM_CONFETCTL;
+export const CONFETD: CommandLine = EXECUTABLE ? [EXECUTABLE] : NPM_CONFETD;
+export const CONFETCTL: CommandLine = EXECUTABLE ? [join(dirname(EXECUTABLE), 'confetctl')] : NPM_CONFETCTL;
 
 /** The command line as text for a shell. */
 export const inShell = (command: CommandLine): string => command.map((word) => `'${word}'`).join(' ');

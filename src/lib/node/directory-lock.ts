@@ -1,6 +1,6 @@
 import { type FileHandle, open, readFile } from 'node:fs/promises';
 import { getSystemErrorName } from 'node:util';
-import { ConfetdError, messageOf } from '../errors.js';
+import { ConfetdError, isAddonError, messageOf } from '../errors.js';
 
 // flock(2)
 const LOCK_EX = 2;
@@ -32,7 +32,7 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
     );
   } catch (error) {
     await file?.close();
-    if (error instanceof ConfetdError) throw error;
+    if (error instanceof ConfetdError || isAddonError(error)) throw error;
     throw new ConfetdError(
       'data_dir',
       `data directory ${directory} can't be locked (${messageOf(error)}): set --data-dir to a directory that this ` +

@@ -1,4 +1,4 @@
-import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
+import { ConfetdError, isAddonError, messageOf, systemCode } from '../../lib/index.js';
 import { BackendFullError } from '../mvcc/index.js';
 
 /**
@@ -9,6 +9,7 @@ export function toFatalError(error: unknown): ConfetdError {
   if (error instanceof ConfetdError) return error;
   const text = messageOf(error);
   const cause = { cause: error };
+  if (isAddonError(error)) return new ConfetdError('config', text, cause);
   if (error instanceof BackendFullError || systemCode(error) !== undefined)
     return new ConfetdError('disk', `${text}: check the disk, then start again`, cause);
   return new ConfetdError('internal', `${text} (this is a bug in confetd: please report it)`, cause);

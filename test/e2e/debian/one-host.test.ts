@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../support/booted-host.js';
 import { Page } from '../operations/lan.js';
@@ -82,6 +83,15 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on one host of %s', (
     const first = await show('confetd-store', 'WatchdogTimestampMonotonic');
     await expect.poll(() => show('confetd-store', 'WatchdogTimestampMonotonic')).not.toBe(first);
     await expectOnlyAdministrators();
+  });
+
+  test('a unit that forbids executable memory gets the message that the documentation explains', async () => {
+    const message = 'Check failed: 12 == (*__errno_location ())';
+    const { stderr } = await host.run(
+      'systemd-run --wait --pipe -p MemoryDenyWriteExecute=yes confetd --version',
+    );
+    expect(stderr).toContain(message);
+    expect(readFileSync('docs/operations.md', 'utf8')).toContain(message);
   });
 
   test('root trusts nothing that the account of the store has left in the data directory', async () => {

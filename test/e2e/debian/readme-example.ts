@@ -10,9 +10,18 @@ export async function addReadmeExample(host: BootedHost): Promise<void> {
   for (const name of ['templates/nginx.conf.hbs', 'conf.d/nginx.toml'])
     await host.write(`/etc/confetd/${name}`, readme.block(name));
   await host.write(
+    '/usr/local/lib/hello.pl',
+    String.raw`$SIG{PIPE} = 'IGNORE';
+my $server = IO::Socket::INET->new(LocalPort => 8001, Listen => 16, ReuseAddr => 1) or die $!;
+while (my $client = $server->accept) {
+  while (<$client>) { last if /^\r?$/ }
+  print $client "HTTP/1.0 200 OK\r\nContent-Length: 5\r\n\r\nhello";
+}`,
+  );
+  await host.write(
     '/etc/systemd/system/hello.service',
     `[Service]
-ExecStart=/usr/lib/confetd/bin/node -e "http.createServer((_, response) => response.end('hello')).listen(8001)"
+ExecStart=/usr/bin/perl -MIO::Socket::INET /usr/local/lib/hello.pl
 [Install]
 WantedBy=multi-user.target
 `,

@@ -21,7 +21,7 @@ import {
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import pLimit from 'p-limit';
-import { ConfetdError, messageOf, systemCode, systemError } from '../../../lib/index.js';
+import { ConfetdError, isAddonError, messageOf, systemCode, systemError } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
 import { BlockingWritePolicy } from '../../../lib/io/index.js';
 import {
@@ -157,6 +157,7 @@ export class NodeRenderFiles implements RenderFiles {
       if (errors.length > 0)
         this.#log.warn({ path }, `not all attributes of ${path} are kept: ${errors.join(', ')}`);
     } catch (error) {
+      if (isAddonError(error)) throw error;
       throw new Error(
         `the ACL and extended attributes of ${path} can't be copied to the new file (${messageOf(error)}): write in_place = true to keep the file itself, or remove them with setfacl -b and setfattr -x`,
       );

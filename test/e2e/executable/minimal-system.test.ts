@@ -1,0 +1,113 @@
+import { readFileSync } from 'node:fs';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { BUILD_TIMEOUT_MS } from '../../support/builds.js';
+import { eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { Reader } from '../how-to/reader.js';
+import { Page } from '../operations/lan.js';
+import { applyDockerfile, Container, canRunContainers, initOf } from './container.js';
+
+const README = readFileSync('README.md', 'utf8');
+const HEALTH = 'confetd ctl endpoint health --dial-timeout 30s --command-timeout 30s';
+
+describe.skipIf(!canRunContainers())(
+  'the executable on a Debian without Node.js',
+  { timeout: BUILD_TIMEOUT_MS },
+  () => {
+    test('docs/how-to/entrypoint.md works as typed', async () => {
+      const container = await Container.create();
+      await container.sh('! command -v node && ! command -v nodejs');
+      const reader = await Reader.open('entrypoint');
+      const stdout = reader.block('output');
+      await container.copy(reader.directory, '/home/app');
+      expect(await container.sh(`cd /home/app\n${reader.block('run')}`)).toBe(stdout);
+      expect(await container.sh(`cd /home/app\n${reader.block('template')}`)).toBe(stdout);
+      expect(await container.sh('cat /home/app/app.conf')).toContain('workers = 8');
+
+      const { command } = await applyDockerfile(container, reader.block('image'), reader.directory);
+      expect(await container.run(command)).toMatchObject({
+        code: 1,
+        stdout: '',
+        stderr: expect.stringContaining('/app/db/url'),
+      });
+      const env = { APP_DB_URL: 'postgres://db/shop' };
+      expect(await container.run(command, { env })).toMatchObject({ code: 0, stdout });
+      const withOtherProgram = [
+        ...command.slice(0, command.indexOf('--') + 1),
+        'sh',
+        '-c',
+        'echo $$; exit 7',
+      ];
+      expect(await container.run(withOtherProgram, { env })).toMatchObject({ code: 7, stdout: '1\n' });
+    });
+
+    describe("the README's load balancer", () => {
+      const inReadme = (pattern: RegExp): string =>
+        pattern.exec(README)?.[0] ?? `the README lacks ${pattern}`;
+
+      /** Has the README's files, and a web server on port 8001. */
+      async function loadBalancer(): Promise<Container> {
+        const container = await Container.create();
+        const files = scratch();
+        for (const name of ['templates/nginx.conf.hbs', 'conf.d/nginx.toml'])
+          writeFiles(files, { [name]: new Page('README.md', README).block(name) });
+        await container.copy(files, '/etc/confetd');
+        const script = "http.createServer((_, r) => r.end('hello')).listen(8001, () => console.log('ready'))";
+        const server = container.outside.spawn(0, [process.execPath, '-e', script]);
+        onTestFinished(async () => void (await server.end('SIGKILL')));
+        await server.printed('ready');
+        return container;
+      }
+      const get = async ({ outside }: Container) =>
+        (await outside.run(0, 'curl', '-s', 'http://127.0.0.1/web/')).stdout;
+
+      test('follows the keys of a daemon, which checks the file and reloads nginx', async () => {
+        const container = await loadBalancer();
+        await container.sh('ln -s confetd /usr/bin/confetctl');
+        const host = container.start(['sh', '-ec', `nginx; ${inReadme(/^confetd --data-dir .*/m)} & wait`]);
+        await container.sh(HEALTH);
+        expect(await get(container)).toContain('404');
+        await container.sh(inReadme(/(?<=`)confetctl put --wait \/services[^`]+/));
+        await host.printed('nginx uses the files');
+        await eventually(async () => expect(await get(container)).toBe('hello'));
+      });
+
+      test('starts from the environment', async () => {
+        const container = await loadBalancer();
+        const command = inReadme(/^SERVICES_WEB_A=.*/m).replace('10.0.0.7:80', '127.0.0.1:8001');
+        const nginx = container.start(['sh', '-c', command]);
+        await eventually(async () => expect(await get(container)).toBe('hello'), {
+          what: () => nginx.output,
+        });
+      });
+    });
+
+    test("the Dockerfile's image runs as process 1, with a read-only root, and stops on SIGTERM", async () => {
+      const container = await Container.create();
+      const { command, options } = await applyDockerfile(container, readFileSync('Dockerfile', 'utf8'), '.');
+      await container.sh(`install -d -o confetd /shared; cd /etc/confetd
+      echo '{{getv "/a" "none"}}' >templates/a.hbs
+      printf '[template]\nsrc = "a.hbs"\ndest = "/shared/a"\ncheck_cmd = "test -s {{.src}}"\n' >conf.d/a.toml`);
+      const daemon = container.start(command, { ...options, writable: ['/var/lib/confetd', '/shared'] });
+      await container.sh(`${HEALTH}; confetctl put --wait /a 1`);
+      expect(await container.sh('cat /shared/a; stat --format=%U /shared/a')).toBe('1\nconfetd\n');
+      const stranger = await container.run(['confetctl', 'get', '/a'], { user: '65534:65534' });
+      expect(stranger).toMatchObject({ code: 1, stderr: expect.stringContaining('confetd-admin') });
+
+      const init = initOf(daemon);
+      expect(readFileSync(`/proc/${init}/status`, 'utf8')).toMatch(/^NSpid:.*\t1$/m);
+      expect(readFileSync(`/proc/${init}/mounts`, 'utf8')).toMatch(/^overlay \/ overlay ro,/m);
+      process.kill(init, 'SIGTERM');
+      expect(await daemon.exited, daemon.output).toEqual({ code: 0, signal: null });
+      expect(daemon.output).not.toMatch(/"level":"?(error|50)| ERROR /);
+    });
+
+    test('the daemon and the client write nothing outside of the data directory, not even for a moment', async () => {
+      const container = await Container.create();
+      const daemon = container.start(['confetd', '--data-dir', '/data']);
+      await container.sh(`${HEALTH}; confetd ctl put /a 1`);
+      process.kill(initOf(daemon), 'SIGTERM');
+      await daemon.exited;
+      expect((await container.changes()).filter((path) => !path.startsWith('data/'))).toEqual(['data']);
+    });
+  },
+);
