@@ -30,6 +30,28 @@ function quickAddressTests() {
   };
 }
 
+/**
+ * Loads Node's larger modules on first use. Many files import one for a single function that most runs don't call, and
+ * each takes up to 4 ms. The first use replaces the proxy with the module, so later ones cost nothing extra.
+ */
+function lazyBuiltins() {
+  const IMPORT =
+    /^let (\w+) = (require\("node:(?:child_process|crypto|dgram|dns|dns\/promises|fs\/promises|net|os|timers\/promises|tls|tty|v8|vm|zlib)"\));$/gm;
+  return {
+    name: 'lazy-builtins',
+    renderChunk(original) {
+      const code = original.replace(IMPORT, (line, name, load) => {
+        // The proxy can only stand in for reading a property, not for the module as a whole.
+        const wholeUses = original.match(new RegExp(`\\b${name}(?![.\\w$])`, 'g')).length - 1;
+        return wholeUses > 0
+          ? line
+          : `let ${name} = new Proxy({}, { get: (_, key) => (${name} = ${load})[key] });`;
+      });
+      return { code, map: null };
+    },
+  };
+}
+
 // Importing a module of src/ has no effect outside of it. So an import from an index.ts loads the modules that have the
 // imported names, and not all that the index lists.
 const treeshake = { moduleSideEffects: [{ test: /^(?!.*\/node_modules\/).*\.ts$/, sideEffects: false }] };
@@ -44,9 +66,20 @@ const LAZY_PACKAGES = [
   'yaml',
 ];
 
+/** Small modules that most programs and threads need. As files of their own, they would take longer to find than to load. */
+const BASE_MODULES = [
+  // crc32c computes tables when it is loaded, and only the store needs it.
+  /lib\/(?!crc32c)[\w-]+\.ts/,
+  /lib\/(text|flags)\//,
+  /lib\/io\/(blocking-writes|clock|disk|log)\.ts/,
+  /lib\/node\/(clock|dns|journal|random|read-to-end|server-name|stdio)\.ts/,
+  /lib\/subprocess\/(context|environment|exit|process-group|substitute)\.ts/,
+  /cli\/(exit-error|progress|version)\.ts/,
+];
+
 const programs = await build({
   cwd: import.meta.dirname,
-  plugins: [quickAddressTests()],
+  plugins: [quickAddressTests(), lazyBuiltins()],
   input: {
     confetd: 'src/main/confetd.ts',
     confetctl: 'src/main/confetctl.ts',
@@ -91,7 +124,7 @@ const programs = await build({
       groups: [
         {
           name: 'base',
-          test: /src\/lib\/([\w-]+\.ts|text\/|flags\/|io\/(clock|log)|node\/server-name)|src\/cli\/progress/,
+          test: new RegExp(BASE_MODULES.map(({ source }) => `src/(${source})`).join('|')),
           priority: 3,
         },
         { name: 'commands', test: /src\/cli\/confetctl\/(run|command|arguments)\.ts$/, priority: 2 },

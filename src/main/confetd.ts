@@ -3,8 +3,7 @@ import { isatty } from 'node:tty';
 import { packageVersion } from '../cli/index.js';
 import { codeOf, messageOf } from '../lib/index.js';
 import { logToStderr, raise, writeStdout } from '../lib/node/index.js';
-import { type Config, readConfig } from './flags/config.js';
-import { PREVIEW_ALIASES } from './flags/settings.js';
+import type { Config } from './flags/config.js';
 import { SUBCOMMANDS } from './subcommands.js';
 
 /** How long the process may continue after the daemon has closed everything. */
@@ -45,6 +44,8 @@ async function run(): Promise<number> {
   }
   const subcommand = Object.hasOwn(SUBCOMMANDS, first) ? await SUBCOMMANDS[first]?.load() : undefined;
   if (subcommand !== undefined) return await subcommand.run(rest, process.env);
+  // Loaded late, because `confetd ctl` doesn't need the daemon's flags.
+  const { readConfig } = await import('./flags/config.js');
   let config: Config | undefined;
   try {
     config = readConfig(argv, process.env);
@@ -69,6 +70,7 @@ async function run(): Promise<number> {
   try {
     // Loaded late, so that --help and --version don't wait for these modules.
     const { flags } = config;
+    const { PREVIEW_ALIASES } = await import('./flags/settings.js');
     if (PREVIEW_ALIASES.some((name) => flags[name]))
       return await (await import('./commands/aliases.js')).runAlias(config, process.env);
     if (flags.onetime) return await (await import('./commands/onetime.js')).onetime(config);

@@ -6,9 +6,10 @@ import { run } from '../../support/child.js';
 import { claimPort, scratch, withArguments, writeFiles } from '../../support/daemon.js';
 import { NPM_CONFETD } from '../../support/programs.js';
 
-/** Writes the paths of all modules that were loaded into the file $LOADED. */
+/** Writes the paths of all modules that were loaded, and the names of Node's own, into the file $LOADED. */
 const RECORDER = `process.once('exit', () => {
-  require('node:fs').writeFileSync(process.env.LOADED, Object.keys(require.cache).join('\\n'));
+  const loaded = [...Object.keys(require.cache), ...process.moduleLoadList];
+  require('node:fs').writeFileSync(process.env.LOADED, loaded.join('\\n'));
 });`;
 
 /** Returns the modules that a one-shot with a Go template loads: paths in src/, and paths of packages. */
@@ -55,6 +56,8 @@ test.each([
 ])('a one-shot from %s loads no more than it needs', async (_name, source) => {
   const loaded = await loadedBy(...source);
   expect(loaded.filter((path) => UNNEEDED.test(path))).toEqual([]);
+  expect(loaded).toContain('NativeModule crypto');
+  expect(loaded.filter((name) => /^NativeModule (child_process|dgram|dns|http|tls)$/.test(name))).toEqual([]);
 });
 
 test('a one-shot from etcdv3 loads only the KV protocol', async () => {
