@@ -1,3 +1,4 @@
+import { loadPackage } from '../../../lib/index.js';
 import { bytesOf, goQuote, hasLoneBytes, printable, printableJson } from '../../../lib/text/index.js';
 import { ancestorIn } from './keys-file.js';
 import { plainScalar } from './parse.js';
@@ -71,7 +72,7 @@ function flatForm(keys: ReadonlyMap<string, string>): readonly object[] {
 }
 
 async function formatYaml(root: object): Promise<string> {
-  const { Document, visit } = await import('yaml');
+  const { Document, visit } = loadPackage('yaml');
   const document = new Document(root, { schema: 'failsafe', aliasDuplicateObjects: false });
   visit(document, {
     Scalar(role, node) {

@@ -1,5 +1,5 @@
 import type { YAMLMap } from 'yaml';
-import { messageOf } from '../../../lib/index.js';
+import { loadPackage, messageOf } from '../../../lib/index.js';
 import { goQuote, locateJsonSyntaxError, positionAt, type TextPosition } from '../../../lib/text/index.js';
 import { formatNumber } from '../flatten.js';
 
@@ -27,7 +27,7 @@ export async function parseText(text: string, isJson: boolean, strict = false): 
 }
 
 async function parseYaml(text: string, strict: boolean): Promise<ParsedText> {
-  const { isScalar, parseDocument, visit } = await import('yaml');
+  const { isScalar, parseDocument, visit } = loadPackage('yaml');
   try {
     const document = parseDocument(text, {
       schema: 'failsafe',

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { ConfetdError } from '../../../lib/index.js';
+import { ConfetdError, loadPackage } from '../../../lib/index.js';
 import { invalidUtf8Position, locateJsonSyntaxError, type TextPosition } from '../../../lib/text/index.js';
 import type { OutputFormat, Resource } from '../../confdir/index.js';
 import { parseToml } from '../../confdir/index.js';
@@ -43,7 +43,7 @@ const PARSERS: Readonly<Record<OutputFormat, (text: string) => Promise<SyntaxPro
     }
   },
   yaml: async (text) => {
-    const { parseAllDocuments } = await import('yaml');
+    const { parseAllDocuments } = loadPackage('yaml');
     const documents = parseAllDocuments(text, { logLevel: 'silent' });
     for (const { errors } of Array.isArray(documents) ? documents : []) {
       const [error] = errors;
