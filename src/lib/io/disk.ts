@@ -75,11 +75,16 @@ export async function writeFile(
 }
 
 /** Reads a whole file. */
-export async function readFile(disk: Pick<Disk, 'open'>, path: string): Promise<Buffer> {
+export async function readFile(disk: Pick<ReadOnlyDisk, 'open'>, path: string): Promise<Buffer> {
   const file = await disk.open(path, 'read');
   try {
     return await file.read(0, await file.size());
   } finally {
     await file.close();
   }
+}
+
+/** The part of {@link Disk} that only reads. */
+export interface ReadOnlyDisk extends Pick<Disk, 'list'> {
+  open(path: string, mode: 'read'): Promise<Pick<DiskFile, 'size' | 'read' | 'close'>>;
 }

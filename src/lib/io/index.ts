@@ -14,7 +14,7 @@ export {
   withDeadline,
   withTimeout,
 } from './clock.js';
-export { type Disk, type DiskFile, readFile, writeFile } from './disk.js';
+export { type Disk, type DiskFile, type ReadOnlyDisk, readFile, writeFile } from './disk.js';
 export type { Dns, SrvTarget } from './dns.js';
 export type { HttpRequest, HttpResponse, SendHttp } from './http.js';
 export { KeepAlive, type KeepAliveLimits } from './keep-alive.js';

@@ -6,6 +6,7 @@
  * listed below, and are imported on demand.
  */
 
+export { blockingDisk } from './blocking-disk.js';
 export { withChildStartLock } from './child-start.js';
 export { NodeClock } from './clock.js';
 export { lockDirectory } from './directory-lock.js';

@@ -1,5 +1,6 @@
-import { readlink, realpath } from 'node:fs/promises';
+import { realpath } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
+import { linkTarget } from './link-target.js';
 import { isOnRemoteMount, isolate } from './mounts/isolate.js';
 import type { PathOperation } from './mounts/protocol.js';
 
@@ -25,8 +26,7 @@ export async function realPaths(paths: Iterable<string>): Promise<ReadonlyMap<st
   const directories = new Map<string, Promise<string>>();
   const real = async (path: string): Promise<string> => {
     const directory = dirname(path);
-    if (directory === path || isOnRemoteMount(path) || (await linkTarget(path)) !== undefined)
-      return realPath(path);
+    if (directory === path || isOnRemoteMount(path) || linkTarget(path) !== undefined) return realPath(path);
     const known = directories.get(directory) ?? realPath(directory);
     directories.set(directory, known);
     return join(await known, basename(path));
@@ -42,7 +42,7 @@ async function resolveLinks(path: string, links: number): Promise<string> {
     try {
       return join(await realpath(existing), ...missing);
     } catch {
-      const target = links < MAX_LINKS ? await linkTarget(existing) : undefined;
+      const target = links < MAX_LINKS ? linkTarget(existing) : undefined;
       if (target !== undefined) {
         const directory = await resolveLinks(dirname(existing), links + 1);
         return resolveLinks(join(resolve(directory, target), ...missing), links + 1);
@@ -51,8 +51,4 @@ async function resolveLinks(path: string, links: number): Promise<string> {
       missing.unshift(basename(existing));
     }
   }
-}
-
-function linkTarget(path: string): Promise<string | undefined> {
-  return readlink(path).catch(() => undefined);
 }

@@ -1,5 +1,5 @@
 import type { Clock, Log } from '../../lib/io/index.js';
-import { NodeDisk, NodeMemory, NodeRandom } from '../../lib/node/index.js';
+import { blockingDisk, NodeMemory, NodeRandom } from '../../lib/node/index.js';
 import { commandRunner } from '../../lib/subprocess/index.js';
 import type { RenderDeps } from '../../render/index.js';
 import { hostAccounts, isolatedFiles, isWorldReadable } from '../../render/index.js';
@@ -25,14 +25,14 @@ export function fileDeps(clock: Clock, log: Log): Omit<RenderDeps, 'services'> {
       if (extension === '.hbs') {
         // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
         const { HandlebarsEngine } = await import('../../render/template/engines/handlebars/engine.js');
-        return new HandlebarsEngine(disk ?? new NodeDisk());
+        return new HandlebarsEngine(disk ?? blockingDisk);
       }
       if (extension === '.handlebars') return undefined;
       // As in confd, the extension doesn't matter: `src = "haproxy.cfg"` is a Go template too.
       // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
       const { GoTemplateEngine } = await import('../../render/template/engines/gotemplate/engine.js');
       if (disk !== undefined) return new GoTemplateEngine(disk);
-      return new GoTemplateEngine(new NodeDisk(), { realPath: (path) => files.resolve(path) });
+      return new GoTemplateEngine(blockingDisk, { realPath: (path) => files.resolve(path) });
     },
   };
 }

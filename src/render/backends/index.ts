@@ -63,6 +63,7 @@ export {
   keyRanges,
   outermostSubtrees,
   revisionOfChange,
+  SubtreeSet,
   slashlessRanges,
   textPrefix,
 } from './subtree.js';

@@ -65,18 +65,36 @@ export function inSubtrees(subtrees: readonly Subtree[], key: string): boolean {
   return subtrees.some((subtree) => inSubtree(subtree, key));
 }
 
+/** Finds the subtrees that contain another one, in a time that doesn't depend on their number. */
+export class SubtreeSet {
+  readonly #subtrees: ReadonlySet<Subtree>;
+  readonly #hasTextSubtrees: boolean;
+
+  constructor(subtrees: readonly Subtree[]) {
+    this.#subtrees = new Set(subtrees);
+    this.#hasTextSubtrees = subtrees.some((subtree) => textPrefix(subtree) !== undefined);
+  }
+
+  /** The members that select every key that `inner` selects, including `inner` itself. */
+  containing(inner: Subtree): readonly Subtree[] {
+    if (inner === '') return this.#subtrees.has('') ? [''] : [];
+    const name = cleanKey(textPrefix(inner) ?? inner);
+    const candidates = [name];
+    for (let end = 0; end <= name.length; end++) {
+      if (name.charCodeAt(end) === SLASH) candidates.push(name.slice(0, end));
+      if (this.#hasTextSubtrees) candidates.push(`${name.slice(0, end)}//`);
+    }
+    return candidates.filter((outer) => this.#subtrees.has(outer) && containsSubtree(outer, inner));
+  }
+}
+
 /** Removes subtrees that lie inside another one, and sorts the rest: this is the minimum to fetch and watch. */
 export function outermostSubtrees(subtrees: readonly Subtree[]): readonly Subtree[] {
-  const kept: Subtree[] = [];
-  // Comparing only with the previous subtree isn't enough: `/a-b` sorts between `/a` and `/a/c`.
-  for (const subtree of [...new Set(subtrees)].sort()) {
-    if (!kept.some((outer) => containsSubtree(outer, subtree))) kept.push(subtree);
-  }
-  // `/a//` sorts after `/a-b`, which it contains.
-  const textSubtrees = kept.filter((outer) => textPrefix(outer) !== undefined);
-  return kept.filter(
-    (inner) => !textSubtrees.some((outer) => outer !== inner && containsSubtree(outer, inner)),
-  );
+  if (subtrees.length < 2) return subtrees;
+  const all = new SubtreeSet(subtrees);
+  return [...new Set(subtrees)]
+    .filter((inner) => all.containing(inner).every((outer) => outer === inner))
+    .sort();
 }
 
 /** Returns the outermost subtrees of several resources or hooks. */

@@ -1,4 +1,5 @@
-import { constants, open, readdir, realpath, stat } from 'node:fs/promises';
+import { closeSync, constants, fstatSync, openSync, readFileSync } from 'node:fs';
+import { readdir, realpath, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf, systemCode } from '../../lib/index.js';
 import { fileProblem, type Problem } from './types.js';
@@ -7,9 +8,6 @@ import { fileProblem, type Problem } from './types.js';
 const MAX_FILES = 10_000;
 const MAX_DEPTH = 32;
 const MAX_FILE_BYTES = 1 << 20;
-
-/** Limits the number of configuration files that are open at a time. */
-export const MAX_CONCURRENT_READS = 32;
 
 /**
  * Returns the sorted paths of the `.toml` files under a directory, relative to it. Symbolic links are followed, but
@@ -63,18 +61,21 @@ async function listEntries(directory: string) {
   return entries.filter(({ name }) => !name.startsWith('.') || /^\.[^.#_].*\.toml$/.test(name));
 }
 
-/** Returns the bytes of a configuration file, or the reason why it can't be read. */
-export async function readTomlFile(path: string): Promise<Buffer | string> {
+/**
+ * Returns the bytes of a configuration file, or the reason why it can't be read. Synchronous, because four trips through
+ * the thread pool would take longer than parsing the file.
+ */
+export function readTomlFile(path: string): Buffer | string {
   try {
     // Without O_NONBLOCK, opening a named pipe would block until it has a writer.
-    const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
+    const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
     try {
-      const stats = await file.stat();
+      const stats = fstatSync(file);
       if (!stats.isFile()) return 'not a regular file: remove it from this directory';
       if (stats.size > MAX_FILE_BYTES) return `longer than the maximum of ${MAX_FILE_BYTES} bytes`;
-      return await file.readFile();
+      return readFileSync(file);
     } finally {
-      await file.close();
+      closeSync(file);
     }
   } catch (error) {
     if (systemCode(error) === 'ENOENT') return 'no such file, or a link to a file that does not exist';

@@ -1,7 +1,8 @@
 import { join, resolve } from 'node:path';
-import { mapConcurrently, messageOf, systemCode } from '../../lib/index.js';
+import { setImmediate } from 'node:timers/promises';
+import { messageOf, systemCode } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
-import { findTomlFiles, MAX_CONCURRENT_READS, readTomlFile } from './directory.js';
+import { findTomlFiles, readTomlFile } from './directory.js';
 import { type Environment, recordingEnvironment } from './environment.js';
 import { parseFile } from './file.js';
 import type { KeyMatching, PrefixMode } from './keys.js';
@@ -19,6 +20,9 @@ import {
   type Problem,
   type ResourceDefaults,
 } from './types.js';
+
+/** Number of files that are read and parsed in one iteration of the event loop. */
+const SLICE = 32;
 
 export interface LoadOptions {
   /** Value of `--prefix`, which replaces the prefix of every resource. */
@@ -73,12 +77,14 @@ export async function readFiles(
   }
   const files: ConfdFile[] = [...custom.files];
   const problems: Problem[] = [...custom.problems, ...listing.problems];
-  const results = await mapConcurrently(listing.files, MAX_CONCURRENT_READS, async (name) => {
-    const bytes = await readTomlFile(join(directory, name));
-    if (typeof bytes !== 'string') return parse(name, bytes, recipes, confdir, options);
-    return { problems: [fileProblem(join(directory, name), bytes)], file: undefined };
-  });
-  for (const result of results) {
+  for (const [index, name] of listing.files.entries()) {
+    if (index % SLICE === SLICE - 1) await setImmediate();
+    const bytes = readTomlFile(join(directory, name));
+    if (typeof bytes === 'string') {
+      problems.push(fileProblem(join(directory, name), bytes));
+      continue;
+    }
+    const result = parse(name, bytes, recipes, confdir, options);
     if (result.file !== undefined) files.push(result.file);
     problems.push(...result.problems);
   }

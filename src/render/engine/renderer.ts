@@ -65,7 +65,7 @@ const POLL_INTERVAL_MS = 5_000;
 const HEALTH_TIMEOUT_MS = 1_000;
 /** Maximum random deviation from the interval of resyncs, so that hosts that started together don't resync together. */
 const JITTER = 0.1;
-/** Number of templates compiled, and of records written, at the same time. */
+/** Number of templates compiled in one iteration of the event loop, and of records written at the same time. */
 const CONCURRENCY = 16;
 /** The keys of the renderer's own timers. */
 const TIMERS = { resync: {}, poll: {}, templates: {}, pauses: {} };
@@ -176,10 +176,12 @@ export class Renderer {
   async templateErrors(specs: readonly TemplateSpec[]): Promise<ReadonlyMap<string, string>> {
     const errors = new Map<string, string>();
     const byId = new Map(specs.map((spec) => [templateId(spec), spec]));
-    await mapConcurrently([...byId], CONCURRENCY, async ([id, spec]) => {
+    for (const [index, [id, spec]] of [...byId].entries()) {
+      // Templates are read synchronously, so renders must be able to run in between.
+      if (index % CONCURRENCY === CONCURRENCY - 1) await this.#deps.clock.yield();
       const { template, error } = await this.#templates.usable(spec);
       if (template === undefined && error !== undefined) errors.set(id, error);
-    });
+    }
     return errors;
   }
 

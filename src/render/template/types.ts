@@ -1,4 +1,4 @@
-import type { Disk, Memory } from '../../lib/io/index.js';
+import type { Memory, ReadOnlyDisk } from '../../lib/io/index.js';
 import type { Pair } from '../backends/index.js';
 import type { Lookup, LookupCache } from './lookups.js';
 
@@ -88,7 +88,7 @@ export interface Template {
 }
 
 /** The disk operations that a template language needs. */
-export type TemplateDisk = Pick<Disk, 'list' | 'open'>;
+export type TemplateDisk = ReadOnlyDisk;
 
 /** What begins and what ends an action of a Go template. */
 export type Delimiters = readonly [left: string, right: string];

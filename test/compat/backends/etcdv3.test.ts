@@ -72,6 +72,25 @@ describe.skipIf(peer('etcd') === undefined)('etcdv3 source, against a real etcd'
     expect((await source.load([], signal())).pairs).toEqual([]);
   });
 
+  test('loads many subtrees with few requests, and no key between them', async () => {
+    const subtrees = Array.from({ length: 200 }, (_, index) => `/mány/${index}`);
+    const keys = subtrees.map((subtree) => `${subtree}/key`);
+    await putAll(
+      client,
+      [...keys, '/mány/50-other'].map((key) => [key, 'value'] as const),
+    );
+    const rangeCalls = async (): Promise<number> => {
+      const metrics = await (await fetch(`http://${etcd.endpoint}/metrics`)).text();
+      return Number(/^grpc_server_started_total\{grpc_method="Range".* (\d+)$/m.exec(metrics)?.[1]);
+    };
+    const unpaged = etcdV3Source({ ...ports, endpoints: [`http://${etcd.endpoint}`] });
+    const before = await rangeCalls();
+    const { pairs } = await unpaged.load(subtrees, signal());
+    await unpaged.close();
+    expect(pairs.map(({ key }) => key)).toEqual(keys.sort());
+    expect((await rangeCalls()) - before).toBeLessThan(10);
+  });
+
   test('reads every page at the same revision during concurrent writes', async () => {
     await putAll(
       client,

@@ -1,6 +1,6 @@
-import { lstatSync, readlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { isWithin } from '../../is-within.js';
+import { linkTarget } from '../link-target.js';
 
 /** A mount whose system calls wait for a server or a user-space daemon, and so may never return. */
 export interface RemoteMount {
@@ -124,15 +124,6 @@ function parseRemoteMounts(text: string): ReadonlyMap<string, RemoteMount> {
 
 function unescapeOctal(field: string): string {
   return field.replace(/\\([0-7]{3})/g, (_, code: string) => String.fromCharCode(Number.parseInt(code, 8)));
-}
-
-function linkTarget(path: string): string | undefined {
-  try {
-    return lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() ? readlinkSync(path) : undefined;
-  } catch {
-    // The operation itself reports what is wrong with the path.
-    return undefined;
-  }
 }
 
 function namesIn(path: string): string[] {

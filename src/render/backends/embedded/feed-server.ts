@@ -33,6 +33,8 @@ const MAX_UNACKNOWLEDGED_BATCHES = 64;
 /** Approximate number of pairs, and of bytes, that are converted in one iteration of the event loop. */
 const PAGE_PAIRS = 1_000;
 const PAGE_BYTES = 1024 * 1024;
+/** Number of ranges that are read in one iteration of the event loop. */
+const RANGES_PER_ITERATION = 64;
 /** Estimated overhead per pair in addition to its key and value. */
 const PAIR_OVERHEAD_BYTES = 64;
 /** Any read returns the applied revision. */
@@ -235,7 +237,11 @@ class Subscription implements FeedSink {
       revision = Math.min(this.#resumeFrom.revision, currentRevision);
     }
     let limit = PAGE_PAIRS;
-    for (const range of [...keyRanges(this.#subtrees), ...slashlessRanges(this.#subtrees)]) {
+    for (const [index, range] of [
+      ...keyRanges(this.#subtrees),
+      ...slashlessRanges(this.#subtrees),
+    ].entries()) {
+      if (index % RANGES_PER_ITERATION === RANGES_PER_ITERATION - 1) await clock.yield();
       for (let { key } = range; ; ) {
         if (this.#closed) return;
         const page = await this.#feed.page({ key, end: range.end }, revision, limit);

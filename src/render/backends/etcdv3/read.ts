@@ -5,7 +5,7 @@ import type { Pair, Snapshot, SourcePosition, Subtree } from '../source.js';
 import { keyRanges } from '../subtree.js';
 import type { ClusterClient } from './client.js';
 import { decodePage, type PairsPage } from './decode.js';
-import { findSpans, MAX_CONCURRENT_RANGES, rangeFields, type Span } from './spans.js';
+import { findSpans, MAX_CONCURRENT_RANGES, mergeRanges, rangeFields, type Span } from './spans.js';
 
 /** etcd's notation for the newest revision. */
 const NEWEST = 0;
@@ -14,6 +14,8 @@ const NO_KEY: KeyRange = { key: '\0', end: '' };
 /** Chosen by measurement: for each page, etcd walks the whole remaining range to count it. */
 const PAGE_SIZE = 25_000;
 const MAX_READ_ATTEMPTS = 10;
+/** Listing this many names of keys costs about as much as one more request. */
+const NAMES_PER_REQUEST = 20;
 
 export interface ReadDeps {
   readonly client: Pick<ClusterClient, 'encodedRange' | 'range'>;
@@ -102,10 +104,13 @@ export async function readAt(
   const { clusterId, raftTerm } = header;
   const revision = requestedRevision === NEWEST ? header.revision : requestedRevision;
 
+  function checkCluster(responder: bigint | undefined): void {
+    if (responder !== clusterId) throw new ConfetdError('out_of_range', 'another cluster responded');
+  }
+
   async function page(range: KeyRange): Promise<PairsPage> {
     const response = await call({ ...rangeFields(range), limit, revision });
-    if (response.header.clusterId !== clusterId)
-      throw new ConfetdError('out_of_range', 'another cluster responded');
+    checkCluster(response.header.clusterId);
     return response;
   }
 
@@ -124,13 +129,27 @@ export async function readAt(
     return pages.flat();
   }
 
+  /** Many small ranges are merged, which takes the names of the keys between them, but not their values. */
+  async function rangesToRead({ bounds, ranges, keysInBounds }: Span): Promise<readonly KeyRange[]> {
+    if (keysInBounds === 0) return [];
+    const maxNames = Math.min(ranges.length * NAMES_PER_REQUEST, PAGE_SIZE);
+    if (ranges.length <= MAX_CONCURRENT_RANGES || keysInBounds > maxNames) return ranges;
+    const request = { ...rangeFields(bounds), revision, keysOnly: true, limit: maxNames };
+    const response = await client.range(request, options);
+    checkCluster(response.header?.clusterId);
+    return mergeRanges(
+      ranges,
+      response.kvs.map(({ key }) => Buffer.from(key).toString('latin1')),
+    );
+  }
+
   const found = await findSpans(subtrees, async (range) => {
     const { count } = await client.range({ ...rangeFields(range), revision, countOnly: true }, options);
     return count;
   });
   const parts: Pair[][] = [];
-  for (const { ranges, isEmpty } of found)
-    parts.push(isEmpty ? [] : (await mapConcurrently(ranges, MAX_CONCURRENT_RANGES, read)).flat());
+  for (const span of found)
+    parts.push((await mapConcurrently(await rangesToRead(span), MAX_CONCURRENT_RANGES, read)).flat());
   return {
     snapshot: { origin: storeOrigin(clusterId, raftTerm), revision, pairs: parts.flat() },
     clusterId,

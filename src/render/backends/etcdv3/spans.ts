@@ -9,8 +9,8 @@ export const MAX_CONCURRENT_RANGES = 8;
 export interface Span {
   readonly bounds: KeyRange;
   readonly ranges: readonly KeyRange[];
-  /** Whether there was no key at all within the bounds. */
-  readonly isEmpty: boolean;
+  /** The number of keys within the bounds, including those between the ranges. */
+  readonly keysInBounds: number;
 }
 
 /**
@@ -31,7 +31,7 @@ export async function findSpans(
   async function probe(ranges: readonly KeyRange[]): Promise<readonly (readonly KeyRange[])[]> {
     const bounds = spanningRange(ranges);
     try {
-      spans.push({ bounds, ranges, isEmpty: (await count(bounds)) === 0 });
+      spans.push({ bounds, ranges, keysInBounds: await count(bounds) });
       return [];
     } catch (error) {
       if (codeOf(error) !== 'permission_denied' || required.has(bounds)) throw error;
@@ -50,6 +50,26 @@ export async function findSpans(
   while (candidates.length > 0)
     candidates = (await mapConcurrently(candidates, MAX_CONCURRENT_RANGES, probe)).flat();
   return spans.sort((a, b) => byKey(a.bounds, b.bounds));
+}
+
+/**
+ * Returns as few ranges as possible that contain the same keys as `ranges`. `keys` are all keys within their bounds.
+ * Both must be sorted.
+ */
+export function mergeRanges(ranges: readonly KeyRange[], keys: readonly string[]): readonly KeyRange[] {
+  const merged: KeyRange[] = [];
+  let next = 0;
+  let isAdjacent = false;
+  for (const range of ranges) {
+    const end = range.end || `${range.key}\0`;
+    for (; (keys[next] ?? end) < range.key; next++) isAdjacent = false;
+    const first = next;
+    while ((keys[next] ?? end) < end) next++;
+    if (next === first) continue;
+    merged.push({ key: (isAdjacent ? merged.pop() : undefined)?.key ?? range.key, end });
+    isAdjacent = true;
+  }
+  return merged;
 }
 
 function byKey(a: KeyRange, b: KeyRange): number {

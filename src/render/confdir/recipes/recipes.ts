@@ -2,14 +2,13 @@ import { stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import {
   listPackageFiles,
-  mapConcurrently,
   messageOf,
   PACKAGE_ROOT,
   readPackageFile,
   systemCode,
 } from '../../../lib/index.js';
 import { closestMatch } from '../../../lib/text/index.js';
-import { findTomlFiles, MAX_CONCURRENT_READS, readTomlFile } from '../directory.js';
+import { findTomlFiles, readTomlFile } from '../directory.js';
 import { type ConfdFile, fileProblem, NO_DEFINITIONS, type Problem } from '../types.js';
 import { type FindVersions, findVersionsOnDisk, withInstalledVersions } from './installed-versions.js';
 import { type ParsedRecipe, readRecipe } from './read-recipe.js';
@@ -121,12 +120,9 @@ export async function readCustomRecipes(
   }
   const files: ConfdFile[] = [];
   const custom = new Map<string, Recipe | undefined>();
-  const read = await mapConcurrently(names, MAX_CONCURRENT_READS, (name) =>
-    readTomlFile(join(directory, name)),
-  );
-  for (const [index, name] of names.entries()) {
+  for (const name of names) {
     const file = join(directory, name);
-    const bytes = read[index] ?? '';
+    const bytes = readTomlFile(file);
     const result =
       typeof bytes === 'string'
         ? { problems: [fileProblem(file, bytes)], recipe: undefined }

@@ -1,6 +1,5 @@
 import { isUtf8 } from 'node:buffer';
 import { systemError } from '../../../lib/index.js';
-import type { DiskFile } from '../../../lib/io/index.js';
 import type { TemplateDisk } from '../../template/index.js';
 import type { RenderFiles } from '../disk/files.js';
 
@@ -22,17 +21,13 @@ export class TextDisk implements TemplateDisk {
     return [...new Set(below.map((path) => path.slice(directory.length + 1).split('/', 1)[0] ?? ''))].sort();
   }
 
-  async open(path: string): Promise<DiskFile> {
+  async open(path: string): ReturnType<TemplateDisk['open']> {
     const text = this.#texts.get(path);
     if (text === undefined) throw systemError('ENOENT', path);
     const bytes = Buffer.from(text);
-    const readOnly = (): Promise<never> => Promise.reject(systemError('EROFS', path));
     return {
       size: async () => bytes.length,
       read: async (position, length) => bytes.subarray(position, position + length),
-      write: readOnly,
-      truncate: readOnly,
-      sync: async () => undefined,
       close: async () => undefined,
     };
   }

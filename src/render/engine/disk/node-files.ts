@@ -262,11 +262,12 @@ export class NodeRenderFiles implements RenderFiles {
   async version(path: string): Promise<string> {
     try {
       // Any link may be followed here: the result only decides whether the file is read again.
-      const { dev, ino, size, mtimeNs, ctimeNs } = statSync(path, { bigint: true });
+      const stats = statSync(path, { bigint: true, throwIfNoEntry: false });
+      if (stats === undefined) return 'missing';
+      const { dev, ino, size, mtimeNs, ctimeNs } = stats;
       return `${dev}:${ino}:${size}:${mtimeNs}:${ctimeNs}`;
     } catch (error) {
-      const code = systemCode(error);
-      return code === 'ENOENT' || code === 'ENOTDIR' ? 'missing' : 'unknown';
+      return systemCode(error) === 'ENOTDIR' ? 'missing' : 'unknown';
     }
   }
 

@@ -9,7 +9,7 @@ import type {
   SourceSubscription,
   Subtree,
 } from '../../backends/index.js';
-import { containsSubtree, outermostSubtrees } from '../../backends/index.js';
+import { outermostSubtrees, SubtreeSet } from '../../backends/index.js';
 import { changedKey, type KeysChanged, UNKNOWN_ORIGIN } from './changes.js';
 import { SourceState } from './source-state.js';
 
@@ -47,6 +47,8 @@ export class KeyFeed {
   readonly #notify: (event: KeyEvent) => void;
   readonly state: SourceState;
   #current: Subscription | undefined;
+  /** The subtrees of the current subscription. */
+  #covered = new SubtreeSet([]);
   #next: Subscription | undefined;
   #closed = false;
 
@@ -72,12 +74,7 @@ export class KeyFeed {
 
   /** Whether the mirror has all keys of the subtrees. */
   covers(subtrees: readonly Subtree[]): boolean {
-    return subtrees.every(
-      (subtree) =>
-        this.#current?.subtrees.some(
-          (have) => have === '' || (subtree !== '' && containsSubtree(have, subtree)),
-        ) ?? false,
-    );
+    return subtrees.every((subtree) => this.#covered.containing(subtree).length > 0);
   }
 
   /** Follows these subtrees from now on. The source may respond before this returns. */
@@ -137,6 +134,7 @@ export class KeyFeed {
     if (one !== this.#current) {
       void this.#current?.following.close();
       this.#current = one;
+      this.#covered = new SubtreeSet(one.subtrees);
       this.#next = undefined;
     }
     const { origin, revision } = this.#mirror;

@@ -2,10 +2,12 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type KeyRange, prefixEnd, utf8ToByteString } from '../../../../src/lib/bytes.js';
 import {
+  containsSubtree,
   inKeyRanges,
   inSubtree,
   keyRanges,
   outermostSubtrees,
+  SubtreeSet,
   slashlessRanges,
   spanningRange,
 } from '../../../../src/render/backends/subtree.js';
@@ -23,6 +25,30 @@ describe('subtrees', () => {
   it('are dropped by outermost if another one contains them', () => {
     expect(outermostSubtrees(['/a/c', '/a-b', '/a', '/a'])).toEqual(['/a', '/a-b']);
     expect(outermostSubtrees(['/x', ''])).toEqual(['']);
+    expect(outermostSubtrees(['/a-b', '/a//', '/a', '/b'])).toEqual(['/a//', '/b']);
+  });
+
+  it('are found in a set exactly if they contain the other one', () => {
+    const path = fc
+      .array(fc.constantFrom('/a', '/ab', '/a-b', '/b', '/.c'), { minLength: 1, maxLength: 3 })
+      .map((segments) => segments.join(''));
+    const inner = fc.oneof(
+      path,
+      path.map((text) => `${text}//`),
+    );
+    fc.assert(
+      fc.property(fc.uniqueArray(fc.oneof(inner, fc.constant(''))), inner, (all, one) => {
+        const expected = all.filter((outer) => containsSubtree(outer, one));
+        expect(new Set(new SubtreeSet(all).containing(one))).toEqual(new Set(expected));
+      }),
+      { numRuns: 1_000 },
+    );
+  });
+
+  it('are reduced in linear time', () => {
+    // Comparing all pairs would take minutes.
+    const many = Array.from({ length: 50_000 }, (_, index) => `/app/${index}`);
+    expect(outermostSubtrees(many)).toHaveLength(many.length);
   });
 });
 

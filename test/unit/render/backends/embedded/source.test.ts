@@ -373,3 +373,17 @@ describe('the embedded source', () => {
     await expect(loading).rejects.toThrow('embedded: no leader');
   });
 });
+
+describe('a snapshot of many subtrees', () => {
+  it('is read in several iterations of the event loop', async () => {
+    const channel = new Channel();
+    channel.store.put({ '/app/7/key': 'value' });
+    channel.subscribe(...Array.from({ length: 200 }, (_, index) => `/app/${index}`));
+    while (channel.snapshots.length === 0) {
+      const before = channel.store.pages;
+      await clock.yield();
+      expect(channel.store.pages - before).toBeLessThan(200);
+    }
+    expect(channel.snapshots[0]?.pairs).toHaveLength(1);
+  });
+});

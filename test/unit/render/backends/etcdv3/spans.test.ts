@@ -1,0 +1,37 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import type { KeyRange } from '../../../../../src/lib/bytes.js';
+import { mergeRanges } from '../../../../../src/render/backends/etcdv3/spans.js';
+import { keyRanges } from '../../../../../src/render/backends/subtree.js';
+
+const sortedRanges = (subtrees: readonly string[]): readonly KeyRange[] =>
+  keyRanges(subtrees).toSorted((a, b) => (a.key < b.key ? -1 : 1));
+
+const keysIn = (ranges: readonly KeyRange[], keys: readonly string[]): readonly string[] =>
+  ranges.flatMap(({ key, end }) =>
+    keys.filter((one) => (end === '' ? one === key : one >= key && one < end)),
+  );
+
+describe('merged ranges', () => {
+  it('end only before a key that is in none of the ranges', () => {
+    const ranges = sortedRanges(['/a', '/b', '/d', '/e']);
+    expect(mergeRanges(ranges, ['/a', '/b/1', '/c', '/d/1'])).toEqual([
+      { key: '/a', end: '/b0' },
+      { key: '/d/', end: '/d0' },
+    ]);
+  });
+
+  it('contain the same keys', () => {
+    const path = fc
+      .array(fc.constantFrom('/a', '/a-b', '/a0', '/b'), { minLength: 1, maxLength: 3 })
+      .map((segments) => segments.join(''));
+    fc.assert(
+      fc.property(fc.array(path), fc.uniqueArray(path, { maxLength: 30 }), (subtrees, keys) => {
+        const ranges = sortedRanges(subtrees);
+        keys.sort();
+        expect(keysIn(mergeRanges(ranges, keys), keys)).toEqual(keysIn(ranges, keys));
+      }),
+      { numRuns: 500 },
+    );
+  });
+});
