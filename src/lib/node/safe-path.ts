@@ -10,7 +10,7 @@ import {
   renameSync,
   type Stats,
 } from 'node:fs';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { ConfetdError, systemCode, systemError } from '../errors.js';
 import { printableLine } from '../text/printable.js';
 import {
@@ -141,7 +141,12 @@ export async function withSocket<T>(
  * could exchange it, and so bring a file of its own into a directory that it can't write to.
  */
 export function renameFile(from: string, to: string): void {
-  withEntry(from, { follow: false }, (source) =>
+  withEntry(from, { follow: false }, (source) => {
+    // The usual case, in which the directory needn't be resolved twice.
+    if (dirname(from) === dirname(to)) {
+      renameSync(source.handle, `${source.directory.handle}/${basename(to)}`);
+      return;
+    }
     withEntry(to, { follow: false }, (target) => {
       if (source.directory.path !== target.directory.path) {
         const allowed = writersOf(target.directory);
@@ -154,8 +159,8 @@ export function renameFile(from: string, to: string): void {
           );
       }
       renameSync(source.handle, target.handle);
-    }),
-  );
+    });
+  });
 }
 
 /**
