@@ -19,6 +19,7 @@ import { parseArgs } from 'node:util';
 import { build } from 'rolldown';
 import { minifySync } from 'rolldown/utils';
 import { bundledPackages, notices } from '../notices.mjs';
+import { train } from './train.mjs';
 
 /** The executable always runs with these, and ignores NODE_OPTIONS, which in a container is meant for another program. */
 const NODE_FLAGS = [
@@ -26,6 +27,8 @@ const NODE_FLAGS = [
   '--disable-sigusr1',
   // About node:ffi, which the loader uses.
   '--disable-warning=ExperimentalWarning',
+  // V8's threads for compiling and collecting garbage. The default is 4.
+  '--v8-pool-size=2',
 ];
 
 const { quick } = parseArgs({ options: { quick: { type: 'string' } } }).values;
@@ -98,19 +101,16 @@ try {
     assets[path] = join(root, path);
 
   const lmdb = await bundleLmdb();
-  const scripts = readdirSync(join(root, 'dist/main'))
-    .filter((name) => name.endsWith('.cjs'))
+  const names = readdirSync(join(root, 'dist/main')).filter((name) => name.endsWith('.cjs'));
+  const scripts = names
     .map((name) => [name, readFileSync(join(root, 'dist/main', name), 'utf8')])
     .concat([['package-lmdb.cjs', lmdb.output[0].code]]);
   for (const [name, code] of scripts) {
     writeFileSync(join(stage, name), asFunction(name, code));
-    for (const file of [name, `${name}.cache`]) assets[`dist/main/${file}`] = file;
+    // The training fills it if it loads the script. V8 ignores an empty cache.
+    writeFileSync(join(stage, `${name}.cache`), '');
+    for (const file of [name, `${name}.cache`]) assets[`dist/main/${file}`] = join(stage, file);
   }
-  run(
-    node,
-    [...NODE_FLAGS, join(import.meta.dirname, 'compile.cjs'), ...scripts.map(([name]) => name)],
-    stage,
-  );
 
   // Afterwards, `strip` would damage the assets.
   if (quick === undefined) run('strip', ['-o', 'node', node], stage);
@@ -125,6 +125,7 @@ try {
     disableExperimentalSEAWarning: true,
   };
   writeFileSync(join(stage, 'sea.json'), JSON.stringify(config));
+  await train([node, ...NODE_FLAGS], stage);
   run(node, ['--build-sea', 'sea.json'], stage);
   // An older build may be running.
   renameSync(join(stage, 'confetd'), output);

@@ -47,11 +47,11 @@ function load(specifier) {
   return modules.get(name).exports;
 }
 
-/** The build has wrapped each file in a function, made it ASCII, and compiled it. */
+/** The build has wrapped each file in a function, made it ASCII, and compiled the functions that most runs call. */
 function loadScript(name, module) {
-  const filename = `${DIRECTORY}/${name}`;
-  const source = Buffer.from(getRawAsset(`dist/main/${name}`)).latin1Slice();
+  const source = Buffer.from(getRawAsset(`dist/main/${name}`)).toString('latin1');
   const cachedData = new Uint8Array(getRawAsset(`dist/main/${name}.cache`));
+  const filename = `${DIRECTORY}/${name}`;
   const run = new Script(source, { filename, cachedData }).runInThisContext();
   run.call(module.exports, module.exports, load, module, filename, DIRECTORY);
 }
