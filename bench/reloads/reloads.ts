@@ -87,9 +87,9 @@ async function inRounds<T>(
   for (let round = 1; round <= bench.longRounds; round++) {
     for (const { program, results } of round % 2 === 1 ? subjects : [...subjects].reverse()) {
       process.stderr.write(`${kind.name}: round ${round} of ${bench.longRounds}, ${program.name}\n`);
-      await new Promise<void>((next) => {
-        const measure = async (): Promise<void> => void results.push(await run(program, next));
-        running.push(bench.attempt(kind.name, program.name, measure).then(next));
+      await new Promise<void>((resolve) => {
+        const measure = async (): Promise<void> => void results.push(await run(program, resolve));
+        running.push(bench.attempt(kind.name, program.name, measure).then(resolve));
       });
     }
   }
