@@ -47,6 +47,14 @@ describe.skipIf(!canRunContainers())('as process 1', () => {
     expect(child.stdout).toBe('reaped\n1\n');
   });
 
+  test('the command of a one-shot has no blocked signals', async () => {
+    const child = start(CONFETD, [...ONE_SHOT, '--', 'grep', 'SigBlk', '/proc/self/status'], {
+      cwd: confdir(),
+    });
+    await child.exited;
+    expect(child.stdout).toMatch(/^SigBlk:\s+0+\n$/);
+  });
+
   test('a member reaps the orphans of its commands, and gets the exit status of each command', async () => {
     // The orphans exit at about the same time as the command.
     const orphans = 'for i in 1 2 3 4 5 6; do true & done';
