@@ -11,7 +11,13 @@ export function execAtExit(command: readonly string[]): void {
     if (exitCode !== 0) return;
     // Node.js 22 and later would write the cache only after this listener.
     (module as { flushCompileCache?: () => void }).flushCompileCache?.();
-    const error = exec(command);
+    let error: unknown;
+    try {
+      error = exec(command);
+    } catch (thrown) {
+      // Without /proc, the executable can't load koffi.
+      error = thrown;
+    }
     const isMissing = systemCode(error) === 'ENOENT';
     const reason = isMissing
       ? 'not found: check its name, PATH, and the interpreter in its first line'
