@@ -13,7 +13,7 @@ export interface ReporterDeps {
   readonly store: RegistrationStore;
   /** Returns the status of the host's renderer. */
   readonly status: () => Promise<RenderStatusResponse>;
-  /** Whether this is the only host, so that reports are unnecessary. */
+  /** Whether this is the only host, so that reports are unnecessary. If that ends, `changed` must be called. */
   readonly isAlone: () => Promise<boolean>;
   readonly leases: ProcessLeases;
   readonly clock: Clock;
@@ -28,8 +28,8 @@ const INTERVAL_MS = 1_000;
  * compared it with that of their files.
  */
 const INITIAL_DELAY_MS = 5_000;
-/** How often to check whether other hosts have joined. */
-const ALONE_POLL_MS = 10_000;
+/** Minimum time between two checks whether other hosts have joined. */
+const ALONE_INTERVAL_MS = 10_000;
 const RETRY_BACKOFF: Backoff = { initialMs: INTERVAL_MS, maxMs: 60_000 };
 /** Time until a host that has crashed is shown as offline. */
 const ALIVE_TTL_SECONDS = 15;
@@ -130,7 +130,9 @@ export class FleetReporter {
   /** Returns the time until the next report. */
   async #report(): Promise<number> {
     const { isAlone, status, store, clock, random, leases } = this.#deps;
-    if (await isAlone()) return ALONE_POLL_MS;
+    this.#isDirty = false;
+    if (await isAlone()) return ALONE_INTERVAL_MS;
+    this.#isDirty = true;
     this.#aliveKey ??= new Registration(
       {
         key: ALIVE_PREFIX + this.#name,

@@ -25,6 +25,8 @@ export class FleetReports {
   #reporter: FleetReporter | undefined;
   #revision = 0;
   #isClosed = false;
+  /** Set while this host is the only one. */
+  #stopAwaitingOthers: (() => void) | undefined;
 
   constructor(options: FleetReportsOptions) {
     this.#options = options;
@@ -49,6 +51,7 @@ export class FleetReports {
 
   async close(): Promise<void> {
     this.#isClosed = true;
+    this.#stopAwaitingOthers?.();
     await this.#reporter?.close();
   }
 
@@ -57,13 +60,35 @@ export class FleetReports {
     const { store, name, member, render, log } = this.#options;
     const deps = await store.open();
     if (deps === undefined || this.#isClosed) return;
+    if (member !== undefined) this.#awaitOthers(member);
     this.#reporter = new FleetReporter(name, {
       ...deps,
       status: () => render.status(),
-      isAlone: async () => member !== undefined && (await isAlone(member)),
+      isAlone: () => this.#isStillAlone(),
       log,
     });
     this.#reporter.changed(this.#revision);
+  }
+
+  /** Has the reporter check again when a member may have been added, or another host has begun to report. */
+  #awaitOthers(member: LocalMember): void {
+    const changed = (): void => this.#reporter?.changed();
+    const watch = member.watch(ALIVE_PREFIX, changed);
+    const unsubscribe = member.onClusterChange(changed);
+    this.#stopAwaitingOthers = () => {
+      this.#stopAwaitingOthers = undefined;
+      watch.close();
+      unsubscribe();
+    };
+  }
+
+  /** A host that has begun to report continues, even if the others leave. */
+  async #isStillAlone(): Promise<boolean> {
+    const { member } = this.#options;
+    if (member === undefined || this.#stopAwaitingOthers === undefined) return false;
+    if (await isAlone(member)) return true;
+    this.#stopAwaitingOthers?.();
+    return false;
   }
 }
 

@@ -26,6 +26,8 @@ export type FleetKeys = KeysAndLeases & Pick<SlotStore, 'watch'>;
 export interface LocalMember extends FleetKeys {
   /** The number of members in its cluster, as far as this member knows. */
   clusterSize(): Promise<number>;
+  /** Calls the listener when that number may have changed. Returns a function that unsubscribes. */
+  onClusterChange(listener: () => void): () => void;
 }
 
 export interface FleetStoreOptions {

@@ -14,6 +14,7 @@ export function memberKeys(member: MemberService): LocalMember {
   return {
     clusterSize: async () =>
       (await member.memberList(MemberListRequest.fromPartial({ linearizable: false }))).members.length,
+    onClusterChange: (listener) => member.onHealthChange(listener),
     range: (request) => member.range(request, INTERNAL_PRINCIPAL),
     txn: async (request) => await member.txn(request, INTERNAL_PRINCIPAL),
     leaseGrant: (request) => member.leaseGrant(request, INTERNAL_PRINCIPAL),

@@ -123,6 +123,7 @@ test('a single member writes nothing until another host reports', async () => {
   await clock.advance(60_000);
   expect(store.revision).toBe(1);
   isAlone = false;
+  reporter.changed();
   await clock.advance(15_000);
   expect(reported('web1')).toMatchObject({ revision: 5 });
   await clock.until(reporter.close());

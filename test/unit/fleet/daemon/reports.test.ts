@@ -9,14 +9,25 @@ import { INTERNAL_PRINCIPAL, type Principal } from '../../../../src/store/auth/t
 import type { MemberService } from '../../../../src/store/member/member-service.js';
 import { VirtualClock } from '../../../sim/clock.js';
 
-test('a single member reports to hosts without one, also if authentication is enabled', async () => {
+test.each(['host', 'member'])('a single member reports once another %s appears, without polling, also if authentication is enabled', async (other) => {
   const clock = new VirtualClock();
   let isPresent = false;
+  let [hosts, members, reads] = [0, 1, 0];
+  const notify = { host: () => {}, member: () => {} };
   const member = memberKeys({
-    memberList: async () => MemberListResponse.fromPartial({ members: [{}] }),
+    memberList: async () => MemberListResponse.fromPartial({ members: Array(members).fill({}) }),
+    watch: (_spec: unknown, sink: { deliver(batch: object): void }) => {
+      notify.host = () => sink.deliver({ events: [{ kv: { key: '/_confetd/alive/b', value: Buffer.of() } }] });
+      return { cancel: () => {} };
+    },
+    onHealthChange: (listener: () => void) => {
+      notify.member = listener;
+      return () => {};
+    },
     range: async (_request: unknown, principal?: Principal) => {
       if (principal !== INTERNAL_PRINCIPAL) throw new Error('etcdserver: user name is empty');
-      return RangeResponse.fromPartial({ count: 1 });
+      reads++;
+      return RangeResponse.fromPartial({ count: hosts });
     },
     leaseGrant: async () => {
       isPresent = true;
@@ -34,7 +45,12 @@ test('a single member reports to hosts without one, also if authentication is en
     log: silentLog,
   });
   reports.onEvent({ type: 'settled', revision: 5 });
-  await clock.advance(20_000);
+  await clock.advance(600_000);
+  expect({ isPresent, reads }).toEqual({ isPresent: false, reads: 1 });
+  if (other === 'host') hosts++;
+  else members++;
+  notify[other as keyof typeof notify]();
+  await clock.advance(1_000);
   expect(isPresent).toBe(true);
   await clock.until(reports.close());
 });
