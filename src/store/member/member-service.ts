@@ -45,7 +45,10 @@ export interface MemberService {
   /** Users, roles and permissions, as far as this member has applied the log. */
   readonly authRules: AuthRules;
   readonly authenticator: Authenticator;
-  /** Calls `listener` when the leader or the CORRUPT alarm may have changed, until the returned function is called. */
+  /**
+   * Calls `listener` when the leader, the membership or the CORRUPT alarm may have changed, until the returned function
+   * is called.
+   */
   onHealthChange(listener: () => void): () => void;
   status(): MemberStatus;
   statistics(): MemberStatistics;

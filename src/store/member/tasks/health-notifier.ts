@@ -6,7 +6,7 @@ export interface HealthNotifierDeps {
   readonly alarms: Pick<Alarms, 'isRaised'>;
 }
 
-/** Calls its listeners when the leader or the CORRUPT alarm changes, so that they needn't poll. */
+/** Calls its listeners when the leader, the membership or the CORRUPT alarm changes, so that they needn't poll. */
 export class HealthNotifier implements BackgroundTask {
   readonly #deps: HealthNotifierDeps;
   readonly #listeners = new Set<() => void>();
@@ -26,7 +26,7 @@ export class HealthNotifier implements BackgroundTask {
   /** An alarm is noticed at the tick that follows its entry. */
   onEvent(event: MemberEvent): void {
     const isCorrupt = this.#deps.alarms.isRaised(AlarmType.Corrupt);
-    if (event.type !== 'leader' && isCorrupt === this.#wasCorrupt) return;
+    if (event.type !== 'leader' && event.type !== 'members' && isCorrupt === this.#wasCorrupt) return;
     this.#wasCorrupt = isCorrupt;
     for (const listener of this.#listeners) listener();
   }

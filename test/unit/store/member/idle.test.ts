@@ -107,7 +107,8 @@ test('with a second voter that never responds, it steps down and reports that', 
   member.onHealthChange(() => leaders.push(member.leader));
   await clock.until(member.memberAdd(ADD));
   await clock.advance(2_100);
-  expect(leaders[0]).toBe(0n);
+  // The first call is for the new member.
+  expect(leaders.slice(0, 2)).toEqual([member.identity.memberId, 0n]);
 });
 
 test('an idle member reports that the CORRUPT alarm is raised and disarmed', async () => {
