@@ -23,8 +23,6 @@ import { train } from './train.mjs';
 
 /** The executable always runs with these, and ignores NODE_OPTIONS, which in a container is meant for another program. */
 const NODE_FLAGS = [
-  // Otherwise the signal opens the inspector, which lets any local user run code in the process.
-  '--disable-sigusr1',
   // About node:ffi, which the loader uses.
   '--disable-warning=ExperimentalWarning',
   // V8's threads for compiling and collecting garbage. The default is 4.

@@ -82,18 +82,10 @@ function createMemoryFile(name) {
   return descriptor;
 }
 
-/** --disable-sigusr1 leaves the signal blocked, so it wouldn't reach a listener that forwards it to a command. */
-function unblockSigusr1() {
-  const signature = { arguments: ['i32'], return: 'i32' };
-  const { functions } = process.getBuiltinModule('node:ffi').dlopen(null, { sigrelse: signature });
-  functions.sigrelse(process.getBuiltinModule('node:os').constants.signals.SIGUSR1);
-}
-
 if (entry !== undefined) load(`./${entry}.cjs`);
 else {
-  // As in the npm package, the signal must not end the process.
+  // See bin/confetd.cjs. --disable-sigusr1 would leave the signal blocked, so that it couldn't be forwarded to a command.
   process.on('SIGUSR1', () => {});
-  process.on('newListener', (event) => event === 'SIGUSR1' && unblockSigusr1());
   const isClient = ['confetctl', 'etcdctl'].includes(basename(process.argv[1]));
   void load(isClient ? './confetctl.cjs' : './confetd.cjs').main();
 }

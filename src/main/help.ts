@@ -20,6 +20,7 @@ export const USAGES: readonly Row[] = [
   ['confetd [flags]', 'store keys, and keep the files of conf.d up to date'],
   ['confetd --onetime [flags]', 'render once, and exit'],
   ['confetd [flags] -- COMMAND', 'render, then supervise a command; with --onetime, become it'],
+  ['confetd ctl …', 'the same as confetctl'],
 ];
 
 const MAIN_FLAGS: Sections = {

@@ -33,8 +33,6 @@ export function exec(command: readonly string[]): Error {
     fcntl(stream, F_SETFL, 'int', fcntl(stream, F_GETFL) & ~files.O_NONBLOCK);
   }
   for (const number of IGNORED_BY_NODE) signal(number, SIG_DFL);
-  // It is blocked in the executable, which runs with --disable-sigusr1.
-  libc.func('int sigrelse(int number)')(constants.signals.SIGUSR1);
   const [program = ''] = command;
   execvp(program, [...command, null]);
   return systemError(getSystemErrorName(-koffi.errno()), `can't run ${program}`);

@@ -1,7 +1,11 @@
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ownCommand, serviceCommand } from '../../../../../src/main/commands/init/programs.js';
+import {
+  executableCommand,
+  ownCommand,
+  serviceCommand,
+} from '../../../../../src/main/commands/init/programs.js';
 import { scratch, writeFiles } from '../../../../support/daemon.js';
 
 test('the programs are named so that they run in the new directory', () => {
@@ -30,6 +34,20 @@ test('the programs are named so that they run in the new directory', () => {
   expect(command('other', 'other', 'bin')).toBe(byPath);
   // Only npm has added this directory to PATH.
   expect(command('other', 'app/node_modules/.bin')).toBe(byPath);
+});
+
+test('the executable is named as PATH finds it, and is confetctl even without a link', () => {
+  const at = join.bind(undefined, scratch());
+  writeFiles(at(), { 'my files/confetd': '', 'other/confetd': '', 'links/.keep': '' });
+  const file = at('my files/confetd');
+  symlinkSync(file, at('links/confetctl'));
+  const commands = (...path: string[]): string[] =>
+    (['confetd', 'confetctl'] as const).map((name) =>
+      executableCommand(name, file, path.map((one) => at(one)).join(':')),
+    );
+  expect(commands('my files', 'links')).toEqual(['confetd', 'confetctl']);
+  expect(commands('my files')).toEqual(['confetd', 'confetd ctl']);
+  expect(commands('other', 'my files')).toEqual([`'${file}'`, `'${file}' ctl`]);
 });
 
 test('a service outside of PATH is named by its path', () => {
