@@ -28,7 +28,7 @@ function licences(directory) {
 /** Each licence of the packages in these directories once, verbatim, after the packages that use it. */
 export function notices(directories) {
   const users = new Map();
-  for (const directory of [...new Set(directories)].sort()) {
+  for (const directory of new Set(directories.toSorted())) {
     const { name, version } = manifestOf(directory);
     const origin = `${name} ${version} <https://www.npmjs.com/package/${name}>`;
     for (const text of licences(directory)) users.set(text, [...(users.get(text) ?? []), origin]);

@@ -1,7 +1,7 @@
 // The entry point of the executable, and of each of its threads and helper processes. It loads the files of dist/main/
 // and the two addons from the executable's assets, never from the disk. See docs/decisions/0028-one-executable.md.
 const { existsSync, writeFileSync } = require('node:fs');
-const { basename } = require('node:path');
+const paths = require('node:path');
 const { getRawAsset } = require('node:sea');
 const { Script } = require('node:vm');
 
@@ -62,7 +62,7 @@ function loadAddon(name, module) {
   try {
     if (Atomics.load(descriptors, index) === 0)
       Atomics.compareExchange(descriptors, index, 0, createMemoryFile(name));
-    process.dlopen(module, `/proc/self/fd/${Atomics.load(descriptors, index)}`);
+    process.dlopen(module, `/proc/self/fd/${descriptors[index]}`);
   } catch (cause) {
     const advice = existsSync('/proc/self/fd')
       ? `it needs glibc 2.34 or newer, and permission to run code from memfd_create(2) (${cause.message})`
@@ -86,6 +86,6 @@ if (entry !== undefined) load(`./${entry}.cjs`);
 else {
   // See bin/confetd.cjs. --disable-sigusr1 would leave the signal blocked, so that it couldn't be forwarded to a command.
   process.on('SIGUSR1', () => {});
-  const isClient = ['confetctl', 'etcdctl'].includes(basename(process.argv[1]));
+  const isClient = ['confetctl', 'etcdctl'].includes(paths.basename(process.argv[1]));
   void load(isClient ? './confetctl.cjs' : './confetd.cjs').main();
 }

@@ -2,7 +2,7 @@
 // and saves the compiled code of each script to its asset, including the functions that have run.
 const { randomUUID } = require('node:crypto');
 const { readFileSync, renameSync, statSync, writeFileSync } = require('node:fs');
-const { basename } = require('node:path');
+const paths = require('node:path');
 const sea = require('node:sea');
 const vm = require('node:vm');
 
@@ -20,7 +20,7 @@ const scripts = new Map();
 vm.Script = class extends vm.Script {
   constructor(source, options) {
     super(source, options);
-    if (options?.cachedData) scripts.set(assets[`dist/main/${basename(options.filename)}.cache`], this);
+    if (options?.cachedData) scripts.set(assets[`dist/main/${paths.basename(options.filename)}.cache`], this);
   }
 };
 
