@@ -2,6 +2,7 @@ import { type FSWatcher, watch } from 'node:fs';
 import { readlink } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { systemCode } from '../../lib/index.js';
+import { isOnRemoteMount } from '../../lib/node/index.js';
 
 /** As on Linux. */
 const MAX_LINKS = 40;
@@ -20,13 +21,18 @@ export class PathEvents {
     this.#onEvent = onEvent;
   }
 
-  /** False if a directory can't be watched, for example because this user may not list it. */
+  /** False if a directory can't be watched, for example on a network mount, or because this user may not list it. */
   get isComplete(): boolean {
     return this.#isComplete;
   }
 
   /** Watches the route to a path as far as it exists, and the file or the entries of the directory at its end. */
   async add(path: string): Promise<void> {
+    // Other hosts' changes cause no events there, and adding a watch would block this thread while the mount hangs.
+    if (isOnRemoteMount(path)) {
+      this.#isComplete = false;
+      return;
+    }
     const names = resolve(path).split('/');
     let directory = '/';
     let links = 0;

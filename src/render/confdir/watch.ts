@@ -1,9 +1,8 @@
 import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { FSWatcher } from 'chokidar';
-import { Mutex, messageOf } from '../../lib/index.js';
+import { Mutex, mapConcurrently, messageOf } from '../../lib/index.js';
 import type { Clock, Timer } from '../../lib/io/index.js';
-import { isOnRemoteMount } from '../../lib/node/index.js';
 import { PathEvents } from './path-events.js';
 
 export interface WatchOptions {
@@ -99,7 +98,8 @@ class DebouncedWatcher implements PathWatcher {
     await Promise.all(this.#paths.map((path) => events.add(path)));
     this.#pathEvents?.close();
     this.#pathEvents = events;
-    return await Promise.all(this.#paths.map(statPath));
+    // One at a time: a mount that hangs must not take all threads of the pool, which also syncs the WAL.
+    return await mapConcurrently(this.#paths, 1, statPath);
   }
 
   /** Creates a new watcher, because a watcher whose directory was replaced would keep watching the old one. */
@@ -126,8 +126,7 @@ class DebouncedWatcher implements PathWatcher {
   #scheduleCheck(): void {
     this.#checkTimer?.cancel();
     if (this.#closed) return;
-    const hasEvents = this.#pathEvents?.isComplete === true && !this.#paths.some(isOnRemoteMount);
-    const usualMs = hasEvents ? CHECK_MS : CHECK_WITHOUT_EVENTS_MS;
+    const usualMs = this.#pathEvents?.isComplete === true ? CHECK_MS : CHECK_WITHOUT_EVENTS_MS;
     this.#checkTimer = this.#options.clock.schedule(this.#failing ? CHECK_WHILE_FAILING_MS : usualMs, () =>
       this.#check(),
     );

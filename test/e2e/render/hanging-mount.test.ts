@@ -49,8 +49,8 @@ function declare(name: string, dest: string, settings = ''): void {
   });
 }
 
-function startDaemon(): Child {
-  return host.spawn(0, [...CONFETD, '--confdir', top, '--data-dir', at('data')]);
+function startDaemon(...flags: string[]): Child {
+  return host.spawn(0, [...CONFETD, '--confdir', top, '--data-dir', at('data'), ...flags]);
 }
 
 async function put(key: string, value: string): Promise<void> {
@@ -81,6 +81,12 @@ function helpersOf({ pid }: Child): string[] {
     spawnSync('pgrep', ['-P', `${pid}`, '-f', 'mount-helper'], { encoding: 'utf8' }).stdout.match(/\d+/g) ??
     []
   );
+}
+
+function countThreadsWaitingForMount({ pid }: Child): number {
+  return readdirSync(`/proc/${pid}/task`).filter((thread) =>
+    /request_wait_answer|fuse/.test(readFileSync(`/proc/${pid}/task/${thread}/wchan`, 'utf8')),
+  ).length;
 }
 
 /** A zombie has no command line. */
@@ -161,6 +167,23 @@ describe.skipIf(!canMount)('a destination on a remote mount', () => {
     await put('/remote', '2');
     await contains('export/remote.conf', '2');
     await expectEnded(stuck);
+  });
+
+  test('that hangs and has watched files blocks neither the renderer nor the threads of the store', async () => {
+    // As many as libuv's pool has threads.
+    const names = ['a.json', 'b.json', 'c.json', 'd.json'];
+    writeFiles(at('export'), Object.fromEntries(names.map((name) => [name, '{}'])));
+    const files = names.flatMap((name) => ['--file', at(`mnt/${name}`)]);
+    const daemon = startDaemon('--backend', 'file', ...files, '--backend', 'embedded');
+    await put('/local', '1');
+    await contains('local.conf', '1');
+
+    server.signal('SIGSTOP');
+    await eventually(() => expect(countThreadsWaitingForMount(daemon)).toBeGreaterThan(0));
+    expect(await confetctl('put', '--wait', '/local', '2')).toMatchObject({ code: 0 });
+    expect(countThreadsWaitingForMount(daemon)).toBe(1);
+
+    server.signal('SIGCONT');
   });
 
   test('is checked and protected like a local one', async () => {
