@@ -19,7 +19,7 @@ function licences(directory) {
     );
   const found = [...readdirSync(directory), ...nested]
     .filter((file) => /^(?:licen[cs]e|copying|notice)/i.test(basename(file)))
-    .sort();
+    .sort((a, b) => (a < b ? -1 : 1));
   if (found.length > 0) return found.map((file) => readFileSync(join(directory, file), 'utf8').trim());
   const { license, author } = manifestOf(directory);
   return [`${license}, as its package.json says${author ? `. Author: ${author.name ?? author}` : ''}`];

@@ -6,11 +6,12 @@ import { programVersion, Server } from '../servers.js';
 import { IdleHosts } from './idle.js';
 import { Samples } from './samples.js';
 import type { Programs } from './setup.js';
-import { type ShortRun, shortRuns } from './short-runs.js';
+import { shortRuns } from './short-runs.js';
 import { manyResources } from './start.js';
 import { footprintTable, ROWS } from './table.js';
 
-const SHORT_RUNS: readonly ShortRun[] = ['replace', 'create', 'put'];
+/** The short runs that have a target. */
+const SHORT_RUNS = ['replace', 'create', 'put'] as const;
 
 /** V8 collects the garbage of a program's start up to about 100 s later. That isn't a cost of being idle. */
 const FULL = { idleRounds: 3, idleAfterMs: 130_000, idleWindowMs: 60_000 };
@@ -35,7 +36,7 @@ export async function footprint(bench: Bench): Promise<void> {
       for (let round = 0; round < idleRounds; round++) await idle.add(programs);
     });
     await withStore(bench, async (store) => {
-      for (const metric of SHORT_RUNS)
+      for (const metric of [...SHORT_RUNS, 'replaceFromEtcd'] as const)
         await attempt(ROWS[metric].name, () => shortRuns(samples, metric, programs, store, rounds));
       await attempt(ROWS.start.name, () =>
         manyResources(samples, programs, store, { resources: RESOURCES, rounds }),

@@ -2,6 +2,7 @@ import { median } from '../report.js';
 
 export type Metric =
   | 'replace'
+  | 'replaceFromEtcd'
   | 'create'
   | 'put'
   | 'idleCpu'

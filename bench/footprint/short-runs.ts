@@ -11,7 +11,7 @@ import type { Server } from '../servers.js';
 import type { Samples, Subject } from './samples.js';
 import { type Programs, putSites, renderCommand, renderersOf, site, verifySite } from './setup.js';
 
-export type ShortRun = 'replace' | 'create' | 'put';
+type ShortRun = 'replace' | 'create' | 'replaceFromEtcd' | 'put';
 
 const SITE = 'web';
 const RUNS_PER_ROUND = 5;
@@ -57,17 +57,20 @@ export async function shortRuns(
   }
 }
 
-function oneShots(metric: 'replace' | 'create', programs: Programs, store: Server): [Subject, Run][] {
+function oneShots(metric: Exclude<ShortRun, 'put'>, programs: Programs, store: Server): [Subject, Run][] {
   return renderersOf(programs).map((renderer) => [
     renderer.subject,
     async (directory, port) => {
       if (metric === 'create') await rm(destination(directory, SITE), { force: true });
-      await putSites(store, [SITE], port);
-      const seconds = await runToExit(
-        directory,
-        [],
-        renderCommand(renderer.program, '--onetime', store, directory),
-      );
+      if (metric === 'replaceFromEtcd') await putSites(store, [SITE], port);
+      const command: Command =
+        metric === 'replaceFromEtcd'
+          ? renderCommand(renderer.program, '--onetime', store, directory)
+          : [...renderer.program, '--onetime', '--backend=env', `--confdir=${directory}`];
+      const seconds = await runToExit(directory, [], command, {
+        WEB_HOST: '10.0.0.1',
+        WEB_PORT: String(port),
+      });
       verifySite(directory, SITE, port);
       return seconds;
     },

@@ -32,6 +32,7 @@ export const ROWS = {
     target: { limit: 2.1, of: 'times Node.js' },
     isMain: true,
   },
+  replaceFromEtcd: { name: 'one-shot that replaces a file, with keys from etcd', unit: 'ms', peer: 'confd' },
   put: {
     name: 'put from the command line',
     unit: 'ms',

@@ -29,12 +29,14 @@ export async function runToExit(
   directory: string,
   flags: readonly string[],
   [command, ...args]: Command = selected.confetd,
+  env: Readonly<Record<string, string>> = {},
 ): Promise<number> {
   let output = '';
   const began = performance.now();
   const child = spawn(command, [...args, ...flags], {
     stdio: ['ignore', 'pipe', 'pipe'],
     cwd: directory,
+    env: { ...process.env, ...env },
   });
   trackChild(child);
   for (const stream of [child.stdout, child.stderr]) {
