@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePort } from './etcd.js';
+import { claimPort } from './daemon.js';
 import { peer } from './peers.js';
 
 const url = (port: number): string => `http://127.0.0.1:${port}`;
@@ -138,7 +138,7 @@ export class EtcdCluster {
     const directory = await mkdtemp(join(tmpdir(), 'confetd-etcd-'));
     const ports: { name: string; client: number; peer: number; proxy: number }[] = [];
     for (let at = 0; at < size; at++) {
-      const [client, peerPort, proxy] = [await freePort(), await freePort(), await freePort()];
+      const [client, peerPort, proxy] = [await claimPort(), await claimPort(), await claimPort()];
       ports.push({ name: `m${at}`, client, peer: peerPort, proxy });
     }
     const proxies = await Promise.all(ports.map((member) => PeerProxy.start(member.proxy, member.peer)));

@@ -4,6 +4,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { expect, test } from 'vitest';
 import { BundledFile } from '../../support/bundle.js';
 import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
+import { NPM_CONFETD } from '../../support/programs.js';
 
 const page = readFileSync('docs/ARCHITECTURE.md', 'utf8');
 
@@ -46,6 +47,8 @@ test('a put runs through every module that ARCHITECTURE.md names on its way', as
     'templates/a.tmpl': '{{getv "/a" ""}}',
   });
   const daemon = await Daemon.start({
+    // The executable has no source maps.
+    program: NPM_CONFETD,
     cwd: root,
     args: ['--confdir', root],
     // V8 doesn't count the calls of all functions whose code was kept from an earlier run.
