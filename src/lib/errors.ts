@@ -1,6 +1,6 @@
 /**
  * Every error that a user or client may see has one of these codes. Where it leaves the process (as a gRPC status, an
- * HTTP response or an exit code), the code is translated once; no code parses messages. docs/errors.md explains each
+ * HTTP response or an exit code), the code is translated once; no code parses messages. docs/reference/exit-codes.md explains each
  * one and what to do. The numbers are gRPC's statuses (grpc/doc/statuscodes.md).
  */
 export const GRPC_STATUS = {

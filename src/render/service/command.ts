@@ -18,7 +18,7 @@ export interface CommandSubject {
   readonly context?: CheckContext | undefined;
 }
 
-/** Runs a command with the placeholders, variables and input that docs/resources.md describes. Never rejects. */
+/** Runs a command with the placeholders, variables and input that docs/reference/conf.d.md describes. Never rejects. */
 export async function runForFiles(
   run: RunCommand,
   command: CommandSpec,

@@ -64,7 +64,7 @@ describe('output recorded from the fork of confd and from consul-template', () =
     keys: flatten(parse(fixture('confd-data.yaml'))),
     lookupCache: recordedLookups(),
   };
-  /** confetd's result where it differs on purpose. docs/migrating-from-confd.md gives the reasons. */
+  /** confetd's result where it differs on purpose. docs/reference/compatibility/confd.md gives the reasons. */
   const differences = new Map<string, RenderResult>([
     [
       '{{toJson (ls "/nope")}} {{toJson (lsdir "/nope")}} {{toJson (getvs "/nope/*")}} {{toJson (gets "/nope/*")}}',
@@ -87,7 +87,7 @@ describe('output recorded from the fork of confd and from consul-template', () =
 });
 
 test('the migration page is right about the functions whose arguments consul-template takes in another order', async () => {
-  const page = readFileSync('docs/migrating-from-confd.md', 'utf8');
+  const page = readFileSync('docs/reference/compatibility/confd.md', 'utf8');
   const rows = [...page.matchAll(/^\| `(\{\{.+)` \| `(.+)` \| `(.+)` \| `(\{\{.+)` \|$/gm)];
   expect(rows).toHaveLength(4);
   const render = async (tmpl = '') => (await renderTemplate(tmpl.replace('\\|', '|'), {}, 'x.tmpl')).out;

@@ -18,7 +18,7 @@ function newSeeds(count: number): number[] {
 }
 
 test('each exception is a row of the table of differences', () => {
-  const page = readFileSync('docs/etcd-differences.md', 'utf8');
+  const page = readFileSync('docs/reference/compatibility/etcd.md', 'utf8');
   expect(ROWS.filter((row) => !page.includes(`\n| ${row}`))).toEqual([]);
 });
 

@@ -1,4 +1,4 @@
-/** All that the differential test doesn't compare. Each exception names the beginning of its row in docs/etcd-differences.md. */
+/** All that the differential test doesn't compare. Each exception names the beginning of its row in docs/reference/compatibility/etcd.md. */
 import { Permission_Type } from '../../../src/proto/generated/etcd_auth.js';
 import { type Event, Event_EventType } from '../../../src/proto/generated/etcd_kv.js';
 import {

@@ -6,7 +6,7 @@ import { NIGHTLY } from '../../support/nightly.js';
 import { runSession } from './run-session.js';
 import { type Command, outputPattern, parseSessions } from './transcript.js';
 
-const sessions = parseSessions(readFileSync('docs/tutorials.md', 'utf8'));
+const sessions = parseSessions(readFileSync('docs/reference/compatibility/tutorials.md', 'utf8'));
 
 /** The tutorials need an etcdctl that still supports API 2. */
 const STOCK_ETCDCTL = '/usr/bin/etcdctl';
@@ -20,7 +20,7 @@ function supportsApi2(program: string): boolean {
   }
 }
 
-test('docs/tutorials.md has all 52 items', () => {
+test('docs/reference/compatibility/tutorials.md has all 52 items', () => {
   const numbers = sessions.flatMap(({ items }) => items.map(({ number }) => number));
   expect(numbers.sort((a, b) => a - b)).toEqual(Array.from({ length: 52 }, (_, at) => at + 1));
 });
@@ -49,7 +49,7 @@ describe.skipIf(!canEnterMachine()).each(CLIENTS)('the tutorials’ commands wit
       for (const command of [...session.before, ...commands]) {
         const output = printed.get(command) ?? '';
         if (outputPattern(command.shown).test(output)) continue;
-        expect(output, `docs/tutorials.md:${command.line}: ${command.text}`).toBe(command.shown);
+        expect(output, `docs/reference/compatibility/tutorials.md:${command.line}: ${command.text}`).toBe(command.shown);
       }
     });
   });

@@ -112,8 +112,8 @@ describe('the npm package built from a clean checkout', () => {
     expect(after).toEqual(before);
   });
 
-  test('the examples of docs/library.md pass', async () => {
-    const blocks = fencesOf(readFileSync(join(ROOT, 'docs/library.md'), 'utf8')).filter(
+  test('the examples of docs/reference/library.md pass', async () => {
+    const blocks = fencesOf(readFileSync(join(ROOT, 'docs/reference/library.md'), 'utf8')).filter(
       ({ info }) => info !== '',
     );
     const cwd = project(Object.fromEntries(blocks.map(({ info, text }) => [info, text])));

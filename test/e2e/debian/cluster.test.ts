@@ -10,7 +10,7 @@ import { eventually } from '../../support/daemon.js';
 import { Page } from '../operations/lan.js';
 import { addReadmeExample, expectServed } from './readme-example.js';
 
-const clusters = new Page('clusters.md');
+const clusters = new Page('how-to/cluster.md');
 const operations = new Page('operations.md');
 const SNAPSHOT = '/var/backups/confetd/2026-12-17.db';
 const TIMEOUT = { timeout: 300_000 };

@@ -4,23 +4,23 @@ import { reasonNames, STATES, stateText } from '../../../src/proto/render-status
 import type { Reason } from '../../../src/render/engine/core/reasons.js';
 import { stateOf } from '../../../src/render/engine/core/status.js';
 
-const page = readFileSync('docs/files.md', 'utf8');
+const page = readFileSync('docs/reference/states.md', 'utf8');
 
 /** The rows of the tables under "Reasons", with the heading of each. */
 const rows = [...page.matchAll(/^### (\w+)\n(.*?)(?=^##)/gms)].flatMap(([, heading, section = '']) =>
   [...section.matchAll(/^\| `(\w+)` \|/gm)].map(([, code = '']) => ({ code, heading })),
 );
 
-test('docs/files.md explains every state', () => {
+test('docs/reference/states.md explains every state', () => {
   for (const state of STATES) expect(page).toContain(`| **${stateText(state)}** |`);
 });
 
-test('docs/files.md explains every reason and warning of render.proto once, and no others', () => {
+test('docs/reference/states.md explains every reason and warning of render.proto once, and no others', () => {
   const codes = reasonNames().filter((code) => code !== 'Unspecified');
   expect(rows.map(({ code }) => code).sort()).toEqual(codes.sort());
 });
 
-test('docs/files.md lists each reason under its state', () => {
+test('docs/reference/states.md lists each reason under its state', () => {
   const expected = rows.map(({ code }) => ({ code, heading: stateOf({ code } as Reason) ?? 'Warnings' }));
   expect(rows).toEqual(expected);
 });

@@ -14,7 +14,7 @@ import { CONFETD, fileOf } from '../../support/programs.js';
 import { type Example, HERE, type Output, parseExamples, templateInput } from './migration-page.js';
 import { fencesOf } from './resource-page.js';
 
-const markdown = readFileSync('docs/migrating-from-confd.md', 'utf8');
+const markdown = readFileSync('docs/reference/compatibility/confd.md', 'utf8');
 const directories = parseExamples(markdown);
 const cases = directories.map((directory) => [directory.title, directory] as const);
 
@@ -56,7 +56,7 @@ async function expectOutputs(directory: Example, endpoint?: string): Promise<voi
   expect(readdirSync(join(root, 'out')).toSorted()).toEqual(names.toSorted());
 }
 
-describe('each example in docs/migrating-from-confd.md renders as in confd', () => {
+describe('each example in docs/reference/compatibility/confd.md renders as in confd', () => {
   const stored = cases.filter(([, { keys }]) => keys.size > 0);
   test.each(cases.filter(([, { keys }]) => keys.size === 0))('%s', (_, directory) =>
     expectOutputs(directory),
@@ -211,7 +211,7 @@ describe('the page’s description of the command line', () => {
 
   test('has no broken links', () => {
     for (const [, file = '', anchor] of markdown.matchAll(/\]\(([\w.-]*)(?:#([\w-]+))?\)/g)) {
-      const page = file === '' ? markdown : readFileSync(join('docs', file), 'utf8');
+      const page = file === '' ? markdown : readFileSync(join('docs/reference/compatibility', file), 'utf8');
       const headings = [...page.matchAll(/^#+ (.*)$/gm)].map(([, text = '']) =>
         text
           .toLowerCase()

@@ -2,7 +2,7 @@ import { parse as parseToml } from '@iarna/toml';
 import { parse as parseYaml } from 'yaml';
 import { type Fence, fencesOf } from './resource-page.js';
 
-/** One example in docs/migrating-from-confd.md: its input files and keys, its command and its output files. */
+/** One example in docs/reference/compatibility/confd.md: its input files and keys, its command and its output files. */
 export interface Example {
   readonly title: string;
   /** File contents by path, under {@link HERE}. */

@@ -1,4 +1,4 @@
-/** Parses the code blocks and key entries of docs/resources.md and docs/migrating-from-confd.md. */
+/** Parses the code blocks and key entries of docs/reference/conf.d.md and docs/reference/compatibility/confd.md. */
 
 export interface Fence {
   /** The first word after the opening backticks. `info` is the rest of that line. */

@@ -11,7 +11,7 @@ import { EXEC_DEFAULTS } from '../../../src/render/service/supervisor/settings.j
 import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 import { type Entry, type Fence, fencesOf, parseEntries } from './resource-page.js';
 
-const markdown = readFileSync('docs/resources.md', 'utf8');
+const markdown = readFileSync('docs/reference/conf.d.md', 'utf8');
 const errorsMarkdown = readFileSync('docs/resource-errors.md', 'utf8');
 const fences = [...fencesOf(markdown), ...fencesOf(errorsMarkdown)];
 const entries = parseEntries(markdown);

@@ -1,4 +1,4 @@
-/** Generates the tables of docs/services.md from the shipped recipes: `npm run docs`. */
+/** Generates the tables of docs/reference/services.md from the shipped recipes: `npm run docs`. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -10,7 +10,7 @@ import { shippedRecipes } from '../../../src/render/confdir/recipes/recipes.js';
 import { COMMON_SETTINGS, type Recipe } from '../../../src/render/confdir/recipes/types.js';
 import type { ProofQuery } from '../../../src/render/service/types.js';
 
-const PAGE = join(import.meta.dirname, '../../../docs/services.md');
+const PAGE = join(import.meta.dirname, '../../../docs/reference/services.md');
 const [BEGIN, END] = ['<!-- Written by `npm run docs` from here … -->\n', '<!-- … to here. -->\n'];
 
 function recipes(): readonly Recipe[] {
@@ -134,7 +134,7 @@ function line(cells: readonly string[]): string {
   return `| ${cells.map((cell) => cell.replaceAll('|', '\\|').replace(/\s+/g, ' ')).join(' | ')} |\n`;
 }
 
-it('docs/services.md is up to date with the recipes; otherwise run `npm run docs`', async () => {
+it('docs/reference/services.md is up to date with the recipes; otherwise run `npm run docs`', async () => {
   const page = readFileSync(PAGE, 'utf8');
   const [before, rest] = page.split(BEGIN);
   const [, after] = (rest ?? '').split(END);

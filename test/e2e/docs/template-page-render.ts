@@ -9,7 +9,7 @@ import { renderWithLookups } from '../../../src/render/template/render-with-look
 import { type RenderSetup, readOnlyDisk, renderContext } from '../../unit/render/template/support.js';
 import { type Language, readPage } from './template-page.js';
 
-export const markdown = readFileSync('docs/templates.md', 'utf8');
+export const markdown = readFileSync('docs/reference/templates.md', 'utf8');
 export const page = readPage(markdown);
 
 /** Returns the text of the code block with this info string. */

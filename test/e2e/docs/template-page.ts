@@ -1,4 +1,4 @@
-/** Parses docs/templates.md for the tests that verify it. */
+/** Parses docs/reference/templates.md for the tests that verify it. */
 
 /** A fenced code block, with its info string. */
 export interface Fence {

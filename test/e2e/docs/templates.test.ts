@@ -17,7 +17,7 @@ async function outcome(language: Language, text: string, { info }: Example): Pro
   }
 }
 
-describe('every example in docs/templates.md renders as documented', () => {
+describe('every example in docs/reference/templates.md renders as documented', () => {
   const cases = page.examples.flatMap((example) =>
     example.sources.map(({ language, text }) => [example.line, language, text, example] as const),
   );
@@ -63,7 +63,7 @@ describe('the page itself', () => {
     const anchors = page.headings.map((heading) => `#${heading.toLowerCase().replaceAll(' ', '-')}`);
     for (const [, target = ''] of markdown.matchAll(/\]\(([^)]+)\)/g)) {
       if (target.startsWith('#')) expect(anchors).toContain(target);
-      else expect({ target, exists: existsSync(join('docs', target)) }).toEqual({ target, exists: true });
+      else expect({ target, exists: existsSync(join('docs/reference', target)) }).toEqual({ target, exists: true });
     }
   });
 

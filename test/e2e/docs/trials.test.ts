@@ -1,4 +1,4 @@
-/** Generates the tables of docs/trials.md and each recipe's `tested` from the recorded trials: `npm run docs`. */
+/** Generates the tables of docs/reference/trials.md and each recipe's `tested` from the recorded trials: `npm run docs`. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -6,7 +6,7 @@ import { loadTrials, NAMES, RELEASES, type Results, readResults } from '../trial
 import { KINDS } from '../trials/types.js';
 
 const ROOT = join(import.meta.dirname, '../../..');
-const PAGE = join(ROOT, 'docs/trials.md');
+const PAGE = join(ROOT, 'docs/reference/trials.md');
 const BEGIN = '<!-- Written by `npm run docs` from here to the end. -->\n';
 
 const all = await Promise.all(
@@ -72,7 +72,7 @@ it.each(readdirSync(join(ROOT, 'services')).map((file) => basename(file, '.toml'
   },
 );
 
-it('docs/trials.md is up to date with the recorded trials; otherwise run `npm run docs`', async () => {
+it('docs/reference/trials.md is up to date with the recorded trials; otherwise run `npm run docs`', async () => {
   const [before] = readFileSync(PAGE, 'utf8').split(BEGIN);
   await expect([`${before}${BEGIN}`, overview(), ...recorded.map(section)].join('\n')).toMatchFileSnapshot(
     PAGE,

@@ -35,7 +35,7 @@ export class Page {
   }
 }
 
-const SETTINGS = new Page('clusters.md').block('/etc/default/confetd on a');
+const SETTINGS = new Page('how-to/cluster.md').block('/etc/default/confetd on a');
 
 /**
  * A simulated LAN of hosts as in the documentation: 10.0.0.1 is `a`, and so on. Each host has its own files and
@@ -123,7 +123,7 @@ export class Lan {
     await this.write(host, '/etc/confetd/templates/app.tmpl', '{{range gets "/app/*"}}{{.Value}} {{end}}');
   }
 
-  /** Starts a new cluster with the settings from docs/clusters.md. */
+  /** Starts a new cluster with the settings from docs/how-to/cluster.md. */
   async cluster(hosts: readonly string[], more = ''): Promise<void> {
     const address = (host: string): string => `10.0.0.${this.#names.indexOf(host) + 1}:`;
     const members = hosts.map((host) => `${host}=http://${address(host)}2380`);

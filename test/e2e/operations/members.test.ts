@@ -25,7 +25,7 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: members', { timeout: LA
   const replacing = page.section('### Replace one member');
 
   test('a new cluster lists its members', async () => {
-    const status = await lan.run('a', new Page('clusters.md').block('check the new cluster'));
+    const status = await lan.run('a', new Page('how-to/cluster.md').block('check the new cluster'));
     expect(status.match(/http:\/\/10\.0\.0\.\d:2379/g)).toHaveLength(3);
   });
 

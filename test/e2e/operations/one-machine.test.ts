@@ -5,13 +5,13 @@ import { Child } from '../../support/child.js';
 import { confetctl, eventually, scratch, waitForFile } from '../../support/daemon.js';
 import { LAN_TEST_TIMEOUT_MS, Page } from './lan.js';
 
-test('docs/clusters.md: three members on one machine render each put', {
+test('docs/how-to/cluster.md: three members on one machine render each put', {
   timeout: LAN_TEST_TIMEOUT_MS,
 }, async () => {
   const root = scratch();
   for (const name of ['bin', 'conf.d', 'templates']) symlinkSync(resolve(name), join(root, name));
   const network = `127.${1 + Math.floor(Math.random() * 250)}.${Math.floor(Math.random() * 250)}`;
-  const [definition = ''] = new Page('clusters.md').block('members').split(/^member a/m);
+  const [definition = ''] = new Page('how-to/cluster.md').block('members').split(/^member a/m);
   const hosts = ['a', 'b', 'c'].map((name, at) => {
     // `exec`, so that the signal at the end reaches the daemon and not its shell.
     const command = `${definition.replace('&& node', '&& exec node')}member ${name} 127.0.0.${at + 1}`;

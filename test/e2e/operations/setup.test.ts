@@ -11,16 +11,16 @@ describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: LAN_TEST_TIME
   });
   afterAll(() => lan?.close());
 
-  test('docs/clusters.md: a proxy serves and renders the keys of the members', async () => {
+  test('docs/how-to/cluster.md: a proxy serves and renders the keys of the members', async () => {
     await lan.cluster(MEMBERS);
-    const settings = new Page('clusters.md').block('/etc/default/confetd on a proxy');
+    const settings = new Page('how-to/cluster.md').block('/etc/default/confetd on a proxy');
     await lan.configure('d', settings);
     await lan.run('d', 'systemctl start confetd; confetctl put --wait /app/a 1');
     for (const host of ['a', 'd']) await lan.expectOutput(host, 'cat /etc/app.conf', /^1 \n$/);
   });
 
-  test('docs/clusters.md: members find each other through a discovery service', async () => {
-    const section = new Page('clusters.md').section('## Discovery');
+  test('docs/how-to/cluster.md: members find each other through a discovery service', async () => {
+    const section = new Page('how-to/cluster.md').section('## Discovery');
     const here = (text: string): string => text.replaceAll('10.0.0.9', '10.0.0.4').replace('/TOKEN', '/t1');
     await lan.cluster(['d']);
     await lan.run('d', `TOKEN=t1\n${here(section.block('size of the cluster'))}`);
@@ -82,12 +82,12 @@ describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: LAN_TEST_TIME
     expect((await lan.run('c', `${withCertificates}${health}`)).match(/is healthy/g)).toHaveLength(3);
   });
 
-  test('docs/registering.md: a service has a key as long as it runs', async () => {
+  test('docs/how-to/register.md: a service has a key as long as it runs', async () => {
     await lan.cluster(['a']);
     const server = `#!/usr/bin/env node
       require('node:http').createServer((_, response) => response.end('well')).listen(8001)`;
     await lan.write('a', '/home/server', server);
-    const register = new Page('registering.md').block('register').replaceAll('10.0.0.5', '10.0.0.1').trim();
+    const register = new Page('how-to/register.md').block('register').replaceAll('10.0.0.5', '10.0.0.1').trim();
     await lan.run(
       'a',
       `chmod +x server; setsid ${register} >/var/log/register.log 2>&1 </dev/null & echo $! >registered`,

@@ -37,7 +37,7 @@ const STATES: Readonly<Record<RolloutRecord['state'], string>> = {
 };
 
 function formatText(rollouts: readonly Rollout[]): string {
-  if (rollouts.length === 0) return 'there has been no rollout: see `rollout` in docs/resources.md\n';
+  if (rollouts.length === 0) return 'there has been no rollout: see `rollout` in docs/reference/conf.d.md\n';
   const lines = rollouts.flatMap(({ name, revision, state, reason, failed, slotHolders }) => [
     ...labeled(`${name}  rev ${revision}`, describeActivity(state, slotHolders)),
     ...wrap(failed === '' ? reason : `${failed}: ${reason}`, INDENT),

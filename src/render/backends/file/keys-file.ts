@@ -1,5 +1,5 @@
 /**
- * Reads a keys file, which is YAML or JSON in one of two forms (docs/keys.md):
+ * Reads a keys file, which is YAML or JSON in one of two forms (docs/reference/key-files.md):
  *
  * - Nested: a map at the top, whose paths are the keys, as confd reads it.
  * - Flat: a list at the top, of `{key, value}`. With `key_base64` and `value_base64` it can hold any bytes.

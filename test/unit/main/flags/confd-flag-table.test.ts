@@ -159,7 +159,7 @@ test('the table has every flag that the fork has, and every ignored flag exists'
 });
 
 test('flags without effect are left out of --help, and listed in the migration page', () => {
-  const page = readFileSync('docs/migrating-from-confd.md', 'utf8');
+  const page = readFileSync('docs/reference/compatibility/confd.md', 'utf8');
   const help = flagLines(DAEMON_FLAGS);
   expect(help).toContain('--interval=');
   for (const [flag, why] of Object.entries(CONFD_IGNORED_REASONS)) {

@@ -210,7 +210,7 @@ test('URLs for HTTP clients are additional client URLs', () => {
 });
 
 test('the page about etcd lists the flags and features without effect', () => {
-  const page = readFileSync('docs/etcd-settings.md', 'utf8');
+  const page = readFileSync('docs/reference/compatibility/etcd-settings.md', 'utf8');
   for (const [flag, why] of Object.entries(ETCD_IGNORED_REASONS))
     expect(page).toContain(`| \`--${flag}\` | ${why} |`);
   for (const [gate, why] of Object.entries(FEATURE_GATES)) expect(page).toContain(`| \`${gate}\` | ${why} |`);

@@ -8,8 +8,8 @@ async function read(text: string, strict: boolean, name = 'k.yaml') {
   return error ?? Object.fromEntries(keys);
 }
 
-test('the examples of docs/keys.md', async () => {
-  const page = new Page('keys.md');
+test('the examples of docs/reference/key-files.md', async () => {
+  const page = new Page('reference/key-files.md');
   expect(await read(page.block('nested'), true)).toEqual({
     '/app/port': '8080',
     '/app/hosts/0': 'a.example.com',

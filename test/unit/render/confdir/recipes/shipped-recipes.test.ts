@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { shippedRecipes } from '../../../../../src/render/confdir/recipes/recipes.js';
 
-/** Settings that every recipe may have, explained in docs/services.md once for all. */
+/** Settings that every recipe may have, explained in docs/reference/services.md once for all. */
 const COMMON = ['config', 'pid_file', 'log_file', 'unit', 'options'];
 
 describe('the recipes of the package', () => {
