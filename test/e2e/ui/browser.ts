@@ -1,3 +1,5 @@
+import { join } from 'node:path';
+import axe from 'axe-core';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
 import { afterAll, beforeAll, expect } from 'vitest';
 import type { Daemon } from '../../support/daemon.js';
@@ -70,4 +72,40 @@ export async function openSignedIn(
   await opened.page.getByLabel('Password').fill(password);
   await opened.page.getByRole('button', { name: 'Sign in' }).click();
   return opened;
+}
+
+const APPEARANCES = [
+  { name: 'light', colorScheme: 'light', width: 1300 },
+  { name: 'dark', colorScheme: 'dark', width: 1300 },
+  { name: 'narrow', colorScheme: 'light', width: 380 },
+] as const;
+
+/**
+ * Checks the current view in light, in dark and at 380 px: axe-core finds nothing, and the page doesn't scroll
+ * sideways. If UI_SCREENSHOTS names a directory, pictures are saved there as `VIEW-light.png` and so on.
+ */
+export async function expectAccessible(page: Page, view: string): Promise<void> {
+  const viewport = page.viewportSize();
+  // The content security policy would block a script element.
+  await page.evaluate(axe.source);
+  const faults: string[] = [];
+  for (const { name, colorScheme, width } of APPEARANCES) {
+    await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
+    await page.setViewportSize({ width, height: 900 });
+    // Without `preload: false`, axe-core fetches the style sheets, only for rules that don't apply here.
+    const violations = await page.evaluate<axe.Result[]>(
+      `axe.run({ resultTypes: ['violations'], preload: false }).then((result) => result.violations)`,
+    );
+    for (const { id, nodes } of violations)
+      for (const node of nodes) faults.push(`${name}: ${id}: ${node.html}: ${node.failureSummary}`);
+    const overflow = await page.evaluate<number>(
+      'document.documentElement.scrollWidth - document.documentElement.clientWidth',
+    );
+    if (overflow > 0) faults.push(`${name}: scrolls sideways by ${overflow} px`);
+    const directory = process.env.UI_SCREENSHOTS;
+    if (directory) await page.screenshot({ path: join(directory, `${view}-${name}.png`), fullPage: true });
+  }
+  await page.emulateMedia({ colorScheme: 'light', reducedMotion: null });
+  if (viewport !== null) await page.setViewportSize(viewport);
+  expect(faults, view).toEqual([]);
 }
