@@ -44,6 +44,12 @@ import type { DaemonServer } from './server.js';
 import { loadClientTls, loadPeerTls } from './tls.js';
 
 const MiB = 1024 * 1024;
+
+/**
+ * The rate at which snapshots are sent to lagging members. At full speed, a transfer between three members on one machine
+ * doubled the latency of puts; at this rate the latency is unchanged.
+ */
+const SNAPSHOT_BYTES_PER_SECOND = 32 * MiB;
 const DEFAULT_PROGRESS_INTERVAL_MS = 600_000;
 
 /**
@@ -81,7 +87,7 @@ export async function startMemberServer(
     clock,
     log,
     random,
-    limits: { snapshotBytesPerSecond: flags['snapshot-send-rate'] * MiB },
+    limits: { snapshotBytesPerSecond: SNAPSHOT_BYTES_PER_SECOND },
     ...(peerTls && { tls: peerTls.connecting }),
   });
   const peers = new PeerApi({

@@ -54,15 +54,6 @@ export const DAEMON_FLAGS = {
     'require other members to present a certificate signed by --peer-trusted-ca-file',
   ),
   ...TLS_FLAGS,
-  'snapshot-send-rate': flag.integer(
-    'rate limit for sending snapshots to lagging members, in MiB/s; 0: no limit',
-    {
-      min: 0,
-      // At full speed, a transfer between three members on one machine doubled the latency of puts; at this rate the
-      // latency is unchanged.
-      default: 32,
-    },
-  ),
   'reported-version': flag.string(
     'etcd version to report to clients that require a particular one, such as 3.4.23',
     { default: ETCD_API_VERSION },
