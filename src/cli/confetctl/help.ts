@@ -60,7 +60,7 @@ confetctl <command> --help describes a command, and confetctl --help-all lists a
 See also confetctl --version and confetctl completion --help.
 `;
 
-const COMMAND_HEADINGS: Headings = {
+export const COMMAND_HEADINGS: Headings = {
   Keys: /^(get|put|del|watch|exec-watch|txn|history|rollback|export|apply)$/,
   'Rendered files and services on one host': /^(render|service) /,
   'All hosts': /^(fleet|rollout) /,

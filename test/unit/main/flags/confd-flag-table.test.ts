@@ -158,13 +158,14 @@ test('the table has every flag that the fork has, and every ignored flag exists'
   for (const flag of Object.keys(CONFD_IGNORED_REASONS)) expect(TABLE.map(([name]) => name)).toContain(flag);
 });
 
-test('flags without effect are left out of --help, and listed in the migration page', () => {
-  const page = readFileSync('docs/reference/compatibility/confd.md', 'utf8');
+test('flags without effect are left out of --help, and listed in the reference', () => {
+  const [, list] =
+    /^### Flags without effect$(.*?)^#/ms.exec(readFileSync('docs/reference/confetd.md', 'utf8')) ?? [];
   const help = flagLines(DAEMON_FLAGS);
   expect(help).toContain('--interval=');
-  for (const [flag, why] of Object.entries(CONFD_IGNORED_REASONS)) {
+  for (const flag of Object.keys(CONFD_IGNORED_REASONS)) {
     expect(help).not.toContain(`--${flag}`);
-    expect(page).toContain(`| \`${flag}\` | ${why} |`);
+    expect(list).toContain(`\`--${flag}\``);
   }
 });
 

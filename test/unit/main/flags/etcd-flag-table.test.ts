@@ -209,9 +209,9 @@ test('URLs for HTTP clients are additional client URLs', () => {
   expect(flags['listen-client-urls']).toEqual(['http://h:1', 'http://h:2']);
 });
 
-test('the page about etcd lists the flags and features without effect', () => {
-  const page = readFileSync('docs/reference/compatibility/etcd-settings.md', 'utf8');
-  for (const [flag, why] of Object.entries(ETCD_IGNORED_REASONS))
-    expect(page).toContain(`| \`--${flag}\` | ${why} |`);
-  for (const [gate, why] of Object.entries(FEATURE_GATES)) expect(page).toContain(`| \`${gate}\` | ${why} |`);
+test('the reference lists the flags and features without effect', () => {
+  const [, list] =
+    /^### Flags without effect$(.*?)^#/ms.exec(readFileSync('docs/reference/confetd.md', 'utf8')) ?? [];
+  for (const flag of Object.keys(ETCD_IGNORED_REASONS)) expect(list).toContain(`\`--${flag}\``);
+  for (const gate of Object.keys(FEATURE_GATES)) expect(list).toContain(`\`${gate}\``);
 });

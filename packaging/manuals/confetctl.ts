@@ -1,0 +1,125 @@
+// The manual of confetctl. Commands and flags are described by the definitions that --help uses.
+import { isDeepStrictEqual } from 'node:util';
+import { GLOBAL_FLAGS } from '../../src/cli/confetctl/globals.js';
+import { COMMAND_HEADINGS, EXAMPLES } from '../../src/cli/confetctl/help.js';
+import { COMMANDS } from '../../src/cli/confetctl/registry.js';
+import { API_2 } from '../../src/cli/etcdctl-v2/registry.js';
+import { ExitError } from '../../src/cli/exit-error.js';
+import { flagRows, type Row, underHeadings } from '../../src/lib/flags/usage.js';
+import { type Block, code, flagList, helpText, type Manual, paragraph, section, terms } from './manual.js';
+
+interface CommandHelp {
+  readonly name: string;
+  readonly usage: string;
+  readonly summary: string;
+  /** The lines of the description. */
+  readonly lines: readonly string[];
+  readonly flags: readonly Row[];
+}
+
+/** A flag or a sentence that this many commands have in common is described only once. */
+const MIN_COMMON = 3;
+
+async function loadCommands(): Promise<readonly CommandHelp[]> {
+  const commands: CommandHelp[] = [];
+  const seen = new Set<unknown>();
+  for (const [name, entry] of Object.entries(COMMANDS).toReversed()) {
+    const command = await entry.load();
+    // An abbreviation, which sorts before the full name, has only its summary.
+    const { synopsis = '', description, flags = {} } = seen.has(command) ? {} : command;
+    seen.add(command);
+    commands.unshift({
+      name,
+      usage: `${name} ${synopsis}`.replace(/ +/g, ' '),
+      summary: entry.summary,
+      lines: description?.split('\n') ?? [],
+      flags: flagRows(flags),
+    });
+  }
+  return commands;
+}
+
+/** The distinct items that occur at least {@link MIN_COMMON} times. */
+function common<Item>(items: readonly Item[]): readonly Item[] {
+  return items.filter((item, index) => {
+    const isSame = (other: Item) => isDeepStrictEqual(other, item);
+    return items.findIndex(isSame) === index && items.filter(isSame).length >= MIN_COMMON;
+  });
+}
+
+function commandSections(commands: readonly CommandHelp[]): readonly Block[] {
+  const commonLines = common(commands.flatMap(({ lines }) => lines)).filter((line) => line !== '');
+  const commonFlags = common(commands.flatMap(({ flags }) => flags));
+  const isCommon = (row: Row) => commonFlags.some((other) => isDeepStrictEqual(other, row));
+
+  const describe = ({ usage, summary, lines, flags }: CommandHelp): Block => {
+    const description = lines.filter((line) => !commonLines.includes(line)).join('\n');
+    const shared = flags.filter(isCommon).map(([term]) => term.replace(/^.*?--|=.*/g, ''));
+    return section(
+      usage.trim(),
+      ...helpText(withSummary(summary, description)),
+      ...(shared.length > 0 ? [paragraph(`Takes ${flagList(shared)}.`)] : []),
+      terms(flags.filter((row) => !isCommon(row))),
+    );
+  };
+
+  const byName = Object.fromEntries(commands.map((help) => [help.name, help]));
+  const groups = underHeadings(byName, COMMAND_HEADINGS, (members) =>
+    Object.keys(members).map((name) => [name, '']),
+  );
+  return [
+    section('What commands have in common', terms(commonFlags), ...commonLines.map(paragraph)),
+    ...Object.entries(groups).map(([heading, rows]) =>
+      section(
+        heading,
+        ...commands.filter(({ name }) => rows.some(([member]) => member === name)).map(describe),
+      ),
+    ),
+  ];
+}
+
+/** Puts the summary before the description, unless both begin with the same verb: then the description restates it. */
+function withSummary(summary: string, description: string): string {
+  const sentence = `${summary.replace(/^./, (first) => first.toUpperCase())}.`;
+  return description.split(' ')[0] === sentence.split(' ')[0] ? description : `${sentence} ${description}`;
+}
+
+/** The commands of API 2 that work, by name. The others only say what to use instead. */
+async function api2Rows(): Promise<readonly Row[]> {
+  const rows: Row[] = [];
+  for (const [name, entry] of Object.entries(API_2.commands)) {
+    const command = await entry.load().catch((error: unknown) => {
+      if (error instanceof ExitError) return undefined;
+      throw error;
+    });
+    if (command !== undefined) rows.push([name, entry.summary]);
+  }
+  return rows;
+}
+
+export async function confetctlManual(): Promise<Manual> {
+  return {
+    name: 'confetctl',
+    manSection: 1,
+    summary: 'controls confetd and etcd',
+    blocks: [
+      section('Synopsis', code('confetctl [flags] <command> [args…]'), terms(EXAMPLES)),
+      section(
+        'Global flags',
+        paragraph(
+          '`CONFETCTL_X` or `ETCDCTL_X` in the environment also sets a flag, as in `ETCDCTL_ENDPOINTS`.',
+        ),
+        terms(flagRows(GLOBAL_FLAGS)),
+      ),
+      ...commandSections(await loadCommands()),
+      section(
+        'Commands of API 2',
+        paragraph(
+          '`ETCDCTL_API=2` selects these commands. Those that API 3 doesn’t have need no variable. The key `foo` of API 2 is `/foo` in API 3. --help shows their flags.',
+        ),
+        terms(await api2Rows()),
+      ),
+    ],
+    seeAlso: ['confetd(8)'],
+  };
+}

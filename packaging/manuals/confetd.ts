@@ -1,0 +1,172 @@
+// The manual of confetd. Commands and flags are described by the definitions that --help uses.
+import { formatDuration } from '../../src/lib/duration.js';
+import type { FlagSet } from '../../src/lib/flags/spec.js';
+import { flagRows } from '../../src/lib/flags/usage.js';
+import { CONFD_IGNORED_REASONS } from '../../src/main/flags/confd-fork-flags.js';
+import { ETCD_IGNORED_REASONS, FEATURE_GATES } from '../../src/main/flags/etcd-ignored-flags.js';
+import { DAEMON_FLAGS } from '../../src/main/flags/flags.js';
+import { ABOUT, EXAMPLES, FLAG_SYNTAX, flagSections, splitFlags, USAGES } from '../../src/main/help.js';
+import { SUBCOMMANDS } from '../../src/main/subcommands.js';
+import { EXEC_DEFAULTS } from '../../src/render/service/supervisor/settings.js';
+import { FORWARDED_SIGNALS } from '../../src/render/service/supervisor/supervisor.js';
+import { type Block, code, flagList, helpText, type Manual, paragraph, section, terms } from './manual.js';
+
+const FLAGS: FlagSet = DAEMON_FLAGS;
+
+const TEMPLATE_WITHOUT_CONFD = section(
+  'A template without conf.d',
+  paragraph(
+    'With `confetd render --template IN:OUT`, the template sees all keys. Partials and includes are looked for next to IN. OUT is replaced atomically, and keeps its mode and owner. With --diff or --exit-code, it is only compared. If one of several templates fails, nothing is printed or written.',
+  ),
+);
+
+const SUPERVISED_COMMAND = section(
+  'A supervised command',
+  paragraph(
+    'confetd can run a service as its child. Put the command after `--`, or into `[exec]` in confd.toml. It starts when every file is up to date, or is blocked but exists. When files change, it is signalled or restarted, at most once a second.',
+  ),
+  paragraph(
+    'When either process exits, so does the other. confetd exits with the command’s exit code, or with 0 if the command dies of its `kill_signal`.',
+  ),
+  terms([
+    ['command', 'the command; required, unless given after `--`'],
+    ['reload_signal', 'sent when files have changed; `"none"` leaves the command alone; default: restart it'],
+    ['kill_signal', `ends the command; default ${EXEC_DEFAULTS.killSignal}`],
+    [
+      'kill_timeout',
+      `time until its process group gets SIGKILL; default ${formatDuration(EXEC_DEFAULTS.killTimeoutMs)}`,
+    ],
+    ['splay', `maximum random delay before a reload; default ${formatDuration(EXEC_DEFAULTS.splayMs)}`],
+  ]),
+  code(
+    '[exec]\ncommand = ["nginx", "-g", "daemon off;"]\nreload_signal = "SIGHUP"\nkill_signal = "SIGQUIT"\nkill_timeout = "10s"',
+    'toml',
+  ),
+  section(
+    'Render once, then run a command',
+    paragraph(
+      '`confetd --onetime -- COMMAND` becomes the command, as with `exec` in a shell, and ignores `[exec]`. If a file fails, or conf.d has no resource, it exits with 1 instead. The exit code is 127 if the command isn’t found, and 126 if it can’t be executed.',
+    ),
+    paragraph(
+      'The command’s soft limit of open files is raised to the hard limit. Inherited descriptors other than the standard streams may be closed.',
+    ),
+  ),
+);
+
+const SIGNALS = section(
+  'Signals',
+  terms([
+    ['SIGHUP', 'reads conf.d, templates and services again'],
+    [
+      'SIGTERM, SIGINT',
+      'shuts down, and gives a running reload --shutdown-timeout. An interrupted reload stays due. A second signal ends confetd immediately',
+    ],
+    [FORWARDED_SIGNALS.join(', '), 'forwarded to the supervised command'],
+  ]),
+  paragraph('SIGUSR1 doesn’t open the inspector of Node.js: use `NODE_OPTIONS=--inspect`.'),
+);
+
+const ENVIRONMENT = section(
+  'Environment',
+  terms([
+    [
+      'CONFETD_X, ETCD_X, CONFD_X',
+      'set a flag: `CONFETD_DATA_DIR` is --data-dir. Precedence: the command line, these variables in this order, then --config-file. The variables that Kubernetes sets for a service, such as `ETCD_PORT`, are ignored',
+    ],
+    [
+      'ETCDCTL_ENDPOINTS',
+      'the cluster for `render` and `validate`, unless --node or another backend is given',
+    ],
+    ['NOTIFY_SOCKET, WATCHDOG_USEC, STATE_DIRECTORY', 'set by systemd'],
+  ]),
+);
+
+const FILES = section(
+  'Files',
+  terms([
+    ['/etc/confetd/confetd.yaml', 'the settings of confetd.service'],
+    ['/etc/confetd/confd.toml', 'the default of --config-file; optional; also looked for in /etc/confd'],
+    ['/etc/confetd/conf.d/', 'the resources: which files to render, and which services load them'],
+    ['/etc/confetd/templates/', 'the templates'],
+    ['/var/lib/confetd/', 'the data of confetd.service'],
+  ]),
+);
+
+const EXIT_STATUS = section(
+  'Exit status',
+  terms([
+    ['0', 'success'],
+    ['1', 'an error that may be temporary, a rejected setting, or with --onetime a resource that failed'],
+    ['2', 'a mistake in the command line; `render` and `validate` have their own codes'],
+    ['78', 'the data directory needs an operator; a restart would only repeat the error'],
+  ]),
+);
+
+async function commands(): Promise<readonly Block[]> {
+  const sections: Block[] = [];
+  for (const [name, entry] of Object.entries(SUBCOMMANDS)) {
+    const { usage, flags } = await entry.load();
+    const { main, others } = splitFlags(flags);
+    const isShared = (flag: string) => flag === 'backend' || main[flag] === FLAGS[flag];
+    const own = Object.fromEntries(Object.entries(main).filter(([flag]) => !isShared(flag)));
+    const blocks = [...helpText(usage.replace(/^Usage:\n/m, '')), terms(flagRows(own))];
+    if (Object.keys(others).length > 0)
+      blocks.push(paragraph('It also takes the daemon’s flags for conf.d and the backend: see --help-all.'));
+    sections.push(section(`confetd ${name}`, ...blocks));
+  }
+  return sections;
+}
+
+function compatibilityFlags(): readonly Block[] {
+  const ignored = [ETCD_IGNORED_REASONS, CONFD_IGNORED_REASONS].map((reasons) =>
+    flagList(Object.keys(reasons).toSorted()),
+  );
+  const aliases = Object.entries(FLAGS).flatMap(([name, { hidden, aliases: names = [] }]) =>
+    hidden === true || names.length === 0 ? [] : [[`--${name}`, flagList(names)] as const],
+  );
+  return [
+    section('Other names', terms(aliases)),
+    section(
+      'Flags without effect',
+      paragraph(
+        'These are accepted, so that existing command lines keep working. A warning says why they have no effect.',
+      ),
+      paragraph(`Of etcd, also with \`experimental-\` before the name: ${ignored[0]}.`),
+      paragraph(
+        `In --feature-gates: ${Object.keys(FEATURE_GATES)
+          .map((gate) => `\`${gate}\``)
+          .join(', ')}.`,
+      ),
+      paragraph(
+        `Of confd and its fork: ${ignored[1]}. Without a warning: --template-cache, --systemd-notify.`,
+      ),
+    ),
+    section(
+      'Flags that are refused',
+      paragraph(
+        '--discovery-token, --discovery-endpoints, --ca-file, --peer-ca-file. The error says what to use instead.',
+      ),
+    ),
+  ];
+}
+
+export async function confetdManual(): Promise<Manual> {
+  const flags = Object.entries(flagSections(FLAGS)).map(([heading, rows]) => section(heading, terms(rows)));
+  return {
+    name: 'confetd',
+    manSection: 8,
+    summary: 'key-value store and renderer of configuration files',
+    blocks: [
+      section('Synopsis', ...helpText(ABOUT), terms(USAGES)),
+      section('Commands', ...(await commands()), TEMPLATE_WITHOUT_CONFD),
+      section('Flags', ...helpText(FLAG_SYNTAX), ...flags, ...compatibilityFlags()),
+      SUPERVISED_COMMAND,
+      SIGNALS,
+      ENVIRONMENT,
+      FILES,
+      EXIT_STATUS,
+      section('Examples', terms(EXAMPLES)),
+    ],
+    seeAlso: ['confetctl(1)', 'confetd-setup(8)'],
+  };
+}
