@@ -64,7 +64,7 @@ describe('output recorded from the fork of confd and from consul-template', () =
     keys: flatten(parse(fixture('confd-data.yaml'))),
     lookupCache: recordedLookups(),
   };
-  /** confetd's result where it differs on purpose. docs/reference/compatibility/confd.md gives the reasons. */
+  /** confetd's result where it differs on purpose. docs/reference/compatibility/confd.md lists them. */
   const differences = new Map<string, RenderResult>([
     [
       '{{toJson (ls "/nope")}} {{toJson (lsdir "/nope")}} {{toJson (getvs "/nope/*")}} {{toJson (gets "/nope/*")}}',

@@ -7,7 +7,7 @@ import { run } from '../../support/child.js';
 import { peer } from '../../support/peers.js';
 
 /**
- * Flags whose default differs from etcd's. docs/reference/compatibility/etcd-settings.md lists those that change a member's behaviour; the
+ * Flags whose default differs from etcd's. docs/reference/compatibility/etcd.md lists those that change a member's behaviour; the
  * other defaults are equivalent to etcd's.
  */
 const DIFFERENT_DEFAULTS = [

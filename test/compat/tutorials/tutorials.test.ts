@@ -49,7 +49,9 @@ describe.skipIf(!canEnterMachine()).each(CLIENTS)('the tutorials’ commands wit
       for (const command of [...session.before, ...commands]) {
         const output = printed.get(command) ?? '';
         if (outputPattern(command.shown).test(output)) continue;
-        expect(output, `docs/reference/compatibility/tutorials.md:${command.line}: ${command.text}`).toBe(command.shown);
+        expect(output, `docs/reference/compatibility/tutorials.md:${command.line}: ${command.text}`).toBe(
+          command.shown,
+        );
       }
     });
   });

@@ -15,10 +15,12 @@ import { type Example, HERE, type Output, parseExamples, templateInput } from '.
 import { fencesOf } from './resource-page.js';
 
 const markdown = readFileSync('docs/reference/compatibility/confd.md', 'utf8');
-const directories = parseExamples(markdown);
+const howTo = readFileSync('docs/how-to/migrate-from-confd.md', 'utf8');
+const fixture = readFileSync('test/support/fixtures/confd-examples.md', 'utf8');
+const directories = parseExamples(fixture);
 const cases = directories.map((directory) => [directory.title, directory] as const);
 
-/** Runs an example from the page, with `confetd` substituted for `confd`. */
+/** Runs an example, with `confetd` substituted for `confd`. */
 async function runExample(
   directory: Example,
   endpoint = '',
@@ -56,7 +58,7 @@ async function expectOutputs(directory: Example, endpoint?: string): Promise<voi
   expect(readdirSync(join(root, 'out')).toSorted()).toEqual(names.toSorted());
 }
 
-describe('each example in docs/reference/compatibility/confd.md renders as in confd', () => {
+describe('each example renders as in confd', () => {
   const stored = cases.filter(([, { keys }]) => keys.size > 0);
   test.each(cases.filter(([, { keys }]) => keys.size === 0))('%s', (_, directory) =>
     expectOutputs(directory),
@@ -78,7 +80,7 @@ describe('each example in docs/reference/compatibility/confd.md renders as in co
     });
   });
 
-  test('the page has all the expected examples', () => {
+  test('the fixture has all the expected examples', () => {
     expect(cases.map(([title]) => title)).toEqual([
       'One resource with a check and a reload',
       'Several resources, with a prefix',
@@ -104,44 +106,47 @@ const go = spawnSync('go', ['version']).status === 0;
 if (!go) process.stderr.write('skipped: go is not installed (Debian: apt-get install golang-go)\n');
 
 /** The generator only models confd's functions, but uses Go's real template engine. */
-describe.skipIf(!go)('the outputs on the page match those of Go’s text/template for the same keys', () => {
-  const program = join(scratch(), 'generator');
-  beforeAll(() => {
-    const built = spawnSync('go', ['build', '-o', program, '.'], {
-      cwd: 'test/support/fixtures/gotemplate/generator',
-      encoding: 'utf8',
+describe.skipIf(!go)(
+  'the outputs of the examples match those of Go’s text/template for the same keys',
+  () => {
+    const program = join(scratch(), 'generator');
+    beforeAll(() => {
+      const built = spawnSync('go', ['build', '-o', program, '.'], {
+        cwd: 'test/support/fixtures/gotemplate/generator',
+        encoding: 'utf8',
+      });
+      if (built.status !== 0) throw new Error(built.stderr);
+    }, 120_000);
+
+    const renderedOutputs = directories.flatMap((directory) =>
+      directory.outputs
+        .filter(({ template }) => template !== undefined)
+        .map((output) => [directory.title, output.path, directory, output] as const),
+    );
+    test.each(renderedOutputs)('%s: %s', (_title, _path, directory, output) => {
+      expect(renderedByGo(directory, output)).toEqual({ out: output.text, err: null });
     });
-    if (built.status !== 0) throw new Error(built.stderr);
-  }, 120_000);
 
-  const renderedOutputs = directories.flatMap((directory) =>
-    directory.outputs
-      .filter(({ template }) => template !== undefined)
-      .map((output) => [directory.title, output.path, directory, output] as const),
-  );
-  test.each(renderedOutputs)('%s: %s', (_title, _path, directory, output) => {
-    expect(renderedByGo(directory, output)).toEqual({ out: output.text, err: null });
-  });
+    function renderedByGo(
+      directory: Example,
+      output: Output,
+    ): { readonly out: unknown; readonly err: unknown } {
+      const data = join(scratch(), 'data.json');
+      writeFileSync(data, JSON.stringify(templateInput(directory, output)));
+      const input = `${JSON.stringify(directory.files[`${HERE}/confd/templates/${output.template}`])}\n`;
+      const { stdout, stderr } = spawnSync(program, [data], { input, encoding: 'utf8' });
+      const response: unknown = JSON.parse(stdout || JSON.stringify({ err: stderr }));
+      if (typeof response !== 'object' || response === null || !('out' in response) || !('err' in response))
+        throw new Error(stderr);
+      return { out: response.out, err: response.err };
+    }
+  },
+);
 
-  function renderedByGo(
-    directory: Example,
-    output: Output,
-  ): { readonly out: unknown; readonly err: unknown } {
-    const data = join(scratch(), 'data.json');
-    writeFileSync(data, JSON.stringify(templateInput(directory, output)));
-    const input = `${JSON.stringify(directory.files[`${HERE}/confd/templates/${output.template}`])}\n`;
-    const { stdout, stderr } = spawnSync(program, [data], { input, encoding: 'utf8' });
-    const response: unknown = JSON.parse(stdout || JSON.stringify({ err: stderr }));
-    if (typeof response !== 'object' || response === null || !('out' in response) || !('err' in response))
-      throw new Error(stderr);
-    return { out: response.out, err: response.err };
-  }
-});
-
-describe('the page’s description of the command line', () => {
-  const rows = [...markdown.matchAll(/^\| `([\w-]+)` \| (?:`([\w-]+)`)? ?\| ([^|]+) \| ([^|]+) \|$/gm)].map(
-    ([, flag = '', key = '', theirs = '', ours = '']) => ({ flag, key, theirs, ours }),
-  );
+describe('the description of the command line', () => {
+  const rows = [
+    ...(markdown + fixture).matchAll(/^\| `([\w-]+)` \| (?:`([\w-]+)`)? ?\| ([^|]+) \| ([^|]+) \|$/gm),
+  ].map(([, flag = '', key = '', theirs = '', ours = '']) => ({ flag, key, theirs, ours }));
   /** Flags that confd doesn't have. */
   const own = [
     'prefix-mode',
@@ -176,6 +181,12 @@ describe('the page’s description of the command line', () => {
     },
   );
 
+  test('has the defaults that differ on the page, not in the fixture', () => {
+    const differing = rows.filter(({ theirs, ours }) => !ours.startsWith('the same') && ours !== theirs);
+    expect(differing).not.toEqual([]);
+    for (const { flag } of differing) expect(markdown).toContain(`\n| \`${flag}\` |`);
+  });
+
   test('lists the unsupported backends', () => {
     const [, list = ''] = /^- Backends: (.*?)\. Consul/m.exec(markdown) ?? [];
     expect(
@@ -187,7 +198,7 @@ describe('the page’s description of the command line', () => {
   });
 
   test('has valid unit files and commands', async () => {
-    const commands = fencesOf(markdown).flatMap(({ language, text }) =>
+    const commands = fencesOf(howTo).flatMap(({ language, text }) =>
       language === 'ini'
         ? text.split('\n').flatMap((line) => /^ExecStart=\S+ (.*)$/.exec(line)?.[1] ?? [])
         : [],
@@ -199,7 +210,7 @@ describe('the page’s description of the command line', () => {
         prefix: '/production',
         watch: true,
       });
-    const invocations = [...markdown.matchAll(/confetd (render|validate) (--.*?)(?:; done)?$/gm)].filter(
+    const invocations = [...howTo.matchAll(/confetd (render|validate) (--.*?)(?:; done)?$/gm)].filter(
       ([, , flags = '']) => flags.includes('--confdir'),
     );
     expect(invocations).toHaveLength(3);

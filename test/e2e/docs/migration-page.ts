@@ -2,7 +2,7 @@ import { parse as parseToml } from '@iarna/toml';
 import { parse as parseYaml } from 'yaml';
 import { type Fence, fencesOf } from './resource-page.js';
 
-/** One example in docs/reference/compatibility/confd.md: its input files and keys, its command and its output files. */
+/** One example in test/support/fixtures/confd-examples.md: its input files and keys, its command and its output files. */
 export interface Example {
   readonly title: string;
   /** File contents by path, under {@link HERE}. */
@@ -23,7 +23,7 @@ export interface Output {
   readonly template: string | undefined;
 }
 
-/** The root directory of the examples on the page. */
+/** The root directory of the examples. */
 export const HERE = '/srv';
 
 interface Template {

@@ -63,7 +63,11 @@ describe('the page itself', () => {
     const anchors = page.headings.map((heading) => `#${heading.toLowerCase().replaceAll(' ', '-')}`);
     for (const [, target = ''] of markdown.matchAll(/\]\(([^)]+)\)/g)) {
       if (target.startsWith('#')) expect(anchors).toContain(target);
-      else expect({ target, exists: existsSync(join('docs/reference', target)) }).toEqual({ target, exists: true });
+      else
+        expect({ target, exists: existsSync(join('docs/reference', target)) }).toEqual({
+          target,
+          exists: true,
+        });
     }
   });
 
