@@ -1,5 +1,5 @@
 # docker build -t confetd . && docker run -v confetd:/var/lib/confetd confetd
-# See docs/operations.md.
+# See docs/how-to/install.md.
 FROM node:24-bookworm AS build
 WORKDIR /confetd
 COPY . .

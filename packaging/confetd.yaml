@@ -8,6 +8,6 @@
 # A single member has no peers, so it doesn't listen for them.
 listen-peer-urls: ""
 
-# Other hosts reach this one only at URLs that are listed here. Read docs/access.md about TLS and users first.
+# Other hosts reach this one only at URLs that are listed here. Read docs/how-to/tls.md and users.md first.
 #listen-client-urls: http://localhost:2379
 #advertise-client-urls: http://localhost:2379

@@ -187,7 +187,7 @@ export function renderMethods(render: RenderControl, authorizer: RenderAuthorize
         if (!isPast && !authorizer.authenticatesCallers())
           throw new ConfetdError(
             'failed_precondition',
-            'confetd: a preview shows parts of files, so it requires users: see docs/access.md',
+            'confetd: a preview shows parts of files, so it requires users: see docs/how-to/users.md',
           );
         const preview = await render.preview(request);
         if (!authorizer.authenticatesCallers())

@@ -23,7 +23,7 @@ interface Series {
 
 const RULES = 'packaging/alerts.yml';
 const DASHBOARD = 'packaging/grafana-dashboard.json';
-const PAGE = 'docs/reference/metrics.md';
+const PAGE = 'docs/how-to/monitor.md';
 
 /** A query of a panel in the dashboard's JSON. */
 interface Target {
@@ -156,7 +156,7 @@ pid_file = "${directory}/pid"
   });
 
   test.skipIf(peer('prometheus') === undefined)(
-    'provides all series for the alerts and the dashboard, with Prometheus configured as in docs/reference/metrics.md',
+    'provides all series for the alerts and the dashboard, with Prometheus configured as in docs/how-to/monitor.md',
     async () => {
       const directory = scratch();
       const settings = fencesOf(readFileSync(PAGE, 'utf8')).find(({ info }) => info === 'prometheus.yml');

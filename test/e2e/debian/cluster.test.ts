@@ -11,7 +11,9 @@ import { Page } from '../operations/lan.js';
 import { addReadmeExample, expectServed } from './readme-example.js';
 
 const clusters = new Page('how-to/cluster.md');
-const operations = new Page('operations.md');
+const addHost = new Page('how-to/add-a-host.md');
+const install = new Page('how-to/install.md');
+const backup = new Page('how-to/backup.md');
 const SNAPSHOT = '/var/backups/confetd/2026-12-17.db';
 const TIMEOUT = { timeout: 300_000 };
 
@@ -71,7 +73,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     await Promise.all([copy(a, 'certs/a', a), copy(a, 'certs/b', b), copy(a, 'certs/c', c)]);
     await a.sh(clusters.block('set up a'));
     await b.sh(clusters.block('set up a').replace('./a', './b'));
-    await c.sh(operations.block('set up a without privileges').replace('./a', './c'));
+    await c.sh(install.block('set up a without privileges').replace('./a', './c'));
     await expectMembers(a, ['a', 'b', 'c']);
     expect((await b.sh(clusters.block('check the new cluster'))).match(/https:\/\/10\./g)).toHaveLength(3);
 
@@ -85,7 +87,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     for (const host of [a, c]) {
       const readable = (user: string) =>
         host.sh(`cd /etc/confetd/certs; runuser -u ${user} -- find . -name '*.key' -readable`);
-      await host.sh(`useradd alice; ${operations.block('add an administrator')}`);
+      await host.sh(`useradd alice; ${install.block('add an administrator')}`);
       expect([await readable('nobody'), await readable('alice')]).toEqual(['', './client.key\n']);
       expect((await host.run('runuser -u nobody -- confetctl get /services/web/a')).stderr).toContain(
         'confetd-admin',
@@ -113,16 +115,16 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     expect(await c.sh('systemctl show --value --property MainPID confetd')).toBe('0\n');
 
     await expect.poll(() => c.sh('confetctl fleet status')).toMatch(/^up to date +c /m);
-    const output = await c.sh(operations.block('ask the renderer').replace('/web/', '/second/'));
+    const output = await c.sh(install.block('ask the renderer').replace('/web/', '/second/'));
     expect(output).toMatch(/^c +up to date/m);
     expect(output).toMatch(/^up to date +\/etc\/nginx\/nginx\.conf/m);
     await expectServed(c, 'second');
   });
 
   test('a fourth host becomes a proxy', async () => {
-    await a.sh(clusters.block('certificates of a proxy'));
+    await a.sh(addHost.block('certificates of a proxy'));
     await copy(a, 'certs/d', d);
-    await d.sh(clusters.block('set up a proxy'));
+    await d.sh(addHost.block('set up a proxy'));
     await eventually(() => d.sh('confetctl put /services/third/a 127.0.0.1:8001'));
     for (const host of [a, d]) await expectServed(host, 'third');
     await expectMembers(d, ['a', 'b', 'c']);
@@ -135,15 +137,15 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     await Promise.all([b.stop(), d.stop()]);
     b = await install('b');
     await copy(a, 'certs/b', b);
-    const stop = operations.block('stop on each host');
+    const stop = backup.block('stop on each host');
     await Promise.all([a.sh(stop), c.sh(stop.replace('stop confetd', 'stop confetd-store'))]);
     for (const host of [a, b, c]) {
       await copy(a, 'saved.db', host);
       await host.sh(`install -D saved.db ${SNAPSHOT}`);
-      await host.sh(`${operations.block('set up each host').trim()} ${host === b ? './b' : ''}`);
+      await host.sh(`${backup.block('set up each host').trim()} ${host === b ? './b' : ''}`);
     }
     await expectMembers(c, ['a', 'b', 'c']);
-    expect(await c.sh(operations.block('check the cluster'))).toContain('/services/third/a');
+    expect(await c.sh(backup.block('check the cluster'))).toContain('/services/third/a');
     await expectServed(b, 'third');
   });
 
@@ -151,8 +153,8 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     await Promise.all([a.stop(), b.stop(), c.stop()]);
     [a, b] = await Promise.all([install('a'), install('b')]);
     await a.sh('confetctl put /services/web/a 127.0.0.1:8001');
-    await a.sh(clusters.block('open a to other members'));
-    await a.sh(clusters.block('add b'));
+    await a.sh(addHost.block('open a to other members'));
+    await a.sh(addHost.block('add b'));
     await copy(a, 'certs/b', b);
     await b.sh('confetd-setup --unprivileged ./b');
     await expectMembers(b, ['a', 'b']);

@@ -4,7 +4,7 @@ import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../s
 import { Page } from '../operations/lan.js';
 import { addReadmeExample, expectServed } from './readme-example.js';
 
-const operations = new Page('operations.md');
+const install = new Page('how-to/install.md');
 
 // The tests share the host, and each continues where the previous one left off.
 describe.skipIf(!canBootHosts()).each(SUITES)('the package on one host of %s', (suite) => {
@@ -12,7 +12,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on one host of %s', (
   beforeAll(async () => {
     host = await BootedHost.boot({ suite });
     await host.install();
-    await host.sh(`useradd alice; ${operations.block('add an administrator')}`);
+    await host.sh(`useradd alice; ${install.block('add an administrator')}`);
   }, FIRST_BOOT_TIMEOUT_MS);
   afterAll(() => host?.stop());
 
@@ -78,7 +78,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on one host of %s', (
       '/etc/systemd/system/confetd-store.service.d/test.conf',
       '[Service]\nEnvironment=CONFETD_WATCHDOG_INTERVAL=200ms\n',
     );
-    await host.sh(operations.block('only the store'));
+    await host.sh(install.block('only the store'));
     expect(await host.sh(`ps -o user= -p ${await show('confetd-store', 'MainPID')}`)).toBe('confetd\n');
     const first = await show('confetd-store', 'WatchdogTimestampMonotonic');
     await expect.poll(() => show('confetd-store', 'WatchdogTimestampMonotonic')).not.toBe(first);
@@ -91,7 +91,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on one host of %s', (
       'systemd-run --wait --pipe -p MemoryDenyWriteExecute=yes confetd --version',
     );
     expect(stderr).toContain(message);
-    expect(readFileSync('docs/operations.md', 'utf8')).toContain(message);
+    expect(readFileSync('docs/how-to/install.md', 'utf8')).toContain(message);
   });
 
   test('root trusts nothing that the account of the store has left in the data directory', async () => {
@@ -106,7 +106,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on one host of %s', (
     );
     await plant('cp -r member/wal /tmp/wal; echo /tmp/wal >member/wal-dir');
 
-    expect((await host.run(operations.block('back to one process'))).code).not.toBe(0);
+    expect((await host.run(install.block('back to one process'))).code).not.toBe(0);
     const journal = () => host.sh('journalctl -u confetd -o cat');
     await expect.poll(journal).toContain('/var/lib/confetd/member/link is neither a file nor a directory');
     await host.sh('rm /var/lib/confetd/member/link');

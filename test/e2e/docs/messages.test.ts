@@ -2,9 +2,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 
-const [, listed = ''] = readFileSync('docs/operations.md', 'utf8').split('\n## Messages\n');
+const [, listed = ''] = readFileSync('docs/how-to/troubleshoot.md', 'utf8').split('\n## Messages\n');
 
-test('docs/operations.md lists messages that confetd prints', () => {
+test('docs/how-to/troubleshoot.md lists messages that confetd prints', () => {
   const sources = readdirSync('src', { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.ts') && !name.includes('generated'))
     .map((name) => readFileSync(join('src', name), 'utf8'));

@@ -11,7 +11,7 @@ const RESOURCE = `mkdir -p /etc/confetd/conf.d /etc/confetd/templates; cd /etc/c
 
 /** Returns a message after checking that the documentation quotes it. */
 function documented(message: string): string {
-  expect(readFileSync('docs/operations.md', 'utf8')).toContain(`\`${message}\``);
+  expect(readFileSync('docs/how-to/install.md', 'utf8')).toContain(`\`${message}\``);
   return message;
 }
 

@@ -3,96 +3,89 @@ import { canEnterMachine } from '../../support/new-machine.js';
 import { etcdVersion, peers } from '../../support/peers.js';
 import { LAN_TEST_TIMEOUT_MS, Lan, Page } from './lan.js';
 
-const page = new Page('operations.md');
+const page = new Page('how-to/backup.md');
 const HOSTS = ['a', 'b', 'c'];
 const FILE = '/var/backups/confetd/2026-12-17.db';
 const hasEtcd = peers('etcd', 'etcdutl', 'etcdctl') && etcdVersion()?.startsWith('3.4.') === false;
 
-describe.skipIf(!canEnterMachine())(
-  'docs/operations.md: backup and restore',
-  { timeout: LAN_TEST_TIMEOUT_MS },
-  () => {
-    const restore = page.section('### Restore a cluster');
-    let lan: Lan;
-    beforeAll(async () => {
-      lan = await Lan.start(...HOSTS);
-    });
-    afterAll(() => lan?.close());
+describe.skipIf(!canEnterMachine())('docs/how-to/backup.md', { timeout: LAN_TEST_TIMEOUT_MS }, () => {
+  const restore = page.section('## Restore a cluster');
+  let lan: Lan;
+  beforeAll(async () => {
+    lan = await Lan.start(...HOSTS);
+  });
+  afterAll(() => lan?.close());
 
-    /** Starts a cluster, saves a snapshot on each host, and then makes an unwanted change. */
-    async function clusterWithMistake(): Promise<void> {
-      await lan.cluster(HOSTS);
-      await lan.run('a', 'confetctl put --wait /app/a 1');
-      await lan.runOnAll(HOSTS, page.section('### Save a snapshot from another host').block('daily'));
-      await lan.runOnAll(HOSTS, `mv /var/backups/confetd/*.db ${FILE}`);
-      const copy = await lan.run('a', `base64 ${FILE}`);
-      for (const host of ['b', 'c']) {
-        await lan.write(host, '/home/copy', copy);
-        await lan.run(host, `base64 -d /home/copy >${FILE}`);
-      }
-      // A file is blocked only if its revision is above the store's, which host reports raise after the restore.
-      await lan.run(
-        'a',
-        "curl -sS -X PUT -d value=1 'http://127.0.0.1:2379/v2/keys/later/[1-200]' >/dev/null",
-      );
-      await lan.run('a', 'confetctl put --wait /app/a mistake');
-      for (const host of HOSTS) await lan.expectOutput(host, 'cat /etc/app.conf', 'mistake ');
+  /** Starts a cluster, saves a snapshot on each host, and then makes an unwanted change. */
+  async function clusterWithMistake(): Promise<void> {
+    await lan.cluster(HOSTS);
+    await lan.run('a', 'confetctl put --wait /app/a 1');
+    await lan.runOnAll(HOSTS, page.block('daily'));
+    await lan.runOnAll(HOSTS, `mv /var/backups/confetd/*.db ${FILE}`);
+    const copy = await lan.run('a', `base64 ${FILE}`);
+    for (const host of ['b', 'c']) {
+      await lan.write(host, '/home/copy', copy);
+      await lan.run(host, `base64 -d /home/copy >${FILE}`);
     }
+    // A file is blocked only if its revision is above the store's, which host reports raise after the restore.
+    await lan.run('a', "curl -sS -X PUT -d value=1 'http://127.0.0.1:2379/v2/keys/later/[1-200]' >/dev/null");
+    await lan.run('a', 'confetctl put --wait /app/a mistake');
+    for (const host of HOSTS) await lan.expectOutput(host, 'cat /etc/app.conf', 'mistake ');
+  }
 
-    test('hosts with data are restored from the snapshot, and their files are blocked until they are released', async () => {
-      await clusterWithMistake();
-      const check = page.section('### Check a snapshot').block('check');
-      expect(await lan.run('b', check)).toContain('| REVISION |');
-      for (const step of ['stop on each host', 'restore on each host', 'start on each host'])
-        await lan.runOnAll(HOSTS, restore.block(step));
-      await lan.expectOutput(
-        'a',
-        restore.block('check the cluster'),
-        /(.*is healthy.*\n){3}(.*started.*\n){3}(.*\n)*\/app\/a\n/,
-      );
-      await lan.expectOutput(
-        'a',
-        'confetctl render status || echo "exit $?"',
-        /^BLOCKED +\/etc\/app\.conf.*^exit 1$/ms,
-      );
-      expect(await lan.run('a', 'cat /etc/app.conf')).toBe('mistake \n');
-      await lan.runOnAll(HOSTS, restore.block('release on each host'));
-      for (const host of HOSTS) await lan.expectOutput(host, 'cat /etc/app.conf', /^1 \n$/);
-    });
+  test('hosts with data are restored from the snapshot, and their files are blocked until they are released', async () => {
+    await clusterWithMistake();
+    const check = page.block('check');
+    expect(await lan.run('b', check)).toContain('| REVISION |');
+    for (const step of ['stop on each host', 'restore on each host', 'start on each host'])
+      await lan.runOnAll(HOSTS, restore.block(step));
+    await lan.expectOutput(
+      'a',
+      restore.block('check the cluster'),
+      /(.*is healthy.*\n){3}(.*started.*\n){3}(.*\n)*\/app\/a\n/,
+    );
+    await lan.expectOutput(
+      'a',
+      'confetctl render status || echo "exit $?"',
+      /^BLOCKED +\/etc\/app\.conf.*^exit 1$/ms,
+    );
+    expect(await lan.run('a', 'cat /etc/app.conf')).toBe('mistake \n');
+    await lan.runOnAll(HOSTS, restore.block('release on each host'));
+    for (const host of HOSTS) await lan.expectOutput(host, 'cat /etc/app.conf', /^1 \n$/);
+  });
 
-    test('new hosts get the keys, their history and the files', async () => {
-      await clusterWithMistake();
-      await lan.runOnAll(HOSTS, 'kill -KILL $(cat /run/confetd.pid); rm -r /var/lib/confetd /etc/app.conf');
-      for (const step of ['restore on each host', 'start on each host'])
-        await lan.runOnAll(HOSTS, restore.block(step));
-      for (const host of HOSTS) await lan.expectOutput(host, 'cat /etc/app.conf', /^1 \n$/);
-      expect(await lan.run('c', 'confetctl history /app/a')).toMatch(
-        /^\d+ {2}\S+ \S+ {2}anonymous through .+ {2}created: "1"\n$/,
-      );
-    });
+  test('new hosts get the keys, their history and the files', async () => {
+    await clusterWithMistake();
+    await lan.runOnAll(HOSTS, 'kill -KILL $(cat /run/confetd.pid); rm -r /var/lib/confetd /etc/app.conf');
+    for (const step of ['restore on each host', 'start on each host'])
+      await lan.runOnAll(HOSTS, restore.block(step));
+    for (const host of HOSTS) await lan.expectOutput(host, 'cat /etc/app.conf', /^1 \n$/);
+    expect(await lan.run('c', 'confetctl history /app/a')).toMatch(
+      /^\d+ {2}\S+ \S+ {2}anonymous through .+ {2}created: "1"\n$/,
+    );
+  });
 
-    test.skipIf(!hasEtcd)('etcd can be restored from the snapshot', async () => {
-      await clusterWithMistake();
-      const script = page.section('### Snapshots of etcd').block('to etcd');
-      await Promise.all(
-        HOSTS.map(async (host, at) => {
-          const own = `--name ${host} --initial-advertise-peer-urls http://10.0.0.${at + 1}:2380`;
-          await lan.run(host, 'systemctl stop confetd');
-          await lan.run(
-            host,
-            script.replace('--name a --initial-advertise-peer-urls http://10.0.0.1:2380', own),
-          );
-          const urls = `--listen-peer-urls http://10.0.0.${at + 1}:2380 --listen-client-urls http://127.0.0.1:2379`;
-          const cluster = /--initial-cluster \S+/.exec(script)?.[0];
-          await lan.run(
-            host,
-            `setsid etcd --data-dir /var/lib/etcd ${own} ${cluster} ${urls} \
+  test.skipIf(!hasEtcd)('etcd can be restored from the snapshot', async () => {
+    await clusterWithMistake();
+    const script = new Page('how-to/external-etcd.md').block('to etcd');
+    await Promise.all(
+      HOSTS.map(async (host, at) => {
+        const own = `--name ${host} --initial-advertise-peer-urls http://10.0.0.${at + 1}:2380`;
+        await lan.run(host, 'systemctl stop confetd');
+        await lan.run(
+          host,
+          script.replace('--name a --initial-advertise-peer-urls http://10.0.0.1:2380', own),
+        );
+        const urls = `--listen-peer-urls http://10.0.0.${at + 1}:2380 --listen-client-urls http://127.0.0.1:2379`;
+        const cluster = /--initial-cluster \S+/.exec(script)?.[0];
+        await lan.run(
+          host,
+          `setsid etcd --data-dir /var/lib/etcd ${own} ${cluster} ${urls} \
             --advertise-client-urls http://127.0.0.1:2379 >/var/log/etcd.log 2>&1 </dev/null &`,
-          );
-        }),
-      );
-      for (const host of HOSTS) await lan.expectOutput(host, 'etcdctl get /app/a', /^\/app\/a\n1\n$/);
-      await lan.runOnAll(HOSTS, 'pkill -x etcd');
-    });
-  },
-);
+        );
+      }),
+    );
+    for (const host of HOSTS) await lan.expectOutput(host, 'etcdctl get /app/a', /^\/app\/a\n1\n$/);
+    await lan.runOnAll(HOSTS, 'pkill -x etcd');
+  });
+});

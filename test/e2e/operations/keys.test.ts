@@ -3,9 +3,7 @@ import { canEnterMachine } from '../../support/new-machine.js';
 import { peers } from '../../support/peers.js';
 import { LAN_TEST_TIMEOUT_MS, Lan, Page } from './lan.js';
 
-const page = new Page('operations.md');
-
-describe.skipIf(!canEnterMachine())('docs/operations.md: keys', { timeout: LAN_TEST_TIMEOUT_MS }, () => {
+describe.skipIf(!canEnterMachine())('docs/how-to: keys', { timeout: LAN_TEST_TIMEOUT_MS }, () => {
   let lan: Lan;
   beforeAll(async () => {
     lan = await Lan.start('a', 'b', 'etcd');
@@ -13,7 +11,7 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: keys', { timeout: LAN_T
   afterAll(() => lan?.close());
 
   test('the author of a change can be found, and the change undone', async () => {
-    const section = page.section('## Find out who changed a key');
+    const page = new Page('how-to/undo.md');
     await lan.cluster(['a']);
     await lan.run('a', 'confetctl put /app/a 1; confetctl put /app/b 2; confetctl del --prefix /app/a');
     await lan.expectOutput('a', 'cat /etc/app.conf', /^2 \n$/);
@@ -22,13 +20,13 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: keys', { timeout: LAN_T
         .replace('/etc/nginx/nginx.conf', '/etc/app.conf')
         .replace('/web/servers/3', '/app/a')
         .replaceAll('/web', '/app');
-    expect(await lan.run('a', here(section.block('why')))).toMatch(
+    expect(await lan.run('a', here(page.block('why')))).toMatch(
       /^ +delete +\/app\/a +revision 4, by anonymous/m,
     );
-    const history = await lan.run('a', here(section.block('history')));
+    const history = await lan.run('a', here(page.block('history')));
     expect(history).toMatch(/^4 {2}\S+ \S+ {2}anonymous through a {2}deleted: "1"$/m);
     expect(history.match(/ through a /g)).toHaveLength(5);
-    const undo = page.section('### Undo a change').block('undo').replaceAll('56', '3');
+    const undo = page.block('undo').replaceAll('56', '3');
     await lan.run('a', here(undo));
     await lan.expectOutput('a', 'cat /etc/app.conf', /^1 2 \n$/);
   });
@@ -37,15 +35,15 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: keys', { timeout: LAN_T
     'a store over its quota accepts writes again after the commands in "%s"',
     async (block) => {
       if (block !== 'space' && !peers('etcdctl')) return;
-      const section = page.section('### The quota is reached');
+      const page = new Page('how-to/space.md');
       await lan.cluster(['a'], 'ETCD_QUOTA_BACKEND_BYTES=500000\n');
       const fill = `value=$(head -c 100000 /dev/zero | tr '\\0' x)
       for at in 1 2 3 4 5 6 7 8 9 10; do confetctl put /old/$at "$value" || exit 0; done 2>&1`;
       expect(await lan.run('a', fill)).toContain('database space exceeded');
       if (block !== 'space') await lan.run('a', 'confetctl del --prefix /old/');
-      await lan.run('a', section.block(block));
+      await lan.run('a', page.block(block));
       if (block !== 'space') await lan.run('a', 'confetctl alarm disarm');
-      const defrag = page.section('### Give space back to the disk').block('defrag');
+      const defrag = page.block('defrag');
       expect(await lan.run('a', defrag)).toContain('Finished defragmenting etcd member');
       expect(
         await lan.run(
@@ -59,7 +57,7 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: keys', { timeout: LAN_T
   test.skipIf(!peers('etcd', 'etcdctl'))(
     'the keys move to an external etcd, and the files follow it',
     async () => {
-      const section = page.section('## Moving to an external etcd cluster');
+      const page = new Page('how-to/external-etcd.md');
       const here = (text: string): string => text.replaceAll('10.0.0.4', '10.0.0.3');
       const url = 'http://10.0.0.3:2379';
       await lan.run(
@@ -72,21 +70,21 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: keys', { timeout: LAN_T
       await lan.run('a', 'confetctl put --wait /app/a 1');
       await lan.run(
         'a',
-        `setsid ${here(section.block('copy the keys')).trim()} >/home/mirror 2>&1 </dev/null &`,
+        `setsid ${here(page.block('copy the keys')).trim()} >/home/mirror 2>&1 </dev/null &`,
       );
       const get = `etcdctl --endpoints ${url} get --prefix /app --print-value-only`;
       await lan.expectOutput('etcd', get, /^1\n$/);
       await lan.run('a', 'confetctl put --wait /app/b 2');
       await lan.expectOutput('etcd', get, /^1\n2\n$/);
       for (const host of hosts) {
-        await lan.append(host, here(section.block('the source')));
-        await lan.run(host, section.block('switch each host'));
+        await lan.append(host, here(page.block('the source')));
+        await lan.run(host, page.block('switch each host'));
         await lan.expectOutput(
           host,
           'confetctl render status || echo "exit $?"',
           /^BLOCKED +\/etc\/app\.conf.*^exit 1$/ms,
         );
-        const released = await lan.run(host, here(section.block('release each host')));
+        const released = await lan.run(host, here(page.block('release each host')));
         expect(released).toContain('/app/a\n\n/app/b\n');
       }
       await lan.run('etcd', `etcdctl --endpoints ${url} put /app/c 3`);

@@ -3,10 +3,10 @@ import { eventually } from '../../support/daemon.js';
 import { canEnterMachine } from '../../support/new-machine.js';
 import { LAN_TEST_TIMEOUT_MS, Lan, Page } from './lan.js';
 
-const page = new Page('operations.md');
+const page = new Page('how-to/recover.md');
 const HOSTS = ['a', 'b', 'c'];
 
-describe.skipIf(!canEnterMachine())('docs/operations.md: members', { timeout: LAN_TEST_TIMEOUT_MS }, () => {
+describe.skipIf(!canEnterMachine())('docs/how-to: members', { timeout: LAN_TEST_TIMEOUT_MS }, () => {
   let lan: Lan;
   beforeAll(async () => {
     lan = await Lan.start(...HOSTS);
@@ -22,7 +22,7 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: members', { timeout: LA
     const printed = await eventually(() => lan.run('a', script.slice(at)));
     await lan.append(host, printed.replace(/^(?!ETCD_).*\n/gm, ''));
   }
-  const replacing = page.section('### Replace one member');
+  const replacing = page.section('## Replace one member');
 
   test('a new cluster lists its members', async () => {
     const status = await lan.run('a', new Page('how-to/cluster.md').block('check the new cluster'));
@@ -30,7 +30,7 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: members', { timeout: LA
   });
 
   test('a rolling upgrade loses no write', async () => {
-    const upgrade = page.section('## Upgrading');
+    const upgrade = new Page('how-to/upgrade.md');
     await lan.run('a', upgrade.block('before the upgrade'));
     const endpoints = [1, 2, 3].map((number) => `10.0.0.${number}:2379`).join();
     const writer = lan.run(
@@ -72,7 +72,7 @@ describe.skipIf(!canEnterMachine())('docs/operations.md: members', { timeout: LA
       'a',
       'ETCD_LISTEN_PEER_URLS=http://10.0.0.1:2480\nETCD_INITIAL_ADVERTISE_PEER_URLS=http://10.0.0.1:2480',
     );
-    await lan.run('a', page.section('### Recover after the majority is lost').block('on a'));
+    await lan.run('a', page.section('## Recover after the majority is lost').block('on a'));
     expect(await lan.run('a', 'confetctl member list')).toMatch(
       /^\w+, started, a, http:\/\/10.0.0.1:2480, .*\n$/,
     );

@@ -11,9 +11,9 @@ describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: LAN_TEST_TIME
   });
   afterAll(() => lan?.close());
 
-  test('docs/how-to/cluster.md: a proxy serves and renders the keys of the members', async () => {
+  test('docs/how-to/add-a-host.md: a proxy serves and renders the keys of the members', async () => {
     await lan.cluster(MEMBERS);
-    const settings = new Page('how-to/cluster.md').block('/etc/default/confetd on a proxy');
+    const settings = new Page('how-to/add-a-host.md').block('/etc/default/confetd on a proxy');
     await lan.configure('d', settings);
     await lan.run('d', 'systemctl start confetd; confetctl put --wait /app/a 1');
     for (const host of ['a', 'd']) await lan.expectOutput(host, 'cat /etc/app.conf', /^1 \n$/);
@@ -28,18 +28,19 @@ describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: LAN_TEST_TIME
     expect((await lan.run('a', 'confetctl member list')).match(/started/g)).toHaveLength(3);
   });
 
-  test('docs/access.md: certificates, users, a lost password, and a restore with all of them', async () => {
-    const page = new Page('access.md');
+  test('docs/how-to/tls.md and users.md: certificates, users, a lost password, and a restore with all of them', async () => {
+    const tls = new Page('how-to/tls.md');
+    const page = new Page('how-to/users.md');
     await lan.cluster(MEMBERS);
     await lan.runOnAll([...MEMBERS, 'd'], 'systemctl stop confetd; echo 10.0.0.3 c.example.com >>/etc/hosts');
-    await lan.run('d', page.block('certificates'));
+    await lan.run('d', tls.block('certificates'));
     for (const host of MEMBERS) {
       await lan.write(host, '/home/certs', await lan.run('d', `tar c -C certs/${host} . | base64`));
       await lan.run(
         host,
         'rm -rf /var/lib/confetd; mkdir /etc/confetd/certs; base64 -d certs | tar x -C /etc/confetd/certs',
       );
-      await lan.write(host, '/etc/default/confetd', page.block('settings'));
+      await lan.write(host, '/etc/default/confetd', tls.block('settings'));
     }
     await lan.runOnAll(MEMBERS, 'systemctl start confetd');
     expect(
@@ -68,7 +69,7 @@ describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: LAN_TEST_TIME
     const snapshot = '/var/backups/confetd/2026-12-17.db';
     await lan.run('a', `confetctl --user root:second snapshot save ${snapshot}`);
 
-    const restore = new Page('operations.md').section('### Restore a cluster');
+    const restore = new Page('how-to/backup.md').section('## Restore a cluster');
     const copy = await lan.run('a', `base64 ${snapshot}`);
     for (const host of MEMBERS) {
       await lan.write(host, '/home/copy', copy);
@@ -77,7 +78,7 @@ describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: LAN_TEST_TIME
     for (const step of ['stop on each host', 'restore on each host', 'start on each host'])
       await lan.runOnAll(MEMBERS, restore.block(step));
     await lan.expectOutput('c', 'confetctl --user web:w get /web/a', /^\/web\/a\n1\n$/);
-    const withCertificates = new Page('operations.md').block('with certificates');
+    const withCertificates = tls.block('with certificates');
     const health = 'confetctl --user root:second endpoint health --cluster';
     expect((await lan.run('c', `${withCertificates}${health}`)).match(/is healthy/g)).toHaveLength(3);
   });
@@ -87,7 +88,10 @@ describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: LAN_TEST_TIME
     const server = `#!/usr/bin/env node
       require('node:http').createServer((_, response) => response.end('well')).listen(8001)`;
     await lan.write('a', '/home/server', server);
-    const register = new Page('how-to/register.md').block('register').replaceAll('10.0.0.5', '10.0.0.1').trim();
+    const register = new Page('how-to/register.md')
+      .block('register')
+      .replaceAll('10.0.0.5', '10.0.0.1')
+      .trim();
     await lan.run(
       'a',
       `chmod +x server; setsid ${register} >/var/log/register.log 2>&1 </dev/null & echo $! >registered`,
