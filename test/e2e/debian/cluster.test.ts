@@ -12,7 +12,7 @@ import { addReadmeExample, expectServed } from './readme-example.js';
 
 const clusters = new Page('how-to/cluster.md');
 const addHost = new Page('how-to/add-a-host.md');
-const install = new Page('how-to/install.md');
+const installation = new Page('how-to/install.md');
 const backup = new Page('how-to/backup.md');
 const SNAPSHOT = '/var/backups/confetd/2026-12-17.db';
 const TIMEOUT = { timeout: 300_000 };
@@ -73,7 +73,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     await Promise.all([copy(a, 'certs/a', a), copy(a, 'certs/b', b), copy(a, 'certs/c', c)]);
     await a.sh(clusters.block('set up a'));
     await b.sh(clusters.block('set up a').replace('./a', './b'));
-    await c.sh(install.block('set up a without privileges').replace('./a', './c'));
+    await c.sh(installation.block('set up a without privileges').replace('./a', './c'));
     await expectMembers(a, ['a', 'b', 'c']);
     expect((await b.sh(clusters.block('check the new cluster'))).match(/https:\/\/10\./g)).toHaveLength(3);
 
@@ -87,7 +87,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     for (const host of [a, c]) {
       const readable = (user: string) =>
         host.sh(`cd /etc/confetd/certs; runuser -u ${user} -- find . -name '*.key' -readable`);
-      await host.sh(`useradd alice; ${install.block('add an administrator')}`);
+      await host.sh(`useradd alice; ${installation.block('add an administrator')}`);
       expect([await readable('nobody'), await readable('alice')]).toEqual(['', './client.key\n']);
       expect((await host.run('runuser -u nobody -- confetctl get /services/web/a')).stderr).toContain(
         'confetd-admin',
@@ -115,7 +115,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     expect(await c.sh('systemctl show --value --property MainPID confetd')).toBe('0\n');
 
     await expect.poll(() => c.sh('confetctl fleet status')).toMatch(/^up to date +c /m);
-    const output = await c.sh(install.block('ask the renderer').replace('/web/', '/second/'));
+    const output = await c.sh(installation.block('ask the renderer').replace('/web/', '/second/'));
     expect(output).toMatch(/^c +up to date/m);
     expect(output).toMatch(/^up to date +\/etc\/nginx\/nginx\.conf/m);
     await expectServed(c, 'second');
