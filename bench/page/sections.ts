@@ -16,7 +16,7 @@ confetd uses its recipes for \`haproxy\` and \`nginx\`. confd checks the new fil
   },
   reloads: {
     title: 'Changes of servers',
-    about: `The same programs and settings. Every 600 ms, one of the service’s four servers gets the address of another one; confetd [reloads HAProxy 2.6 for that](reference/services.md#haproxy). Meanwhile, clients send 500 requests a second, each over a new connection, and every two seconds a request that takes 20 s. The replaced servers continue to run, so a request can fail only because of the proxy. The last two columns are the time from the change of the key until a request reaches the new server, or one that has replaced it in the meantime. Requests and times are those of all rounds together; the other columns are medians of the rounds.
+    about: `The same programs and settings. Every 600 ms, one of the service’s four servers gets the address of another one; confetd [reloads HAProxy 2.6 for that](reference/services.md#haproxy-without-a-reload). Meanwhile, clients send 500 requests a second, each over a new connection, and every two seconds a request that takes 20 s. The replaced servers continue to run, so a request can fail only because of the proxy. The last two columns are the time from the change of the key until a request reaches the new server, or one that has replaced it in the meantime. Requests and times are those of all rounds together; the other columns are medians of the rounds.
 
 consul-template runs once without and once with its \`wait\` setting, which is 2 to 10 s in the example in its documentation.`,
   },

@@ -11,7 +11,7 @@ const recorded = readFileSync('test/support/fixtures/gotemplate/sprig-3.3.0.json
   .split('\n')
   .map((line) => JSON.parse(line) as { readonly tmpl: string; readonly out: string | null });
 
-/** confetd's output, or null for an error, where it differs on purpose. docs/reference/templates.md gives the reasons. */
+/** confetd's output, or null for an error, where it differs on purpose. docs/reference/functions.md names the differences. */
 const DIFFERENCES = new Map([
   ['{{int ""}}', null],
   ['{{int "ten"}}', null],

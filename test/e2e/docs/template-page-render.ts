@@ -10,12 +10,12 @@ import { type RenderSetup, readOnlyDisk, renderContext } from '../../unit/render
 import { type Language, readPage } from './template-page.js';
 
 export const markdown = readFileSync('docs/reference/templates.md', 'utf8');
-export const page = readPage(markdown);
+export const fixture = readPage(readFileSync('test/e2e/docs/template-examples.md', 'utf8'));
 
 /** Returns the text of the code block with this info string. */
-function fenced(info: string): string {
-  const fence = page.fences.find((candidate) => candidate.info === info);
-  if (fence === undefined) throw new Error(`the page has no block ${info}`);
+export function fenced(info: string): string {
+  const fence = fixture.fences.find((candidate) => candidate.info === info);
+  if (fence === undefined) throw new Error(`the fixture has no block ${info}`);
   return `${fence.lines.join('\n')}\n`;
 }
 
@@ -37,8 +37,8 @@ function parseKeys(yaml: string): Record<string, string> {
   return Object.fromEntries(flat);
 }
 
-/** Resolves lookups from the page's fictional host instead of this machine. */
-class PageHost implements Resolver {
+/** Resolves lookups from the fixture's fictional host instead of this machine. */
+class FixtureHost implements Resolver {
   async resolve<T extends Lookup['type']>(lookup: Lookup & { type: T }): Promise<LookupResults[T]> {
     return this.#result(lookup) as LookupResults[T];
   }
@@ -69,9 +69,9 @@ class PageHost implements Resolver {
   }
 }
 
-/** The templates on the page, by path. */
+/** The templates in the fixture, by path. */
 export const files = Object.fromEntries(
-  page.fences
+  fixture.fences
     .map(({ info, lines }) => [info.split(' ')[1] ?? '', `${lines.join('\n')}\n`] as const)
     .filter(([name]) => name.endsWith('.hbs') || name.endsWith('.tmpl'))
     .map(([name, text]) => [`templates/${name}`, text] as const),
@@ -89,7 +89,7 @@ export async function render(
   const template = await engine.compile(path, 'templates');
   const context = { ...renderContext(setup), src: 't.hbs', nowMs: Date.parse(host.time) };
   const limits = { timeoutMs: 1000, clock: new NodeClock() };
-  return (await renderWithLookups(template, context, new PageHost(), limits)).text;
+  return (await renderWithLookups(template, context, new FixtureHost(), limits)).text;
 }
 
 /** Builds the render setup for an info string such as `text missing_key = "zero"`, which sets a key of the resource. */

@@ -1,4 +1,4 @@
-/** Parses docs/reference/templates.md for the tests that verify it. */
+/** Parses the examples in docs/reference/templates.md and template-examples.md. */
 
 /** A fenced code block, with its info string. */
 export interface Fence {
@@ -39,7 +39,6 @@ export interface Page {
   /** All examples on the page, including those of the entries. */
   readonly examples: readonly Example[];
   readonly fences: readonly Fence[];
-  readonly headings: readonly string[];
 }
 
 /** The width of the tags `hbs  `, `go   `, `both `, `out  ` and `err  `. */
@@ -51,13 +50,11 @@ export function readPage(markdown: string): Page {
   const examples: Example[] = [];
   const entries: { heading: string; line: number; prose: string; examples: Example[] }[] = [];
   let entry: (typeof entries)[number] | undefined;
-  const headings: string[] = [];
   const lines = markdown.split('\n');
   for (let at = 0; at < lines.length; at++) {
     const line = lines[at] ?? '';
     if (!line.startsWith('```')) {
       const heading = /^(#+) (.*)$/.exec(line);
-      if (heading !== null) headings.push(heading[2] ?? '');
       if (heading?.[1] === '###') {
         entry = { heading: heading[2] ?? '', line: at + 1, prose: '', examples: [] };
         entries.push(entry);
@@ -75,7 +72,7 @@ export function readPage(markdown: string): Page {
     examples.push(...found);
     entry?.examples.push(...found);
   }
-  return { entries, examples, fences, headings };
+  return { entries, examples, fences };
 }
 
 /** `hbs`, `go` or `both` starts an example, and `out` or `err` ends it. Untagged lines continue the previous one. */

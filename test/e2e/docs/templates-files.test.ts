@@ -9,7 +9,7 @@ import { BUILT_IN_DEFAULTS } from '../../../src/render/confdir/reloading.js';
 import { LOOKUP_TIMEOUT_MS } from '../../../src/render/engine/desired/file-renderer.js';
 import { peer } from '../../support/peers.js';
 import type { Language } from './template-page.js';
-import { files, keys, markdown, page, render, renderSetup } from './template-page-render.js';
+import { files, fixture, keys, markdown, render, renderSetup } from './template-page-render.js';
 
 /** Returns the value in a row of the table of limits. */
 function limit(what: string): string {
@@ -89,13 +89,13 @@ describe('a template at a documented limit renders, and one just above it is rej
 });
 
 describe('the complete example files', () => {
-  /** The templates whose output is on the page too, under the template's name without its extension. */
-  const complete = page.fences
+  /** The templates whose output is in the fixture too, under the template's name without its extension. */
+  const complete = fixture.fences
     .map(({ info }) => info.split(' ')[1] ?? '')
     .filter((name) => /\.(hbs|tmpl)$/.test(name))
     .map((name) => ({
       name,
-      output: page.fences.find(({ info }) => info.split(' ')[1] === name.replace(/\.\w+$/, '')),
+      output: fixture.fences.find(({ info }) => info.split(' ')[1] === name.replace(/\.\w+$/, '')),
     }))
     .flatMap(({ name, output }) =>
       output === undefined ? [] : [[name, `${output.lines.join('\n')}\n`] as const],
@@ -121,7 +121,7 @@ describe('the complete example files', () => {
     }
   });
 
-  test.each(complete)('%s renders as documented', async (name, expected) => {
+  test.each(complete)('%s renders as expected', async (name, expected) => {
     expect(await render(languageOf(name), source(name), renderSetup(''))).toBe(expected);
   });
 
@@ -147,7 +147,7 @@ describe('the complete example files', () => {
   );
 
   const stores = [
-    ["the page's", keys],
+    ["the fixture's", keys],
     ['an empty', {}],
   ] as const;
   test.skipIf(nginx === '').each(stores)('nginx accepts services.conf from %s store', async (_, store) => {

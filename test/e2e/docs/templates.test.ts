@@ -1,13 +1,18 @@
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { goFunctions, isFunction } from '../../../src/render/template/engines/gotemplate/functions.js';
 import { isKeyword } from '../../../src/render/template/engines/gotemplate/parse/tokens.js';
 import { helperNames } from '../../../src/render/template/engines/handlebars/helpers.js';
 import { functions } from '../../../src/render/template/functions/registry.js';
 import { renderError } from '../../unit/render/template/support.js';
-import { blockNames, type Entry, type Example, type Language, signatures } from './template-page.js';
-import { markdown, page, render, renderSetup } from './template-page-render.js';
+import {
+  blockNames,
+  type Entry,
+  type Example,
+  type Language,
+  readPage,
+  signatures,
+} from './template-page.js';
+import { fixture, markdown, render, renderSetup } from './template-page-render.js';
 
 async function outcome(language: Language, text: string, { info }: Example): Promise<Example['outcome']> {
   try {
@@ -17,8 +22,13 @@ async function outcome(language: Language, text: string, { info }: Example): Pro
   }
 }
 
-describe('every example in docs/reference/templates.md renders as documented', () => {
-  const cases = page.examples.flatMap((example) =>
+const page = readPage(markdown);
+
+describe.each([
+  ['docs/reference/templates.md', page],
+  ['template-examples.md', fixture],
+])('every example in %s renders as shown', (_name, { examples }) => {
+  const cases = examples.flatMap((example) =>
     example.sources.map(({ language, text }) => [example.line, language, text, example] as const),
   );
   test.each(cases)('line %i, %s: %s', async (_, language, text, example) => {
@@ -37,8 +47,12 @@ function extractCode(source: string): string {
 
 const isBlockEntry = ({ heading }: Entry): boolean => heading.startsWith('{{');
 
-describe('the page itself', () => {
-  const names = page.fences.map(({ info }) => info.split(' ')[1] ?? '');
+test('every code block of the page is an example', () => {
+  expect(page.fences.filter(({ info }) => info !== '' && !info.startsWith('text '))).toEqual([]);
+});
+
+describe('the fixture itself', () => {
+  const names = fixture.fences.map(({ info }) => info.split(' ')[1] ?? '');
 
   test('every code block is of a kind that is tested', () => {
     const outputs = names.flatMap((name) => (/\.(hbs|tmpl)$/.test(name) ? [name.replace(/\.\w+$/, '')] : []));
@@ -51,43 +65,19 @@ describe('the page itself', () => {
       }
       return outputs.includes(name);
     };
-    expect(page.fences.filter((fence) => !known(fence)).map(({ line, info }) => ({ line, info }))).toEqual(
+    expect(fixture.fences.filter((fence) => !known(fence)).map(({ line, info }) => ({ line, info }))).toEqual(
       [],
     );
     expect(new Set(names.filter((name) => name.includes('.'))).size).toBe(
       names.filter((name) => name.includes('.')).length,
     );
   });
-
-  test('has no broken links', () => {
-    const anchors = page.headings.map((heading) => `#${heading.toLowerCase().replaceAll(' ', '-')}`);
-    for (const [, target = ''] of markdown.matchAll(/\]\(([^)]+)\)/g)) {
-      if (target.startsWith('#')) expect(anchors).toContain(target);
-      else
-        expect({ target, exists: existsSync(join('docs/reference', target)) }).toEqual({
-          target,
-          exists: true,
-        });
-    }
-  });
-
-  test('the function index lists every entry, in order', () => {
-    const listed = [...markdown.matchAll(/^- \[[^\]]+\]\(#[a-z-]+\): `([^`]+)`$/gm)].flatMap(
-      ([, words = '']) => words.split(' '),
-    );
-    const named = page.entries.flatMap((entry) =>
-      isBlockEntry(entry)
-        ? blockNames(entry.heading).map(({ language, name }) => (language === 'hbs' ? `#${name}` : name))
-        : signatures(entry.heading).map(({ name }) => name),
-    );
-    expect(listed).toEqual(named);
-  });
 });
 
-const functionEntries = page.entries.filter((entry) => !isBlockEntry(entry));
+const functionEntries = fixture.entries.filter((entry) => !isBlockEntry(entry));
 const documented = functionEntries.flatMap(({ heading }) => signatures(heading));
 
-describe('every function is documented', () => {
+describe('every function has examples in the fixture', () => {
   const known = new Set([...functions.keys(), ...goFunctions.keys(), 'and', 'or']);
 
   test('none is missing, unknown or duplicated', () => {
@@ -108,7 +98,6 @@ describe('every function is documented', () => {
   test.each(functionEntries.map((entry) => [entry.heading, entry] as const))(
     '%s: every function has an example in both languages, or a reason why not',
     (heading, { prose, examples }) => {
-      expect(prose.trim()).not.toBe('');
       const sources = examples
         .flatMap((example) => example.sources)
         .map(({ language, text }) => ({ language, code: extractCode(text) }));
@@ -129,7 +118,7 @@ describe('every function is documented', () => {
 });
 
 describe('every block and action is documented', () => {
-  const blocks = page.entries.filter(isBlockEntry);
+  const blocks = fixture.entries.filter(isBlockEntry);
   const names = blocks.flatMap(({ heading }) => blockNames(heading));
   /** Helpers that only `makeStrict` inserts. */
   const internal = ['#print', '#raw', '#field', '#enter'];
@@ -145,6 +134,10 @@ describe('every block and action is documented', () => {
     expect(actions.every(isKeyword)).toBe(true);
     const found = names.filter(({ language }) => language === 'go').map(({ name }) => name);
     expect(found.toSorted()).toEqual(actions);
+  });
+
+  test.each(names)('the page shows $name ($language)', ({ language, name }) => {
+    expect(markdown).toContain(`{{${language === 'hbs' ? '#' : ''}${name}`);
   });
 
   test.each(blocks.map((entry) => [entry.heading, entry] as const))(

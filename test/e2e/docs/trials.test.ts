@@ -1,9 +1,8 @@
-/** Generates the tables of docs/reference/trials.md and each recipe's `tested` from the recorded trials: `npm run docs`. */
+/** Generates the table of docs/reference/trials.md and each recipe's `tested` from the recorded trials: `npm run docs`. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, it } from 'vitest';
 import { loadTrials, NAMES, RELEASES, type Results, readResults } from '../trials/results.js';
-import { KINDS } from '../trials/types.js';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const PAGE = join(ROOT, 'docs/reference/trials.md');
@@ -13,6 +12,7 @@ const all = await Promise.all(
   NAMES.map(async (name) => {
     const { recipe, variant } = (await loadTrials(name))('trixie');
     return {
+      name,
       recipe,
       title: variant === undefined ? recipe : `${recipe} ${variant}`,
       results: readResults(name),
@@ -33,35 +33,24 @@ function table(head: readonly string[], rows: readonly (readonly string[])[]): s
   return `${line(head)}${'|---'.repeat(head.length)}|\n${rows.map(line).join('')}`;
 }
 
-function overview(): string {
-  const rows = recorded.map(({ title, results }) => {
-    const trials = runsOf(results).flatMap((run) => run.trials);
-    const outcomes = (kind: string) =>
-      new Set(trials.filter((each) => each.kind === kind).map((each) => each.outcome));
+const OUTCOMES = ['applied', 'restarted', 'not in force', 'unverified', 'refused', 'rolled back'];
+
+function matrix(): string {
+  const rows = recorded.map(({ name, title, results }) => {
+    const runs = runsOf(results);
+    // A trial counts once if it ends the same way on each release.
+    const trials = new Map(runs.flatMap((run) => run.trials).map((trial) => [JSON.stringify(trial), trial]));
+    const outcomes = [...trials.values()].map(({ outcome }) =>
+      outcome === 'rolled back, not in force' ? 'not in force' : outcome,
+    );
+    expect(OUTCOMES).toEqual(expect.arrayContaining(outcomes));
     return [
-      `[${title}](#${title
-        .toLowerCase()
-        .replace(/[^\w -]/g, '')
-        .replaceAll(' ', '-')})`,
-      ...[...RELEASES.keys()].map((suite) => results[suite]?.version ?? ''),
-      ...Object.keys(KINDS).map((kind) => [...outcomes(kind)].join('; ')),
+      `[${title}](../../test/e2e/trials/results/${name}.json)`,
+      [...new Set(runs.map(({ version }) => version.split(' ').at(-1)))].join(', '),
+      ...OUTCOMES.map((column) => String(outcomes.filter((outcome) => outcome === column).length || '')),
     ];
   });
-  return table(['recipe', ...RELEASES.values(), ...Object.keys(KINDS)], rows);
-}
-
-function section({ title, results }: (typeof all)[number]): string {
-  const runs = runsOf(results);
-  const rows = new Map<string, string[]>();
-  for (const [column, { trials }] of runs.entries()) {
-    for (const { kind, name, outcome } of trials) {
-      const row = rows.get(`${kind} ${name}`) ?? [kind, name, ...runs.map(() => '')];
-      row[2 + column] = outcome;
-      rows.set(`${kind} ${name}`, row);
-    }
-  }
-  const head = ['trial', '', ...runs.map(({ release, version }) => `${release}, ${version}`)];
-  return `### ${title}\n${table(head, [...rows.values()])}`;
+  return table(['recipe', 'versions', ...OUTCOMES], rows);
 }
 
 it.each(readdirSync(join(ROOT, 'services')).map((file) => basename(file, '.toml')))(
@@ -74,9 +63,7 @@ it.each(readdirSync(join(ROOT, 'services')).map((file) => basename(file, '.toml'
 
 it('docs/reference/trials.md is up to date with the recorded trials; otherwise run `npm run docs`', async () => {
   const [before] = readFileSync(PAGE, 'utf8').split(BEGIN);
-  await expect([`${before}${BEGIN}`, overview(), ...recorded.map(section)].join('\n')).toMatchFileSnapshot(
-    PAGE,
-  );
+  await expect([`${before}${BEGIN}`, matrix()].join('\n')).toMatchFileSnapshot(PAGE);
 });
 
 it.each([...new Set(recorded.map(({ recipe }) => recipe))])(

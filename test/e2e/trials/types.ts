@@ -43,7 +43,7 @@ export type Kind = keyof typeof KINDS;
 /** Each trial starts where the previous one ended. After a failed change, the harness puts the keys back. */
 export interface Trial {
   readonly kind: Kind;
-  /** What is changed, for the table: "a virtual host", "a certificate whose key doesn't match". */
+  /** What is changed, for the results: "a virtual host", "a certificate whose key doesn't match". */
   readonly name: string;
   /** The new contents, by the names in `files`. They are stored in one transaction. */
   readonly change: Readonly<Record<string, Content>>;

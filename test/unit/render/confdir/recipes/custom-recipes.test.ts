@@ -9,6 +9,7 @@ import {
 } from '../../../../../src/render/confdir/load.js';
 import { resolveGeneration } from '../../../../../src/render/confdir/resolve.js';
 import type { ConfdFile, Generation } from '../../../../../src/render/confdir/types.js';
+import { Page } from '../../../../e2e/operations/lan.js';
 import { root, template, useDirectory, write } from '../temporary-confdir.js';
 
 useDirectory();
@@ -42,6 +43,14 @@ describe('a recipe in CONFDIR/services', () => {
     expect(messages(now)).toEqual([]);
     expect(reloads(now)).toEqual([{ command: 'service nginx reload' }, { signal: 'SIGUSR1' }]);
     expect(now.resources[0]?.service).toMatchObject({ proof: { type: 'workers' }, unit: 'nginx.service' });
+  });
+
+  it.each(['billing', 'zones'])('can be the example %s of docs/reference/recipes.md', async (name) => {
+    await recipe(name, new Page('reference/recipes.md').block(`services/${name}.toml`));
+    await write('a.toml', template(`service = "${name}"`));
+    const now = await read();
+    expect(messages(now)).toEqual([]);
+    expect(reloads(now)).toEqual([expect.anything()]);
   });
 
   it('stays in use in its last valid version, also for new resources and after a restart', async () => {
