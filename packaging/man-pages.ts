@@ -2,6 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageVersion } from '../src/cli/version.js';
+import { confdManual } from './conf.d-reference/manual.js';
 import { confetctlManual } from './manuals/confetctl.js';
 import { confetdManual } from './manuals/confetd.js';
 import type { Manual } from './manuals/manual.js';
@@ -20,3 +21,4 @@ function write(manual: Manual): void {
 
 write(await confetdManual());
 write(await confetctlManual());
+write(confdManual());

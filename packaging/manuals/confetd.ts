@@ -167,6 +167,6 @@ export async function confetdManual(): Promise<Manual> {
       EXIT_STATUS,
       section('Examples', terms(EXAMPLES)),
     ],
-    seeAlso: ['confetctl(1)', 'confetd-setup(8)'],
+    seeAlso: ['confetctl(1)', 'confetd-conf.d(5)', 'confetd-setup(8)'],
   };
 }

@@ -22,11 +22,10 @@ export interface KeysContext {
   readonly env: Environment;
 }
 
-/** Reads `prefix` and `prefix_mode`, which all tables that name keys have in common. */
+/** Reads `prefix`, which all tables that name keys have in common. */
 export function readPrefix(fields: Fields, { prefix: global, prefixMode, env }: KeysContext): string {
   const own = expandVariables(fields, 'prefix', fields.string('prefix'), env) ?? '';
-  const mode = fields.choice('prefix_mode', PREFIX_MODES) ?? prefixMode;
-  return mode === 'join' ? joinKey(global ?? '', own) : cleanPrefix(global ?? own);
+  return prefixMode === 'join' ? joinKey(global ?? '', own) : cleanPrefix(global ?? own);
 }
 
 /** Reads the prefix and `keys`, which templates and hooks have in common. */

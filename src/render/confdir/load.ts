@@ -27,7 +27,7 @@ const SLICE = 32;
 export interface LoadOptions {
   /** Value of `--prefix`, which replaces the prefix of every resource. */
   readonly prefix?: string | undefined;
-  /** Default for resources without a `prefix_mode`; `replace`, as in confd, if undefined. */
+  /** What `prefix` does to a resource's own prefix; `replace`, as in confd, if undefined. */
   readonly prefixMode?: PrefixMode | undefined;
   /** What `keys` selects in the backend; `paths` if undefined. */
   readonly selection?: KeyMatching | undefined;

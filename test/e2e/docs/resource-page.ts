@@ -1,4 +1,4 @@
-/** Parses the code blocks and key entries of docs/reference/conf.d.md and docs/reference/compatibility/confd.md. */
+/** Parses the code blocks of a Markdown page. */
 
 export interface Fence {
   /** The first word after the opening backticks. `info` is the rest of that line. */
@@ -7,16 +7,6 @@ export interface Fence {
   /** Ends with a line break, unless it is empty. */
   readonly text: string;
   /** The 1-based line number in the page. */
-  readonly line: number;
-}
-
-/** The documentation of one key of one table. */
-export interface Entry {
-  readonly key: string;
-  /** `root` for top-level keys. */
-  readonly table: string;
-  readonly type: string;
-  readonly defaultValue: string;
   readonly line: number;
 }
 
@@ -39,23 +29,4 @@ export function fencesOf(markdown: string): readonly Fence[] {
   }
   if (open !== undefined) throw new Error(`the block of line ${open.at + 1} has no end`);
   return fences;
-}
-
-/** Parses the entries: a heading with the key in backticks, followed by a line `TABLES · TYPE · DEFAULT`. */
-export function parseEntries(markdown: string): readonly Entry[] {
-  const lines = markdown.split('\n');
-  return lines.flatMap((line, at) => {
-    const key = /^#{3,4} `(\w+)`/.exec(line)?.[1];
-    if (key === undefined) return [];
-    const [tables, type, defaultValue] = (lines[at + 1] ?? '').split(' · ');
-    if (tables === undefined || type === undefined || defaultValue === undefined)
-      throw new Error(`line ${at + 2}: expected TABLES · TYPE · DEFAULT`);
-    return tables.split(', ').map((table) => ({
-      key,
-      table: table === 'at the top' ? 'root' : table.replace(/^`\[*|\]*`$/g, ''),
-      type,
-      defaultValue,
-      line: at + 1,
-    }));
-  });
 }

@@ -1,20 +1,15 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { readExec } from '../../../src/render/confdir/exec.js';
+import { SETTINGS } from '../../../packaging/conf.d-reference/settings.js';
 import { formatProblem, load } from '../../../src/render/confdir/load.js';
-import { Fields } from '../../../src/render/confdir/toml/fields.js';
-import { parseToml } from '../../../src/render/confdir/toml/parse.js';
-import { Positions } from '../../../src/render/confdir/toml/positions.js';
 import type { Generation, Problem, Resource } from '../../../src/render/confdir/types.js';
-import { EXEC_DEFAULTS } from '../../../src/render/service/supervisor/settings.js';
 import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { type Entry, type Fence, fencesOf, parseEntries } from './resource-page.js';
+import { type Fence, fencesOf } from './resource-page.js';
 
 const markdown = readFileSync('docs/reference/conf.d.md', 'utf8');
-const errorsMarkdown = readFileSync('docs/resource-errors.md', 'utf8');
-const fences = [...fencesOf(markdown), ...fencesOf(errorsMarkdown)];
-const entries = parseEntries(markdown);
+const fixture = readFileSync('test/support/fixtures/conf.d-examples.md', 'utf8');
+const fences = [...fencesOf(markdown), ...fencesOf(fixture)];
 
 /** The directory that the pages use for `--confdir`; the tests use a temporary one. */
 const HERE = '/srv';
@@ -102,7 +97,7 @@ describe('examples', () => {
 
   test('every code block is an example of one of these kinds, or part of one', () => {
     const kinds =
-      /^(toml( \[template\])?( wrong| fails( --strict)?)?|toml confd\.toml|text.*|(tmpl|handlebars) templates\/\S+|sh)$/;
+      /^(toml( \[template\])?( wrong| fails( --strict)?)?|text.*|(tmpl|handlebars) templates\/\S+|sh)$/;
     for (const { language, info, line } of fences)
       expect([line, `${language} ${info}`.trim()]).toEqual([line, expect.stringMatching(kinds)]);
     expect(found('toml', /\bwrong$/).length).toBeGreaterThan(40);
@@ -144,7 +139,20 @@ const TABLES: Readonly<
     needs: { min: '"1s"' },
     tail: '[template]\nsrc = "a.tmpl"\ndest = "/srv/out/a"\n',
   },
+  rollout: {
+    head: '[template.rollout]\n',
+    needs: {},
+    tail: '[template]\nsrc = "a.tmpl"\ndest = "/srv/out/a"\nservice = "nginx"\n',
+  },
+  probe: {
+    head: '[template.probe]\n',
+    needs: { tcp: '"a:1"' },
+    tail: '[template]\nsrc = "a.tmpl"\ndest = "/srv/out/a"\nservice = "nginx"\n',
+  },
 };
+
+/** The keys of `service` depend on its recipe, and are tested with the recipes. */
+const entries = SETTINGS.filter(({ table }) => table !== 'service');
 
 /** Returns a minimal valid file with one table, plus these keys. */
 function fileWith(table: string, keys: Readonly<Record<string, string>> = {}): string {
@@ -237,7 +245,7 @@ const FIELDS: Readonly<Record<string, (resource: Resource) => unknown>> = {
 
 /** Formats a default as the page does. */
 function formatDefault(value: unknown): string {
-  if (value === undefined) return 'unset';
+  if (value === undefined) return '';
   if (typeof value === 'object' && value !== null && 'ms' in value)
     return `\`"${Number(value.ms) / 1000}s"\``;
   return `\`${JSON.stringify(value)}\``;
@@ -248,17 +256,6 @@ async function onlyResource(toml: string): Promise<Resource> {
   if (resource === undefined) throw new Error('it makes no resource');
   return resource;
 }
-
-test('the overview table lists every key that has an entry', () => {
-  const rows = [...markdown.matchAll(/^\| \[`(\w+)`\]\(#(\w+)\) \| \S/gm)].map(([, key, link]) => [
-    key,
-    link,
-  ]);
-  const keys = new Set(entries.filter(({ type }) => !type.includes('tables')).map(({ key }) => key));
-  expect(new Set(rows.map(([key]) => key))).toEqual(keys);
-  expect(rows).toHaveLength(keys.size);
-  for (const [key, link] of rows) expect(link).toBe(key);
-});
 
 describe('defaults', () => {
   const plain = entries.filter(
@@ -279,10 +276,10 @@ describe('defaults', () => {
     expect(required.map(({ table, key }) => `${table}.${key}`)).toEqual([
       'template.src',
       'template.dest',
-      'wait.min',
       'hook.command',
       'register.key',
       'register.value',
+      'wait.min',
     ]);
     const { generation, directory } = await loadToml('[template]\nwait = {}\n[[hook]]\n[[register]]\n');
     const messages = formatProblems(generation.problems, directory);
@@ -290,31 +287,20 @@ describe('defaults', () => {
   });
 
   test('defaults that depend on other settings', async () => {
-    const rest = entries.filter((entry) => !plain.includes(entry) && entry.defaultValue !== 'required');
+    const rest = entries.filter((entry) => !plain.includes(entry) && entry.defaultValue.startsWith('`'));
     expect(rest.map(({ table, key, defaultValue }) => [`${table}.${key}`, defaultValue])).toEqual([
-      ['root.template', 'none'],
-      ['group.template', 'none'],
-      ['template.sensitive', 'unset'],
-      ['hook.sensitive', 'unset'],
-      ['hook.keys', 'unset'],
-      ['hook.prefix', '`""`'],
-      ['register.prefix', '`""`'],
-      ['template.prefix_mode', '`"replace"`'],
-      ['hook.prefix_mode', '`"replace"`'],
-      ['register.prefix_mode', '`"replace"`'],
-      ['template.role', "by the file's name or content"],
-      ['register.probe', 'unset'],
-      ['wait.max', 'four times `min`'],
       ['template.prune', '`true`'],
-      ['root.group', 'none'],
-      ['group.name', 'unset'],
-      ['root.hook', 'none'],
+      ['hook.prefix', '`""`'],
       ['hook.timeout', '`"60s"`'],
       ['hook.once', '`"host"`'],
-      ['root.register', 'none'],
+      ['register.prefix', '`""`'],
       ['register.ttl', '`"10s"`'],
       ['register.probe_interval', '`"2s"`'],
+      ['rollout.parallel', '`1`'],
+      ['rollout.healthy_for', '`"10s"`'],
     ]);
+    const { rollout } = await onlyResource(fileWith('rollout'));
+    expect(rollout).toEqual({ name: 'nginx', parallel: 1, healthyForMs: 10_000 });
     const [register] = (await loadToml(fileWith('register'))).generation.registers;
     expect(register).toMatchObject({ key: '/a', ttl: 10, probe: undefined, checkIntervalMs: 2_000 });
     const prefixed = { env: {}, prefix: '/global' };
@@ -337,48 +323,8 @@ describe('defaults', () => {
   });
 });
 
-describe('[exec]', () => {
-  const section = markdown.slice(markdown.indexOf('## A supervised command'));
-  const rows = [...section.matchAll(/^\| `(\w+)` \| (\w+) \| (.*?) \| (.+) \|$/gm)].map(
-    ([, key, type, defaultValue]) => [key, type, defaultValue],
-  );
-
-  function parseExec(toml: string): { readonly fields: Fields; readonly problems: Problem[] } {
-    const { table } = parseToml(toml);
-    const problems: Problem[] = [];
-    const root = new Fields(table ?? {}, [], 'confd.toml', new Positions(toml), problems);
-    const fields = root.table('exec', '{ command = "…" }');
-    if (fields === undefined) throw new Error('no [exec]');
-    return { fields, problems };
-  }
-
-  test('has the documented keys, types and defaults', () => {
-    const { reloadSignal, killSignal, killTimeoutMs, splayMs } = EXEC_DEFAULTS;
-    const exec = rows.slice(0, 5);
-    expect(exec).toEqual([
-      ['command', 'command', 'required, unless given after `--`'],
-      ['reload_signal', 'text', formatDefault(reloadSignal)],
-      ['kill_signal', 'text', formatDefault(killSignal)],
-      ['kill_timeout', 'duration', formatDefault({ ms: killTimeoutMs })],
-      ['splay', 'duration', formatDefault({ ms: splayMs })],
-    ]);
-    const { fields, problems } = parseExec('[exec]\nnobody_has_this_key = 1\n');
-    readExec(fields, ['true']);
-    expect(problems[0]?.message).toBe(
-      `unknown key nobody_has_this_key: known keys are ${exec.map(([key]) => key).join(', ')}`,
-    );
-  });
-
-  test('the example is valid', () => {
-    const [[, fence] = []] = found('toml', /^confd\.toml$/);
-    const { fields, problems } = parseExec(fence?.text ?? '');
-    expect(readExec(fields)).toMatchObject({ reloadSignal: 'SIGHUP', killTimeoutMs: 10_000 });
-    expect(problems).toEqual([]);
-  });
-});
-
 /** Catches typos in the table names of entries. */
 test('entries name only existing tables', () => {
-  const tables = new Set(entries.map(({ table }: Entry) => table));
+  const tables = new Set(entries.map(({ table }) => table));
   expect([...tables].toSorted()).toEqual(Object.keys(TABLES).toSorted());
 });

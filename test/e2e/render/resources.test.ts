@@ -124,10 +124,9 @@ describe('a one-shot with resources of every kind', () => {
         'src = "a.tmpl"',
         `dest = "${directory}/\${APP_FILE}.out"`,
         'prefix = "/app"',
-        'prefix_mode = "join"',
       ]),
     });
-    const joined = await once(directory, ['--prefix', '/prod'], { APP_FILE: 'x' });
+    const joined = await once(directory, ['--prefix', '/prod', '--prefix-mode', 'join'], { APP_FILE: 'x' });
     expect([joined.code, readFileSync(join(directory, 'x.out'), 'utf8')]).toEqual([0, 'joined']);
     const unset = await once(directory);
     expect(unset.stderr).toMatch(/a\.toml:3:8: dest: the environment variable APP_FILE isn't set/);

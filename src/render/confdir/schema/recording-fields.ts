@@ -1,5 +1,6 @@
 import { Fields, MAX_DURATION_MS } from '../toml/fields.js';
 import { Positions } from '../toml/positions.js';
+import { defaultOf } from './defaults.js';
 import { describeKey } from './descriptions.js';
 import { type JsonSchema, union } from './json-schema.js';
 
@@ -32,7 +33,11 @@ export class RecordingFields extends Fields {
       key,
       forms.length === 0
         ? { $ref: `#/definitions/${key}` }
-        : { description: describeKey(this.#name, key), ...union(forms.map((form) => form())) },
+        : {
+            description: describeKey(this.#name, key),
+            default: defaultOf(this.#name, key),
+            ...union(forms.map((form) => form())),
+          },
     ]);
     return {
       type: 'object',

@@ -6,6 +6,7 @@ import type { Recipes } from '../recipes/recipes.js';
 import { COMMON_SETTINGS, type Recipe } from '../recipes/types.js';
 import { BUILT_IN_DEFAULTS } from '../reloading.js';
 import type { FileContext } from '../resource.js';
+import { defaultOf } from './defaults.js';
 import { describeKey } from './descriptions.js';
 import type { JsonSchema } from './json-schema.js';
 import { RecordingFields } from './recording-fields.js';
@@ -62,7 +63,11 @@ function serviceSchema(recipes: Recipes): JsonSchema {
     anyOf: [namesOf(complete), UNIT, { type: 'object' }],
     properties: {
       name: { description: describeKey('service', 'name'), type: 'string', anyOf: [namesOf(named), UNIT] },
-      allow_restart: { description: describeKey('service', 'allow_restart'), type: 'boolean' },
+      allow_restart: {
+        description: describeKey('service', 'allow_restart'),
+        default: defaultOf('service', 'allow_restart'),
+        type: 'boolean',
+      },
       ...Object.fromEntries(
         allSettings.map((setting) => [setting, { description: describe(setting), type: 'string' }]),
       ),

@@ -13,10 +13,7 @@ describe('a problem', () => {
     ['mode = true', '4:8 error mode must be octal text: write mode = "0644"'],
     ['mode = "0888"', '4:8 error mode is the text "0888": expected octal text such as mode = "0644"'],
     ['mode = "644"', '4:8 warning mode = "644" is read as octal: write mode = "0644"'],
-    [
-      'permissions = "x"',
-      /^4:1 error unknown key permissions: known keys are src, dest, prefix, prefix_mode, keys, /,
-    ],
+    ['permissions = "x"', /^4:1 error unknown key permissions: known keys are src, dest, prefix, keys, /],
     ['check_cmmd = "x"', '4:1 error unknown key check_cmmd: did you mean check_cmd?'],
     ['  "é\\n" = 1', /^4:3 error unknown key é\\n: /],
     [
@@ -71,7 +68,7 @@ describe('a problem', () => {
     ['output_format = "ini"', /^4:17 error output_format is the text "ini": expected "json" or "yaml" or/],
     ['backup = 101', '4:10 error backup is 101: expected a number from 0 to 100'],
     ['rollback_on_reload_failure = true', /^4:30 error rollback_on_reload_failure requires a reload_cmd/],
-    ['prefix_mode = "append"', '4:15 error prefix_mode is the text "append": expected "replace" or "join"'],
+    ['prefix_mode = "join"', /^4:1 error unknown key prefix_mode: /],
     ['prune = true', '4:9 error prune requires a for_each: add one, or remove prune'],
     ['for_each = "/sites/*"', /^3:8 error dest is the same for every item of for_each: write \{\{name\}\}/],
     ['for_each = "/sites"', /^4:12 error for_each = "\/sites" matches one key at most: write a glob/],

@@ -210,16 +210,11 @@ describe('the environment', () => {
   });
 
   it.each([
-    ['replace', 'prefix_mode = "replace"', undefined, '/g'],
-    ['join', 'prefix_mode = "join"', undefined, '/g/p'],
-    ['the default, confd’s', '', undefined, '/g'],
-    ['the daemon’s mode, if the resource has none', '', 'join', '/g/p'],
-    ['the resource’s mode overrides the daemon’s', 'prefix_mode = "replace"', 'join', '/g'],
-  ] as const)(
-    'prefix_mode combines the prefix with the global one: %s',
-    async (_name, line, mode, prefix) => {
-      const found = await loadResource(template('prefix = "p"', line), { prefix: 'g', prefixMode: mode });
-      expect(found?.prefix).toBe(prefix);
-    },
-  );
+    ['replace', '/g'],
+    ['join', '/g/p'],
+    [undefined, '/g'],
+  ] as const)('the prefix mode %s combines the prefix with the global one', async (prefixMode, prefix) => {
+    const found = await loadResource(template('prefix = "p"'), { prefix: 'g', prefixMode });
+    expect(found?.prefix).toBe(prefix);
+  });
 });

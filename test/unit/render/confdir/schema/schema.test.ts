@@ -61,7 +61,10 @@ test('every example and sample that confetd accepts is valid', () => {
     readdirSync(directory, { recursive: true, encoding: 'utf8' })
       .filter((name) => name.endsWith(extension))
       .map((name) => readFileSync(join(directory, name), 'utf8'));
-  const examples = [readFileSync('README.md', 'utf8'), ...filesIn('docs', '.md')]
+  const pages = ['README.md', 'test/support/fixtures/conf.d-examples.md'].map((path) =>
+    readFileSync(path, 'utf8'),
+  );
+  const examples = [...pages, ...filesIn('docs', '.md')]
     .flatMap(fencesOf)
     .filter(({ language }) => language === 'toml')
     .map(({ info, text }) => (info.startsWith('[template]') ? template(text) : text));
