@@ -8,7 +8,7 @@ type TlsSource = (() => Promise<ListenerTls>) | undefined;
 export function registerCertificateMetrics(registry: Registry, clients: TlsSource, peers: TlsSource): void {
   const description = {
     name: 'confetd_certificate_expiry_timestamp_seconds',
-    help: 'Unix time when the certificate, or the CA certificate, that a flag names expires.',
+    help: 'When the certificate that the flag names expires.',
     labelNames: ['flag'],
   };
   registry.gauge(description, async () => {

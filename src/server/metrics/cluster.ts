@@ -13,7 +13,7 @@ export function registerClusterMetrics(
 ): void {
   const self = member.identity.memberId;
   const info = (name: string, label: string, meaning: string, read: () => string) =>
-    registry.gauge({ name, help: `Always 1; the label is ${meaning}.`, labelNames: [label] }, () => [
+    registry.gauge({ name, help: `Always 1, with ${meaning}.`, labelNames: [label] }, () => [
       [1, { [label]: read() }],
     ]);
   info('etcd_server_id', 'server_id', 'the ID of this member', () => self.toString(16));
@@ -38,7 +38,7 @@ export function registerClusterMetrics(
   registry.gauge(known, () => startedIds().map((id) => [1, labels(id)]));
   const active = {
     name: 'etcd_network_active_peers',
-    help: 'Whether another member is connected (1 or 0).',
+    help: '1 if another member is connected.',
     labelNames,
   };
   registry.gauge(active, () =>

@@ -3,8 +3,8 @@ import type { Registry } from './registry.js';
 /** Registers etcd's names for two of the process's default metrics, which exist only on Linux. */
 export function registerFileDescriptorMetrics(registry: Registry): void {
   for (const [name, help, original] of [
-    ['os_fd_used', 'Number of open file descriptors.', 'process_open_fds'],
-    ['os_fd_limit', 'Maximum number of open file descriptors.', 'process_max_fds'],
+    ['os_fd_used', 'Open file descriptors.', 'process_open_fds'],
+    ['os_fd_limit', 'Limit of open file descriptors.', 'process_max_fds'],
   ] as const) {
     registry.gauge({ name, help }, async () => {
       const value = await readGauge(original);

@@ -63,20 +63,20 @@ export class CallCounts {
     const methods = this.#methods;
     const labelNames = ['grpc_type', 'grpc_service', 'grpc_method'];
 
-    const started = { name: 'grpc_server_started_total', help: 'Calls started on the server.', labelNames };
+    const started = { name: 'grpc_server_started_total', help: 'Calls started.', labelNames };
     registry.counter(started, () => [...methods.values()].map((counts) => [counts.started, counts.labels]));
     for (const [direction, field] of [
       ['received', 'messagesReceived'],
       ['sent', 'messagesSent'],
     ] as const) {
       const name = `grpc_server_msg_${direction}_total`;
-      registry.counter({ name, help: `Messages ${direction} by the server.`, labelNames }, () =>
+      registry.counter({ name, help: `Messages ${direction}.`, labelNames }, () =>
         [...methods.values()].map((counts) => [counts[field], counts.labels]),
       );
     }
     const handled = {
       name: 'grpc_server_handled_total',
-      help: 'Calls completed on the server, by outcome.',
+      help: 'Calls completed, by outcome.',
       labelNames: [...labelNames, 'grpc_code'],
     };
     registry.counter(handled, () =>
@@ -90,7 +90,7 @@ export class CallCounts {
     );
     const handling = {
       name: 'grpc_server_handling_seconds',
-      help: 'Time from the start of a call to its end, in seconds.',
+      help: 'Duration of calls.',
       labelNames,
     };
     registry.histogram(handling, () =>

@@ -16,8 +16,8 @@ function registerCounters(registry: Registry): CountAnswer {
   let failures = 0;
   const counter = (name: string, help: string, read: () => number) =>
     registry.counter({ name, help }, () => [[read()]]);
-  counter('etcd_server_health_success', 'Number of times that /health has succeeded.', () => successes);
-  counter('etcd_server_health_failures', 'Number of times that /health has failed.', () => failures);
+  counter('etcd_server_health_success', 'How often /health has succeeded.', () => successes);
+  counter('etcd_server_health_failures', 'How often /health has failed.', () => failures);
   return (healthy) => {
     if (healthy) successes++;
     else failures++;

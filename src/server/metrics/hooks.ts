@@ -10,24 +10,14 @@ export function registerHookMetrics(registry: Registry, poller: StatusPoller): v
     registry[type]({ name: `confetd_hook_${name}`, help, labelNames: ['hook'] }, async () =>
       (await poller.get()).hooks.map((hook) => [read(hook), { hook: hook.name }]),
     );
-  register('gauge', 'backlog', 'Number of changes that the hook has yet to process.', (hook) => hook.backlog);
-  register('counter', 'runs_total', 'Number of runs of the hook on this host.', (hook) => hook.runs);
-  register('counter', 'failures_total', 'Number of failed runs.', (hook) => hook.failures);
-  register(
-    'counter',
-    'gaps_total',
-    'Number of times that the hook may have missed changes.',
-    (hook) => hook.gaps,
-  );
-  register(
-    'counter',
-    'skipped_total',
-    'Number of changes that an operator has skipped.',
-    (hook) => hook.skipped,
-  );
+  register('gauge', 'backlog', 'Changes yet to be processed.', (hook) => hook.backlog);
+  register('counter', 'runs_total', 'Runs on this host.', (hook) => hook.runs);
+  register('counter', 'failures_total', 'Failed runs.', (hook) => hook.failures);
+  register('counter', 'gaps_total', 'How often the hook may have missed changes.', (hook) => hook.gaps);
+  register('counter', 'skipped_total', 'Changes that an operator has skipped.', (hook) => hook.skipped);
   const byState = {
     name: 'confetd_hook_state',
-    help: 'The state of the hook, and the reason if it is not up to date (always 1).',
+    help: 'Always 1, with the state and its reason.',
     labelNames: ['hook', 'state', 'reason'],
   };
   registry.gauge(byState, async () =>

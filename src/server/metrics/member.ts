@@ -28,21 +28,15 @@ export function registerSnapshotMetrics(
 }
 
 const COUNTERS: Readonly<Record<keyof MemberCounts, readonly [name: string, help: string]>> = {
-  puts: ['etcd_mvcc_put_total', 'Number of puts, including those in transactions.'],
-  deletes: [
-    'etcd_mvcc_delete_total',
-    'Number of deletes of a key or a range, including those in transactions.',
-  ],
-  ranges: ['etcd_mvcc_range_total', 'Number of reads of a key or a range, including those in transactions.'],
-  txns: ['etcd_mvcc_txn_total', 'Number of transactions.'],
-  slowApplies: [
-    'etcd_server_slow_apply_total',
-    'Number of times that applying an entry took more than 100 ms.',
-  ],
-  failedReads: ['etcd_server_read_indexes_failed_total', 'Number of linearizable reads that timed out.'],
+  puts: ['etcd_mvcc_put_total', 'Puts, including those in transactions.'],
+  deletes: ['etcd_mvcc_delete_total', 'Delete operations, including those in transactions.'],
+  ranges: ['etcd_mvcc_range_total', 'Reads, including those in transactions.'],
+  txns: ['etcd_mvcc_txn_total', 'Transactions.'],
+  slowApplies: ['etcd_server_slow_apply_total', 'How often applying an entry took more than 100 ms.'],
+  failedReads: ['etcd_server_read_indexes_failed_total', 'Linearizable reads that timed out.'],
   lateHeartbeats: [
     'etcd_server_heartbeat_send_failures_total',
-    'Number of heartbeats that the leader sent more than one interval late.',
+    'Heartbeats sent more than one interval late.',
   ],
 };
 
@@ -66,54 +60,42 @@ export function registerMetrics(
     registry.counter({ name, help }, () => [[read()]]);
   const flag = (condition: boolean) => (condition ? 1 : 0);
   const { memberId } = member.identity;
-  gauge('etcd_server_has_leader', 'Whether a leader is known (1 or 0).', () => flag(member.leader !== 0n));
-  gauge('etcd_server_is_leader', 'Whether this member is the leader (1 or 0).', () =>
-    flag(member.leader === memberId),
-  );
-  gauge('etcd_server_is_learner', 'Whether this member is a learner (1 or 0).', () =>
-    flag(member.status().isLearner),
-  );
+  gauge('etcd_server_has_leader', '1 if a leader is known.', () => flag(member.leader !== 0n));
+  gauge('etcd_server_is_leader', '1 if this member is the leader.', () => flag(member.leader === memberId));
+  gauge('etcd_server_is_learner', '1 if this member is a learner.', () => flag(member.status().isLearner));
   gauge('etcd_server_proposals_committed_total', 'Index of the last committed entry.', () => {
     return member.status().committedIndex;
   });
   gauge('etcd_server_proposals_applied_total', 'Index of the last applied entry.', () => {
     return member.status().appliedIndex;
   });
-  gauge('etcd_server_proposals_pending', 'Number of proposals waiting to be committed.', () => {
+  gauge('etcd_server_proposals_pending', 'Proposals waiting to be committed.', () => {
     return proposals.pendingProposals;
   });
-  counter('etcd_server_proposals_failed_total', 'Number of failed proposals.', () => {
+  counter('etcd_server_proposals_failed_total', 'Failed proposals.', () => {
     return proposals.failedProposals;
   });
-  counter('etcd_server_leader_changes_seen_total', 'Number of leader changes seen by this member.', () => {
+  counter('etcd_server_leader_changes_seen_total', 'Leader changes seen by this member.', () => {
     return member.statistics().leaderChanges;
   });
-  gauge(
-    'etcd_mvcc_db_total_size_in_bytes',
-    'Size of the state on disk in bytes.',
-    () => member.status().dbSize,
-  );
+  gauge('etcd_mvcc_db_total_size_in_bytes', 'Size of the database.', () => member.status().dbSize);
   gauge(
     'etcd_mvcc_db_total_size_in_use_in_bytes',
-    'Size of the state on disk in bytes, without free pages.',
+    'Size of the database, without free pages.',
     () => member.status().dbSizeInUse,
   );
-  gauge(
-    'etcd_server_quota_backend_bytes',
-    'Size of the state in bytes above which puts are rejected.',
-    () => quotaBytes,
-  );
+  gauge('etcd_server_quota_backend_bytes', 'Database size above which puts are rejected.', () => quotaBytes);
   gauge('etcd_debugging_mvcc_current_revision', 'Current revision of the store.', () => member.revision);
 
   // etcd's buckets: from 1 ms to 8 s, each twice the previous one.
   const buckets = Array.from({ length: 14 }, (_, power) => 0.001 * 2 ** power);
   const durations = (name: string, operation: string) => {
     const histogram = new Histogram(buckets);
-    registry.histogram({ name, help: `Duration of ${operation} in seconds.` }, () => [[histogram]]);
+    registry.histogram({ name, help: `Duration of ${operation}.` }, () => [[histogram]]);
     return (seconds: number) => histogram.observe(seconds);
   };
   return {
     walFsync: durations('etcd_disk_wal_fsync_duration_seconds', 'an fsync of the write-ahead log'),
-    backendCommit: durations('etcd_disk_backend_commit_duration_seconds', 'a commit of the state'),
+    backendCommit: durations('etcd_disk_backend_commit_duration_seconds', 'a database commit'),
   };
 }

@@ -24,6 +24,11 @@ export type Metric = Description &
 export class Registry {
   readonly #metrics: Metric[] = [];
 
+  /** The source of docs/reference/metrics.md. */
+  get metrics(): readonly Metric[] {
+    return this.#metrics;
+  }
+
   gauge(description: Description, read: Read<number>): void {
     this.#metrics.push({ ...description, type: 'gauge', read });
   }

@@ -24,12 +24,12 @@ export function registerRenderMetrics(registry: Registry, render: RenderControl,
     sourceState === 'connected' || sourceState === 'idle';
   const secondsSince = (unixMs: number): number =>
     unixMs === 0 ? 0 : Math.max(0, (clock.wallMs() - unixMs) / 1000);
-  gauge('confetd_render_source_connected', 'Whether the renderer receives key changes (1 or 0).', (status) =>
+  gauge('confetd_render_source_connected', '1 if the renderer receives key changes.', (status) =>
     connected(status) ? 1 : 0,
   );
   gauge(
     'confetd_render_source_lost_seconds',
-    'Time since the renderer lost its source, in seconds; 0 while connected.',
+    'Time since the renderer lost its source; 0 while connected.',
     (status) => (connected(status) ? 0 : secondsSince(status.sourceSince)),
   );
   gauge('confetd_render_source_revision', 'Latest revision that the renderer has received.', (status) => {
@@ -37,10 +37,10 @@ export function registerRenderMetrics(registry: Registry, render: RenderControl,
   });
   gauge(
     'confetd_render_source_last_change_seconds',
-    'Time since the renderer received that revision, in seconds.',
+    'Time since the renderer received its latest revision.',
     (status) => secondsSince(status.sourceRevisionAt),
   );
-  gauge('confetd_render_config_errors', 'Current number of errors in conf.d and templates.', (status) => {
+  gauge('confetd_render_config_errors', 'Errors in conf.d and templates.', (status) => {
     return status.configErrors.length;
   });
   registerResourceMetrics(registry, poller);
@@ -49,7 +49,7 @@ export function registerRenderMetrics(registry: Registry, render: RenderControl,
   registerDurations(registry, poller);
   const byState = {
     name: 'confetd_render_resources',
-    help: 'Number of resources by state.',
+    help: 'Resources by state.',
     labelNames: ['state'],
   };
   registry.gauge(byState, async () => {
@@ -76,7 +76,7 @@ function registerResourceMetrics(registry: Registry, poller: StatusPoller): void
   const gauge = (name: string, help: string, read: Read) => register('gauge', name, help, read);
   const counter = (name: string, help: string, read: Read) =>
     register('counter', `${name}_total`, help, read);
-  gauge('ready', 'Whether the file is up to date (1 or 0).', ({ status }) =>
+  gauge('ready', '1 if the file is up to date.', ({ status }) =>
     stateName(status) === 'up_to_date' ? 1 : 0,
   );
   gauge(
@@ -86,58 +86,46 @@ function registerResourceMetrics(registry: Registry, poller: StatusPoller): void
   );
   gauge(
     'last_success_timestamp_seconds',
-    'Time when a reconcile last left the file up to date; 0 if not since the start.',
+    'When an update last succeeded; 0 after a start.',
     ({ succeededAt }) => succeededAt / 1000,
   );
   gauge(
     'last_swap_timestamp_seconds',
-    'Time when the file was last replaced; 0 if not since the start.',
+    'When the file was last replaced; 0 after a start.',
     ({ swappedAt }) => swappedAt / 1000,
   );
-  gauge('last_reload_ok', 'Whether the last reload succeeded or none was needed (1 or 0).', ({ reload }) =>
+  gauge('last_reload_ok', '1 if the last reload succeeded or none was needed.', ({ reload }) =>
     reload === undefined || reload.at === 0 || reload.ok ? 1 : 0,
   );
-  gauge(
-    'unverified',
-    'Whether the file is in place without proof that its service has loaded it (1 or 0).',
-    ({ status }) => (status?.warnings.some(({ code }) => code === Reason_Code.UNVERIFIED) ? 1 : 0),
+  gauge('unverified', '1 if nothing proves that the service has loaded the file.', ({ status }) =>
+    status?.warnings.some(({ code }) => code === Reason_Code.UNVERIFIED) ? 1 : 0,
   );
-  gauge(
-    'not_in_force',
-    'Whether the file is in place, but its service runs without it until it is restarted (1 or 0).',
-    ({ service }) => ((service?.restored ?? service)?.result === ServiceStatus_Result.NOT_IN_FORCE ? 1 : 0),
+  gauge('not_in_force', '1 if the file awaits a restart of its service.', ({ service }) =>
+    (service?.restored ?? service)?.result === ServiceStatus_Result.NOT_IN_FORCE ? 1 : 0,
   );
   gauge(
     'retained_keys',
-    'Number of keys that the file keeps although their leases have expired.',
+    'Expired keys that the file keeps.',
     ({ status }) => status?.warnings.find(({ code }) => code === Reason_Code.KEYS_RETAINED)?.count ?? 0,
   );
-  counter('renders', 'Number of times that the template was rendered.', ({ renders }) => renders);
+  counter('renders', 'Renders of the template.', ({ renders }) => renders);
   counter(
     'render_seconds',
-    'Total time spent rendering the template in seconds, including lookups.',
+    'Time spent rendering the template, including lookups.',
     ({ renderMs }) => renderMs / 1000,
   );
-  counter(
-    'failures',
-    'Number of reconciles that failed because of a template, a command or the disk.',
-    ({ failures }) => failures,
-  );
-  counter('swaps', 'Number of times that the file was replaced.', ({ swaps }) => swaps);
-  counter(
-    'drifts',
-    'Number of times that the file was found modified by someone else.',
-    ({ drifts }) => drifts,
-  );
-  counter('reloads', 'Number of successful reloads.', ({ reloads }) => reloads);
-  counter('failed_reloads', 'Number of failed reloads.', ({ failedReloads }) => failedReloads);
+  counter('failures', 'Failures of the template, a command or the disk.', ({ failures }) => failures);
+  counter('swaps', 'Replacements of the file.', ({ swaps }) => swaps);
+  counter('drifts', 'How often someone else has modified the file.', ({ drifts }) => drifts);
+  counter('reloads', 'Successful reloads.', ({ reloads }) => reloads);
+  counter('failed_reloads', 'Failed reloads.', ({ failedReloads }) => failedReloads);
 }
 
 /** Registers the state of each file. A series exists only while its labels apply. */
 function registerStates(registry: Registry, poller: StatusPoller): void {
   const metric = {
     name: 'confetd_render_resource_state',
-    help: 'The state of the file, and the reason if it is not up to date (always 1).',
+    help: 'Always 1, with the state and its reason.',
     labelNames: ['resource', 'dest', 'state', 'reason'],
   };
   registry.gauge(metric, async () =>
@@ -156,14 +144,10 @@ function registerDurations(registry: Registry, poller: StatusPoller): void {
     registry.histogram({ name: `confetd_render_${name}_seconds`, help }, async () =>
       (await named(histogramName)).map((durations) => [durations]),
     );
-  histogram('duration', 'Duration of rendering a template in seconds, including lookups.', 'render');
-  histogram(
-    'latency',
-    'Time from the commit of a change to the replacement of an affected file in seconds.',
-    'latency',
-  );
+  histogram('duration', 'Duration of rendering a template, including lookups.', 'render');
+  histogram('latency', 'Time from committing a change to replacing its file.', 'latency');
   const name = 'confetd_render_command_duration_seconds';
-  const help = 'Duration of check, verify and reload commands in seconds.';
+  const help = 'Duration of check, verify and reload commands.';
   registry.histogram({ name, help, labelNames: ['command'] }, async () =>
     (await named('check', 'verify', 'reload')).map((durations) => [durations, { command: durations.name }]),
   );

@@ -7,8 +7,8 @@ export function registerClientTraffic(
   bytes: { readonly received: number; readonly sent: number },
 ): void {
   for (const [direction, help] of [
-    ['received', 'Number of bytes received from gRPC clients.'],
-    ['sent', 'Number of bytes sent to gRPC clients.'],
+    ['received', 'Bytes received from gRPC clients.'],
+    ['sent', 'Bytes sent to gRPC clients.'],
   ] as const) {
     const name = `etcd_network_client_grpc_${direction}_bytes_total`;
     registry.counter({ name, help }, () => [[bytes[direction]]]);
@@ -21,16 +21,16 @@ export function registerPeerTraffic(registry: Registry, peers: ReadonlyMap<bigin
     registry.counter({ name: `etcd_network_peer_${name}_total`, help, labelNames: [label] }, () =>
       [...peers].map(([id, counts]) => [read(counts), { [label]: id.toString(16) }]),
     );
-  counter('sent_bytes', 'Number of bytes sent to a member.', 'To', ({ sentBytes }) => sentBytes);
-  counter('received_bytes', 'Number of bytes received from a member.', 'From', (peer) => peer.receivedBytes);
+  counter('sent_bytes', 'Bytes sent to a member.', 'To', ({ sentBytes }) => sentBytes);
+  counter('received_bytes', 'Bytes received from a member.', 'From', (peer) => peer.receivedBytes);
   counter(
     'sent_failures',
-    'Number of lost and failed connections to a member, and of messages to it that were dropped.',
+    'Failed connections and dropped messages to a member.',
     'To',
     ({ sendFailures }) => sendFailures,
   );
   const name = 'etcd_network_peer_round_trip_time_seconds';
-  const help = 'Time until a member responds to a ping, in seconds.';
+  const help = 'Time until a member responds to a ping.';
   registry.histogram({ name, help, labelNames: ['To'] }, () =>
     [...peers].map(([id, { roundTrips }]) => [roundTrips, { To: id.toString(16) }]),
   );

@@ -6,6 +6,7 @@ import type { BrowserPolicy } from '../http/browser-policy.js';
 import type { BoundAddress } from '../listener/listen-url.js';
 import type { ListenerTls } from '../listener/tls-files.js';
 import type { RenderControl } from '../methods/render-control.js';
+import { registerProxyMetrics } from '../metrics/proxy.js';
 import { Registry } from '../metrics/registry.js';
 import { registerRenderMetrics } from '../metrics/render.js';
 import { ClusterAuthentication } from './cluster-authentication.js';
@@ -83,7 +84,7 @@ export class ClusterProxy {
     });
     const dialTimeoutMs = timeouts.dialMs || NO_LIMIT_MS;
     this.#connections = new ConnectionPool(this.#endpoints, { clock, tls, dialTimeoutMs });
-    const dropped = this.#registerMetrics();
+    const dropped = registerProxyMetrics(this.registry, this.#endpoints);
     const common = { endpoints: this.#endpoints, loopDetector: this.#loopDetector, clock, readOnly };
     this.#grpc = new GrpcForwarder({
       ...common,
@@ -147,26 +148,5 @@ export class ClusterProxy {
     const request = { method: 'GET', url: new URL(SELF_PATH, url), timeoutMs: SELF_TIMEOUT_MS } as const;
     const response = await (sendToClientUrl ?? send)(request, signal).catch(() => undefined);
     return response?.text.includes(this.#loopDetector.name) === true;
-  }
-
-  /** Returns the counts of dropped requests, for the caller to increase. */
-  #registerMetrics(): Record<'grpc' | 'http', number> {
-    const endpoints = this.#endpoints;
-    const name = 'confetd_proxy_members';
-    const help = 'Client URLs of members, by whether requests are forwarded to them.';
-    this.registry.gauge({ name, help, labelNames: ['state'] }, () => [
-      [endpoints.available.length, { state: 'available' }],
-      [endpoints.all.length - endpoints.available.length, { state: 'failed' }],
-    ]);
-    const dropped = { grpc: 0, http: 0 };
-    const description = {
-      name: 'confetd_proxy_requests_dropped_total',
-      help: 'Requests that the proxy rejected or could not forward.',
-      labelNames: ['protocol'],
-    };
-    this.registry.counter(description, () =>
-      Object.entries(dropped).map(([protocol, count]) => [count, { protocol }]),
-    );
-    return dropped;
   }
 }
