@@ -57,6 +57,24 @@ test("NODE_OPTIONS, which is meant for a container's own program, has no effect 
   });
 });
 
+test('it loads no package from the disk, even if one is beside it or in NODE_PATH', async () => {
+  const cwd = scratch();
+  const file = join(cwd, 'confetd');
+  copyFileSync(executable, file);
+  const { dependencies } = JSON.parse(readFileSync('package.json', 'utf8'));
+  // lmdb tries to load msgpackr-extract, which the executable doesn't contain.
+  for (const name of [...Object.keys(dependencies), 'msgpackr-extract'])
+    writeFiles(cwd, {
+      [`node_modules/${name}/index.js`]: `require('fs').writeFileSync('${cwd}/loaded', '')`,
+    });
+  writeFiles(cwd, { 'conf.d/a.toml': '[template]\nsrc = "a.hbs"\ndest = "a"\n', 'templates/a.hbs': 'a' });
+  const env = { NODE_PATH: join(cwd, 'node_modules') };
+  const daemon = await Daemon.start({ program: [file], cwd, env, args: ['--confdir', '.'] });
+  onTestFinished(async () => void (await daemon.kill()));
+  expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
+  expect(readdirSync(cwd)).not.toContain('loaded');
+});
+
 test('it has the page and the recipes of the npm package', async () => {
   const { url } = await start([executable], scratch(), '--no-render');
   for (const name of ['page.js', 'page.css'])

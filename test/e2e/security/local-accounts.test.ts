@@ -173,7 +173,8 @@ describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-gro
       await eventually(async () =>
         expect(await curl(EVE, `${url}/readyz/render`)).toContain('bad.out\tfailed'),
       );
-      expect(await curl(EVE, `${url}/readyz/render`)).not.toContain(SECRET);
+      for (const path of ['/readyz/render', '/health', '/metrics'])
+        expect(await curl(EVE, url + path), path).not.toContain(SECRET);
     }
   });
 
