@@ -46,7 +46,7 @@ const SECTIONS = [
   {
     names: /^/,
     heading: 'Metrics of the store',
-    text: "These have etcd's names, with [some differences](compatibility/etcd-settings.md). `/debug/vars` has the member's role, term and indexes as JSON.",
+    text: "These have etcd's names, with [some differences](compatibility/etcd.md). `/debug/vars` has the member's role, term and indexes as JSON.",
   },
 ];
 
