@@ -8,6 +8,12 @@ const promises = [...section.matchAll(/^\| (?!promise \|)(.+) \| (.+) \|$/gm)].m
   ([, promise = '', tests = '']) => ({ promise, tests }),
 );
 
+/** The lines of a test file that can have a title: they begin a test, follow its table of cases, or are one string. */
+function titleLines(path: string): readonly string[] {
+  const lines = readFileSync(join('docs', path), 'utf8').split('\n');
+  return lines.filter((line) => /^\s*((test|it|describe)[.(]|\]\)\(|'.*',$)/.test(line));
+}
+
 test('docs/SECURITY.md has a table of promises', () => {
   expect(promises.length).toBeGreaterThan(20);
 });
@@ -16,7 +22,7 @@ test.each(promises)('has a test: $promise', ({ tests }) => {
   const links = [...tests.matchAll(/\[([^\]]+)\]\(([^)]+\.test\.ts)\)/g)];
   expect(links).not.toEqual([]);
   const missing = links.filter(
-    ([, title = '', path = '']) => !readFileSync(join('docs', path), 'utf8').includes(title),
+    ([, title = '', path = '']) => !titleLines(path).some((line) => line.includes(title)),
   );
   expect(missing.map(([link]) => link)).toEqual([]);
 });

@@ -65,7 +65,7 @@ function page(): string {
   return `# Metrics
 <!-- Generated from src/server/metrics/ by npm run docs. Don't edit. -->
 
-\`/metrics\` serves these, and the usual \`process_*\` and \`nodejs_*\`. Counters start at 0 when the member or the renderer starts. For Prometheus, alerts and Grafana, see [monitoring](../how-to/monitor.md).
+\`/metrics\` serves these, and the usual \`process_*\` and \`nodejs_*\`. From the first scrape on, the event loop is sampled 100 times a second. Counters start at 0 when the member or the renderer starts. For Prometheus, alerts and Grafana, see [monitoring](../how-to/monitor.md).
 
 ${sections.join('\n')}`;
 }
