@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { ListenerTls } from '../listener/tls-files.js';
-import type { Registry, Sample } from './registry.js';
+import type { Sample } from './metric.js';
+import type { Registry } from './registry.js';
 
 type TlsSource = (() => Promise<ListenerTls>) | undefined;
 

@@ -1,7 +1,7 @@
 // The only module that imports prom-client. It is loaded at the first scrape.
 import { setTimeout } from 'node:timers/promises';
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
-import type { Buckets, Metric, Sample } from './registry.js';
+import type { Buckets, Metric, Sample } from './metric.js';
 
 /** Interval at which the delay of the event loop is sampled. */
 const SAMPLE_INTERVAL_MS = 10;

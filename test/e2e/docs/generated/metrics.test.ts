@@ -9,7 +9,8 @@ import {
   registerSnapshotMetrics,
 } from '../../../../src/server/metrics/member.js';
 import { registerProxyMetrics } from '../../../../src/server/metrics/proxy.js';
-import { type Metric, Registry } from '../../../../src/server/metrics/registry.js';
+import type { Metric } from '../../../../src/server/metrics/metric.js';
+import { Registry } from '../../../../src/server/metrics/registry.js';
 import { registerRenderMetrics } from '../../../../src/server/metrics/render.js';
 import { registerClientTraffic, registerPeerTraffic } from '../../../../src/server/metrics/traffic.js';
 import { claimPort, Daemon, eventually, scratch, spawnConfetd, writeFiles } from '../../../support/daemon.js';
