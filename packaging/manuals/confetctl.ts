@@ -48,16 +48,20 @@ function common<Item>(items: readonly Item[]): readonly Item[] {
 }
 
 function commandSections(commands: readonly CommandHelp[]): readonly Block[] {
-  const commonLines = common(commands.flatMap(({ lines }) => lines)).filter((line) => line !== '');
+  // The first line of a description continues the summary, so it can't stand alone.
+  const commonLines = common(commands.flatMap(({ lines }) => lines.slice(1))).filter((line) => line !== '');
   const commonFlags = common(commands.flatMap(({ flags }) => flags));
   const isCommon = (row: Row) => commonFlags.some((other) => isDeepStrictEqual(other, row));
 
   const describe = ({ usage, summary, lines, flags }: CommandHelp): Block => {
     const description = lines.filter((line) => !commonLines.includes(line)).join('\n');
-    const shared = flags.filter(isCommon).map(([term]) => term.replace(/^.*?--|=.*/g, ''));
+    const shared = flags
+      .filter(isCommon)
+      .map(([term]) => term.replace(/^.*?--|=.*/g, ''))
+      .filter((name) => !usage.split(/[ [\]]/).includes(`--${name}`));
     return section(
       usage.trim(),
-      ...helpText(withSummary(summary, description)),
+      ...helpText(`${summary.replace(/^./, (first) => first.toUpperCase())}. ${description}`),
       ...(shared.length > 0 ? [paragraph(`Takes ${flagList(shared)}.`)] : []),
       terms(flags.filter((row) => !isCommon(row))),
     );
@@ -76,12 +80,6 @@ function commandSections(commands: readonly CommandHelp[]): readonly Block[] {
       ),
     ),
   ];
-}
-
-/** Puts the summary before the description, unless both begin with the same verb: then the description restates it. */
-function withSummary(summary: string, description: string): string {
-  const sentence = `${summary.replace(/^./, (first) => first.toUpperCase())}.`;
-  return description.split(' ')[0] === sentence.split(' ')[0] ? description : `${sentence} ${description}`;
 }
 
 /** The commands of API 2 that work, by name. The others only say what to use instead. */

@@ -14,7 +14,7 @@ const RESERVED_NAMES = ['.', '..', 'ca', 'admin', 'root', 'confetd-peer'];
 export const certsInit = command({
   synopsis: 'NAME=ADDRESS[,ADDRESS…]… [--dir DIRECTORY]',
   description:
-    'Creates a CA, and for each host a directory with its certificates and its configuration. Run it again to add hosts; existing files are never changed.',
+    'Each host gets a directory with its certificates and its configuration. Run it again to add hosts; existing files are never changed.',
   flags: DIR_FLAG,
   async run(invocation, { dir }) {
     const hosts = invocation.args.map(parseHost);
@@ -65,7 +65,7 @@ export const certsInit = command({
 export const certsUser = command({
   synopsis: 'NAME [--dir DIRECTORY]',
   description:
-    'Creates the certificate with which a client connects as the user NAME. Until authentication is enabled, it may do everything.',
+    'A client connects with it as the user NAME. Until authentication is enabled, it may do everything.',
   flags: DIR_FLAG,
   async run(invocation, { dir }) {
     const [name = '', ...more] = invocation.args;
@@ -84,8 +84,7 @@ export const certsUser = command({
 
 export const certsRenew = command({
   synopsis: '[--dir DIRECTORY]',
-  description:
-    'Replaces all certificates in the directory by new ones, which are valid for two years from now. Keys and CA stay the same.',
+  description: 'They are valid for two years from now. Keys and CA stay the same.',
   flags: DIR_FLAG,
   async run(invocation, { dir }) {
     if (invocation.args.length > 0) throw badArguments('too many arguments');

@@ -18,8 +18,7 @@ export async function targetEndpoints(invocation: Invocation, cluster: boolean):
 
 export const endpointStatus = command({
   synopsis: '[--cluster]',
-  description:
-    'Prints one line per endpoint, with commas between the values; -w table shows the same values with their names.',
+  description: '-w table shows the names of the values.',
   flags: CLUSTER_FLAG,
   async run(invocation, flags) {
     const printer = await invocation.printer();

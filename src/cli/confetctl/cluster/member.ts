@@ -10,8 +10,7 @@ const PEER_URLS_FLAG = {
 };
 
 export const memberList = command({
-  description:
-    'Prints one line per member, with commas between the values; -w table shows the same values with their names.',
+  description: '-w table shows the names of the values.',
   flags: CONSISTENCY_FLAG,
   async run(invocation, flags) {
     const linearizable = isLinearizable(flags.consistency);

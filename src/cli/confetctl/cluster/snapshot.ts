@@ -10,7 +10,7 @@ import type { MemberIdentity, SnapshotFiles, SnapshotStatus } from '../deps.js';
 export const snapshotSave = command({
   synopsis: 'FILE',
   description:
-    'Saves a snapshot of the running member at the given endpoint, in the format of etcd’s snapshots. The file gets its name only when it is complete and synced to disk.',
+    'The file has the format of etcd’s snapshots. It gets its name only when it is complete and synced to disk.',
   async run(invocation) {
     const path = fileArgument(invocation);
     const [endpoint, ...others] = invocation.globals.endpoints;
@@ -40,8 +40,7 @@ export const snapshotSave = command({
 
 export const snapshotStatus = command({
   synopsis: 'FILE',
-  description:
-    'Verifies the whole file, including its SHA-256. Prints one line, with commas between the values; -w table shows the same values with their names.',
+  description: '-w table shows the names of the values.',
   async run(invocation) {
     const files = await invocation.deps.snapshots();
     const status = await files.status(fileArgument(invocation));
@@ -64,7 +63,7 @@ const IDENTITY_FLAGS = {
 export const snapshotRestore = command({
   synopsis: 'FILE --data-dir DIRECTORY [flags]',
   description:
-    'Creates a member of a new cluster that starts with the keys of the snapshot. Each member is restored from the same file, with its own --name and --initial-advertise-peer-urls and the same --initial-cluster, and started with these flags. --settings reads them from the settings of the daemon.',
+    'Restore each member from the same file, with the same --initial-cluster, and its own --name and --initial-advertise-peer-urls. Start it with the same flags.',
   flags: {
     settings: flag.string(
       'file with the daemon’s settings, such as /etc/default/confetd or confetd.yml, instead of the next four flags',

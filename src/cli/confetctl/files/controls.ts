@@ -13,8 +13,7 @@ const ALL_FILES = [''];
 export const renderAccept = command({
   synopsis: 'FILE | HOOK | --all',
   description:
-    'Renders a file from the current source although it is blocked, because the source is another cluster, is older than\n' +
-    `the file, or has none of its keys; or because the file was edited by hand (on_drift = "report").\n` +
+    'A file is blocked if the source is another cluster, is older than the file, or has none of its keys, or if it was edited by hand (on_drift = "report").\n' +
     `Also drops the keys that a file keeps because all of their leases have expired together.\n${FILE_HELP}\n` +
     'For a HOOK that has failed, such as notify#1, skips the changes of its first failed run; later ones are delivered.',
   flags: { all: flag.boolean('every file that is blocked because of its source') },
@@ -37,7 +36,7 @@ export const renderAccept = command({
 
 export const renderRetry = command({
   synopsis: '[FILE | HOOK]',
-  description: `Retries one file or hook now, or every one that has failed, even if its service has rejected the same contents before.\n${FILE_HELP}`,
+  description: `Retries even if the service has rejected the same contents before. Without an argument, retries all failed files and hooks.\n${FILE_HELP}`,
   async run(invocation) {
     const hook = (await argumentHook(invocation))?.name;
     const named = hook === undefined ? await argumentDests(invocation, 'render retry') : [hook];
@@ -54,7 +53,7 @@ export const renderRetry = command({
 
 export const renderPause = command({
   synopsis: '[FILE] [--for 1h]',
-  description: `Pauses rendering of one file or of all files: nothing is written or reloaded, and manual edits are kept. The pause persists across restarts of the daemon.\n${FILE_HELP}`,
+  description: `Nothing is written or reloaded, and manual edits are kept. The pause persists across restarts of the daemon.\n${FILE_HELP}`,
   flags: {
     for: flag.seconds('resume automatically after this time; 0 means only with `render resume`'),
   },
@@ -72,7 +71,7 @@ export const renderPause = command({
 
 export const renderResume = command({
   synopsis: '[FILE]',
-  description: `Ends the pause of one file, or all pauses, and renders what has changed meanwhile.\n${FILE_HELP}`,
+  description: `Renders what has changed meanwhile. Without FILE, ends all pauses.\n${FILE_HELP}`,
   async run(invocation) {
     const dests = (await argumentDests(invocation, 'render resume')) ?? ALL_FILES;
     const notPaused: unknown[] = [];

@@ -25,9 +25,7 @@ import {
 
 export const renderStatus = command({
   synopsis: '[FILE…]',
-  description:
-    'Shows whether each file and hook, or each FILE, is up to date, and if not, why, on every host in --endpoints.\n' +
-    `The exit code is 1 if something has failed or is blocked. -w table shows more columns.\n${FILE_HELP}`,
+  description: `Asks every host in --endpoints, also about hooks. The exit code is 1 if something has failed or is blocked. -w table shows more columns.\n${FILE_HELP}`,
   async run(invocation) {
     const { clock } = invocation.deps;
     const indicators = chooseIndicators(invocation.deps);

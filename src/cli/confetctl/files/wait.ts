@@ -24,8 +24,7 @@ import { awaitRender, type ChangedFile, callRenderer, fileLines, filesJson } fro
 export const renderWait = command({
   synopsis: '[REVISION] [--timeout 30s]',
   description:
-    'Returns when the daemon at the endpoint has rendered all changes up to REVISION, and prints the files that\n' +
-    'REVISION changed, and those that earlier revisions changed during the wait. The default is the newest revision.\n' +
+    'The default is the newest revision. Prints the files that REVISION changed, and those that earlier revisions changed during the wait.\n' +
     'The exit code is 1 if a file or a hook has failed or is blocked or paused, if conf.d or a template has an error, or on timeout.',
   flags: {
     timeout: flag.seconds('maximum time to wait', 30, { synonyms: ['wait-timeout'] }),

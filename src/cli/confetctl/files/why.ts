@@ -29,8 +29,7 @@ import { describeAuthor, describeNextStep } from './status-text.js';
 export const renderWhy = command({
   synopsis: '[flags] FILE | HOOK',
   description:
-    'FILE is the path of a file, or the name of its resource. Shows the keys, globs and directories that its template\n' +
-    'read in its last render, and what else it read; the changes that caused that render; and what the last reconciles did.\n' +
+    'FILE is the path of a file, or the name of its resource. Also shows what the last reconciles did.\n' +
     'For a HOOK, such as notify#1, shows its state, its keys, and how far it has got.',
   flags: {
     limit: flag.integer('maximum number of entries in each list', { default: 20, min: 0, max: 10_000 }),

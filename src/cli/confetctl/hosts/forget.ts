@@ -6,7 +6,6 @@ import { readHosts } from './reports.js';
 
 export const fleetForget = command({
   synopsis: 'HOST',
-  description: 'Removes a host that no longer exists from the list of `fleet status`.',
   async run(invocation) {
     const name = onlyArgument(invocation, 'fleet forget takes one host');
     const client = await invocation.client();

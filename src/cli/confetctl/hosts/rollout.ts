@@ -18,8 +18,7 @@ import { RESERVED_RANGE } from './reports.js';
 
 export const rolloutStatus = command({
   description:
-    'Shows the rollouts of the cluster: which revision is rolled out, which hosts are changing now, and why a rollout was\n' +
-    'halted. `fleet status` shows which hosts have the change.',
+    'Says which revision is rolled out, which hosts are changing, and why a rollout was halted. `fleet status` shows which hosts have the change.',
   async run(invocation) {
     if (invocation.args.length > 0) throw badArguments('rollout status takes no arguments');
     const format = textOrJson(invocation.globals['write-out'], formatText, formatJson);
@@ -60,21 +59,21 @@ function formatJson(rollouts: readonly Rollout[]): string {
   });
 }
 
-export const rolloutPause = controlCommand('pause', 'Lets no further host change until `rollout resume`.');
+export const rolloutPause = controlCommand('pause', 'No further host changes until `rollout resume`.');
 
 export const rolloutResume = controlCommand(
   'resume',
-  'Continues a rollout that is paused, or that was halted because a host rejected the change.',
+  'A rollout halts by itself if a host rejects the change.',
 );
 
 export const rolloutAbort = controlCommand(
   'abort',
-  'Halts a rollout: hosts that don’t have the change yet keep their files until a newer change, or `rollout resume`.',
+  'Hosts that don’t have the change yet keep their files until a newer change, or `rollout resume`.',
 );
 
 export const rolloutNow = controlCommand(
   'now',
-  'Lets all hosts change immediately. The next change is rolled out one host after another again.',
+  'The next change is rolled out one host after another again.',
 );
 
 function controlCommand(action: RolloutAction, description: string) {

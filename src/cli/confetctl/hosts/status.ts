@@ -24,10 +24,8 @@ interface HostStatus extends FleetHost {
 
 export const fleetStatus = command({
   description:
-    'Shows for each host whether its files are up to date, and up to which revision. Hosts with a problem come first.\n' +
-    'Every confetd that renders reports to its cluster, at most once a second. A host whose confetd has stopped stays in\n' +
-    'the list until it is removed with `fleet forget`. The exit code is 1 if something has failed or is blocked\n' +
-    'on a host that is running.',
+    'Hosts with a problem come first. A host whose confetd has stopped stays in the list until `fleet forget`.\n' +
+    'The exit code is 1 if something has failed or is blocked on a host that is running.',
   async run(invocation) {
     if (invocation.args.length > 0) throw badArguments('fleet status takes no arguments');
     const indicators = chooseIndicators(invocation.deps);

@@ -18,8 +18,7 @@ const STARTUP_GRACE_MS = 7_000;
 export const fleetWait = command({
   synopsis: '[REVISION] [--timeout 60s]',
   description:
-    'Returns when every host has rendered all changes up to REVISION that affect its files; the default is the newest\n' +
-    'revision. The exit code is 1 if a file has failed or is blocked or paused on a host, if a host is not running, or on timeout.',
+    'The default is the newest revision. The exit code is 1 if a file has failed or is blocked or paused on a host, if a host is not running, or on timeout.',
   flags: {
     timeout: flag.seconds('maximum time to wait', 60, { synonyms: ['wait-timeout'] }),
   },

@@ -11,9 +11,7 @@ import { NO_HOSTS, readHosts, reportedReasonJson } from './reports.js';
 
 export const fleetWhy = command({
   synopsis: '[HOST | FILE]',
-  description:
-    'Shows the files that aren’t up to date, with the output of failed commands; optionally for one HOST or FILE.\n' +
-    `Hosts with the same problem are shown together, and the advice depends on whether other hosts have it as well.\n${FILE_HELP}`,
+  description: `Includes the output of failed commands. Hosts with the same problem are shown together.\n${FILE_HELP}`,
   async run(invocation) {
     const [subject, ...more] = invocation.args;
     if (more.length > 0) throw badArguments('fleet why takes one host or file');

@@ -7,8 +7,7 @@ import { explainPrefixDenial, rangesUnder, readRanges } from './bulk.js';
 export const exportKeys = command({
   synopsis: '[PREFIX]',
   description:
-    'Prints the keys under a path, or all keys, as YAML; with -w json, as JSON. `confetctl apply`, the file backend and\n' +
-    '`confetd validate --mock` read the result. Leased keys and /_confetd are skipped. For the v2 keys of an etcd, set ETCDCTL_API=2.',
+    'For JSON, add -w json. `confetctl apply`, the file backend and `confetd validate --mock` read the result. Leased keys and /_confetd are skipped. For the v2 keys of an etcd, set ETCDCTL_API=2.',
   async run(invocation) {
     const { args, deps, globals } = invocation;
     if (args.length > 1) throw badArguments('export takes one prefix');

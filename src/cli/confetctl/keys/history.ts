@@ -22,8 +22,7 @@ import { ifImplemented } from '../request.js';
 export const history = command({
   synopsis: '[flags] <key>',
   description:
-    'Shows each change of the key with its revision, time, author, old and new value; the newest first. The author is a\n' +
-    'user, or anonymous if authentication was off, or a member that expired a lease. Changes are kept until they are compacted.',
+    'The newest change comes first, with its old and new value. The author is a user, or anonymous if authentication was off, or a member that expired a lease. Changes are kept until they are compacted.',
   flags: {
     prefix: flag.boolean('all keys that begin with <key>'),
     rev: flag.integer('newest revision to show; 0 means the current one', { min: 0 }),

@@ -47,9 +47,7 @@ const MISSING_VALUE = 'put command needs 1 argument and input from stdin or 2 ar
 
 export const put = command({
   synopsis: '[flags] <key> <value>   (reads standard input if <value> is omitted)',
-  description:
-    'A value that begins with "-" goes after "--": put <key> -- <value>.\n' +
-    'With --wait it returns when the daemon has rendered the affected files, and prints them.',
+  description: 'A value that begins with "-" goes after "--": put <key> -- <value>.',
   flags: {
     ...PUT_FLAGS,
     ttl: flag.seconds('delete the key after this time, by attaching it to a new lease; 0: never'),

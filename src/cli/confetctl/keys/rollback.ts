@@ -15,8 +15,7 @@ const MAX_TXN_BYTES = 1024 * 1024;
 export const rollback = command({
   synopsis: 'PREFIX --revision N',
   description:
-    'Restores the keys under a prefix to an earlier revision. This is a new revision, which all hosts render.\n' +
-    'Stops if a key changes meanwhile. More keys than --max-txn-ops take several revisions. Leased keys are neither created nor deleted.',
+    'This is a new revision, which all hosts render. Stops if a key changes meanwhile. More keys than --max-txn-ops take several revisions. Leased keys are neither created nor deleted.',
   flags: {
     revision: flag.integer('the revision to restore'),
     ...MAX_TXN_OPS_FLAG,

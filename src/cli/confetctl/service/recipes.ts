@@ -20,7 +20,7 @@ export const CONFDIR_FLAG = {
 };
 
 export const serviceList = command({
-  description: 'Lists the names that `service = "NAME"` can have in conf.d, besides those of systemd units.',
+  description: '`service = "NAME"` in conf.d takes these names, and those of systemd units.',
   flags: CONFDIR_FLAG,
   async run(invocation, { confdir }) {
     if (invocation.args.length > 0) throw badArguments('too many arguments');
@@ -38,8 +38,7 @@ export const serviceList = command({
 
 export const serviceShow = command({
   synopsis: 'NAME',
-  description:
-    'Prints the files of a recipe, which say how confetd checks and reloads the service, and how it verifies the reload.',
+  description: 'It says how confetd checks and reloads the service, and how it verifies the reload.',
   flags: CONFDIR_FLAG,
   async run(invocation, { confdir }) {
     const name = serviceNameArgument(invocation);

@@ -40,7 +40,7 @@ const MAX_OUTPUT_LINES = 5;
 export const serviceTry = command({
   synopsis: 'NAME [--set KEY=VALUE]…',
   description:
-    'Shows whether a service is installed and running here, whether its configuration passes its check, whether confetd can verify a reload, and the line for conf.d. Nothing is changed. Exits with 0 only if all of that works.',
+    'The service must be installed and running, its configuration must pass its check, and confetd must be able to verify a reload. Otherwise the exit code isn’t 0. Also prints the line for conf.d.',
   flags: {
     ...CONFDIR_FLAG,
     set: flag.list('a setting of the service, such as config=/srv/nginx.conf'),

@@ -26,9 +26,7 @@ import {
 export const apply = command({
   synopsis: 'FILE|- [--prefix P [--prune]] [--dry-run] [--wait]',
   description:
-    'Stores the keys of a YAML or JSON file, such as `export` writes. First shows how the keys and the rendered files would\n' +
-    "change, and has the host at the endpoint run the services' checks on them. Writes nothing if a check fails, or if a key\n" +
-    'is changed meanwhile; otherwise writes all keys in one transaction.',
+    'The file is YAML or JSON, such as `export` writes. First shows how keys and rendered files would change, and has the host at the endpoint run the services’ checks. Writes nothing if a check fails, or if a key is changed meanwhile.',
   flags: {
     prefix: flag.string('the path under which all keys of the file must be'),
     prune: flag.boolean('delete the other keys under --prefix, except leased ones'),
