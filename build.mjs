@@ -152,14 +152,14 @@ const page = await build({
   platform: 'browser',
   tsconfig: 'src/ui/tsconfig.json',
   // The modules that the page shares with the daemon also have functions for Node.js, which the page doesn't use.
-  external: /^(?!@?preact|valibot)[^./]/,
+  external: /^(?!@?preact|valibot|p-limit|yocto-queue)[^./]/,
   treeshake: { moduleSideEffects: false },
   output: { dir: 'dist/ui', entryFileNames: '[name].js', minify: true },
 });
 const [source, target] = ['src/ui', 'dist/ui'].map(inPackage);
 copyFileSync(join(source, 'index.html'), join(target, 'index.html'));
 // The order matters: later rules win.
-const styles = ['base', 'layout', 'hosts', 'keys', 'changes', 'file', 'narrow'].map((name) =>
+const styles = ['base', 'layout', 'hosts', 'keys', 'changes', 'file', 'records', 'narrow'].map((name) =>
   join(source, 'styles', `${name}.css`),
 );
 writeFileSync(join(target, 'page.css'), styles.map((path) => readFileSync(path, 'utf8')).join(''));

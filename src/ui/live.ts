@@ -223,7 +223,13 @@ class LiveConnection {
     cluster.value = {
       name: memberName(status.member),
       leader: memberName(status.leader),
-      members: list.map(({ name = '' }) => name),
+      members: list.map(({ ID = '0', name = '', isLearner, clientURLs = [], peerURLs = [] }) => ({
+        id: BigInt(ID).toString(16),
+        name,
+        role: isLearner ? 'learner' : ID === status.leader ? 'leader' : 'follower',
+        clientUrls: clientURLs,
+        peerUrls: peerURLs,
+      })),
       revision: status.revision,
     };
     localStatus.value = rendererStatus;

@@ -2,6 +2,7 @@ import { effect } from '@preact/signals';
 import { render } from 'preact';
 import { route } from './route.js';
 import { cluster, connection, heading, hosts, session } from './state.js';
+import { ClusterPage } from './views/cluster/cluster.js';
 import { Header, StatusLine } from './views/header.js';
 import { FilePage } from './views/hosts/file.js';
 import { HostPage } from './views/hosts/host.js';
@@ -32,6 +33,7 @@ function View() {
   if (cluster.value === undefined) return <p class="muted">Loading …</p>;
   const { value: currentRoute } = route;
   if (currentRoute.view === 'keys') return <KeysPage />;
+  if (currentRoute.view === 'cluster') return <ClusterPage />;
   return (
     <div class="view">
       {currentRoute.view === 'file' ? (

@@ -5,6 +5,7 @@ import { decodeUtf8, encodeUtf8, percentDecode, percentEncode } from './model/by
 /** The view that the URL's fragment selects. */
 export type Route =
   | { readonly view: 'hosts' }
+  | { readonly view: 'cluster' }
   | { readonly view: 'host'; readonly host: string }
   | { readonly view: 'file'; readonly host: string; readonly dest: string }
   | { readonly view: 'keys'; readonly key: ByteString | undefined };
@@ -15,6 +16,7 @@ export const selectedKey = computed(() => (route.value.view === 'keys' ? route.v
 function parseRoute(hash: string): Route {
   const [, view = '', rest] = /^#(\w+)(?:=(.*))?$/s.exec(hash) ?? [];
   if (view === 'keys') return { view, key: rest === undefined ? undefined : percentDecode(rest) };
+  if (view === 'cluster') return { view };
   if (view === 'host' && rest !== undefined) return { view, host: decodeSegment(rest) };
   const [, host = '', dest] = /^([^/]*)(\/.*)$/s.exec(view === 'file' ? (rest ?? '') : '') ?? [];
   if (dest !== undefined) return { view: 'file', host: decodeSegment(host), dest: decodeSegment(dest) };

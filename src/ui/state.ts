@@ -7,11 +7,21 @@ import type { Session } from './api/session.js';
 import { type HostView, localHostView, toHostView } from './model/host.js';
 import { findProblems, summarizeFleet } from './model/problems.js';
 
+export interface Member {
+  /** In hexadecimal, as confetctl prints it. */
+  readonly id: string;
+  /** '' until the member has been started. */
+  readonly name: string;
+  readonly role: 'leader' | 'follower' | 'learner';
+  readonly clientUrls: readonly string[];
+  readonly peerUrls: readonly string[];
+}
+
 export interface Cluster {
   /** The member that serves the page. */
   readonly name: string;
   readonly leader: string;
-  readonly members: readonly string[];
+  readonly members: readonly Member[];
   readonly revision: number;
 }
 

@@ -610,6 +610,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"resource","number":2,"type":"string"},
     {"name":"limit","number":3,"type":"int32"},
     {"name":"reveal","number":4,"type":"bool"},
+    {"name":"texts","number":5,"type":"bool"},
   ],
   "confetdpb.RenderWhyResponse": [
     {"name":"status","number":1,"type":"message","typeName":"confetdpb.ResourceStatus"},
@@ -632,6 +633,15 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"diff","number":18,"type":"string"},
     {"name":"diff_is_private","jsonName":"diffIsPrivate","number":19,"type":"bool"},
     {"name":"sensitive","number":20,"type":"bool"},
+    {"name":"content","number":21,"type":"message","typeName":"confetdpb.FileText"},
+    {"name":"templates","number":22,"type":"message","typeName":"confetdpb.FileText","repeated":true},
+  ],
+  "confetdpb.FileText": [
+    {"name":"path","number":1,"type":"string"},
+    {"name":"size","number":2,"type":"int64"},
+    {"name":"text","number":3,"type":"bytes"},
+    {"name":"omitted","number":4,"type":"enum","typeName":"confetdpb.FileText.Omission"},
+    {"name":"is_private","jsonName":"isPrivate","number":5,"type":"bool"},
   ],
   "confetdpb.KeyDependencies": [
     {"name":"count","number":1,"type":"int64"},
@@ -872,6 +882,7 @@ export const ENUMS: Readonly<Record<string, Readonly<Record<string, number>>>> =
   "confetdpb.Exit.Type": {"UNSPECIFIED":0,"EXITED":1,"KILLED":2,"TIMED_OUT":3,"CANCELLED":4,"NOT_FOUND":5,"NOT_EXECUTABLE":6,"NOT_STARTED":7},
   "confetdpb.PreviewedFile.Effect": {"UNSPECIFIED":0,"CHANGED":1,"NEW":2,"REMOVED":3,"BLOCKED":4,"FAILED":5},
   "confetdpb.FileCheck.Result": {"UNSPECIFIED":0,"PASSED":1,"FAILED":2,"UNCHECKED":3},
+  "confetdpb.FileText.Omission": {"UNSPECIFIED":0,"SENSITIVE":1,"PRIVATE":2,"UNREADABLE":3,"FOREIGN":4},
   "confetdpb.RenderReconcile.Trigger": {"UNSPECIFIED":0,"CHANGE":1,"START":2,"KEYS":3,"CONFIGURATION":4,"RETRY":5,"RESYNC":6,"PAUSE":7,"RESUME":8,"ACCEPT":9,"GROUP":10},
   "confetdpb.RunningCommand.Kind": {"UNSPECIFIED":0,"CHECK":1,"VERIFY":2,"RELOAD":3,"SERVICE":4},
   "confetdpb.ServiceStatus.Result": {"UNSPECIFIED":0,"ACTIVE":1,"REJECTED":2,"NOT_RUNNING":3,"UNVERIFIED":4,"NOT_IN_FORCE":5},

@@ -241,6 +241,8 @@ export interface RenderWhyRequest {
   limit: number;
   /** Includes what is sensitive. Refused unless the caller is root or the daemon's account, on the daemon's host. */
   reveal: boolean;
+  /** Includes the text of the file and of its templates. */
+  texts: boolean;
 }
 
 export interface RenderWhyResponse {
@@ -295,6 +297,30 @@ export interface RenderWhyResponse {
    * have been made from values.
    */
   sensitive: boolean;
+  /** The file in place, and the files of `template_files`, at most 20. Only with `texts`. */
+  content: FileText | undefined;
+  templates: FileText[];
+}
+
+export interface FileText {
+  path: string;
+  /** The size of the whole file in bytes, and its beginning. Both are empty if it is omitted. */
+  size: number;
+  text: Buffer;
+  omitted: FileText_Omission;
+  /** It may contain more than keys, such as variables of its host. */
+  isPrivate: boolean;
+}
+
+export enum FileText_Omission {
+  UNSPECIFIED = 0,
+  SENSITIVE = 1,
+  /** PRIVATE - It may contain more than keys, and the caller isn't a user. */
+  PRIVATE = 2,
+  /** UNREADABLE - It doesn't exist, or can't be read. */
+  UNREADABLE = 3,
+  /** FOREIGN - confetd hasn't made this content from the resource's present keys. */
+  FOREIGN = 4,
 }
 
 /** Every `count` is that of all; the list holds the first few. */
@@ -1561,7 +1587,7 @@ export const FileCheck: MessageFns<FileCheck> = {
 };
 
 function createBaseRenderWhyRequest(): RenderWhyRequest {
-  return { dest: "", resource: "", limit: 0, reveal: false };
+  return { dest: "", resource: "", limit: 0, reveal: false, texts: false };
 }
 
 export const RenderWhyRequest: MessageFns<RenderWhyRequest> = {
@@ -1577,6 +1603,9 @@ export const RenderWhyRequest: MessageFns<RenderWhyRequest> = {
     }
     if (message.reveal !== false) {
       writer.uint32(32).bool(message.reveal);
+    }
+    if (message.texts !== false) {
+      writer.uint32(40).bool(message.texts);
     }
     return writer;
   },
@@ -1618,6 +1647,12 @@ export const RenderWhyRequest: MessageFns<RenderWhyRequest> = {
             message.reveal = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 40) throw wrongWireType(tag);
+
+            message.texts = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -1637,6 +1672,7 @@ export const RenderWhyRequest: MessageFns<RenderWhyRequest> = {
     message.resource = object.resource ?? "";
     message.limit = object.limit ?? 0;
     message.reveal = object.reveal ?? false;
+    message.texts = object.texts ?? false;
     return message;
   },
 };
@@ -1663,6 +1699,8 @@ function createBaseRenderWhyResponse(): RenderWhyResponse {
     diff: "",
     diffIsPrivate: false,
     sensitive: false,
+    content: undefined,
+    templates: [],
   };
 }
 
@@ -1727,6 +1765,12 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
     }
     if (message.sensitive !== false) {
       writer.uint32(160).bool(message.sensitive);
+    }
+    if (message.content !== undefined) {
+      FileText.encode(message.content, writer.uint32(170).fork()).join();
+    }
+    for (const v of message.templates) {
+      FileText.encode(v!, writer.uint32(178).fork()).join();
     }
     return writer;
   },
@@ -1864,6 +1908,18 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
             message.sensitive = reader.bool();
             continue;
           }
+          case 21: {
+            if (tag !== 170) throw wrongWireType(tag);
+
+            message.content = FileText.decode(reader, reader.uint32());
+            continue;
+          }
+          case 22: {
+            if (tag !== 178) throw wrongWireType(tag);
+
+            message.templates.push(FileText.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -1917,6 +1973,101 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
     message.diff = object.diff ?? "";
     message.diffIsPrivate = object.diffIsPrivate ?? false;
     message.sensitive = object.sensitive ?? false;
+    message.content = (object.content !== undefined && object.content !== null)
+      ? FileText.fromPartial(object.content)
+      : undefined;
+    message.templates = object.templates?.map((e) => FileText.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseFileText(): FileText {
+  return { path: "", size: 0, text: EMPTY, omitted: 0, isPrivate: false };
+}
+
+export const FileText: MessageFns<FileText> = {
+  encode(message: FileText, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.path !== "") {
+      writer.uint32(10).string(message.path);
+    }
+    if (message.size !== 0) {
+      writer.uint32(16).int64(message.size);
+    }
+    if (message.text.length !== 0) {
+      writer.uint32(26).bytes(message.text);
+    }
+    if (message.omitted !== 0) {
+      writer.uint32(32).int32(message.omitted);
+    }
+    if (message.isPrivate !== false) {
+      writer.uint32(40).bool(message.isPrivate);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FileText {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = reader.depth;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    reader.depth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFileText();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) throw wrongWireType(tag);
+
+            message.path = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) throw wrongWireType(tag);
+
+            message.size = reader.int64Number();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) throw wrongWireType(tag);
+
+            message.text = reader.bytes();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) throw wrongWireType(tag);
+
+            message.omitted = reader.int32() as any;
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) throw wrongWireType(tag);
+
+            message.isPrivate = reader.bool();
+            continue;
+          }
+        }
+        reader.skip(tag);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      reader.depth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<FileText>, I>>(base?: I): FileText {
+    return FileText.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<FileText>, I>>(object: I): FileText {
+    const message = createBaseFileText();
+    message.path = object.path ?? "";
+    message.size = object.size ?? 0;
+    message.text = object.text ?? EMPTY;
+    message.omitted = object.omitted ?? 0;
+    message.isPrivate = object.isPrivate ?? false;
     return message;
   },
 };

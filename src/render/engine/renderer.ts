@@ -38,6 +38,7 @@ import type { RenderEvent } from './status/events.js';
 import { Progress } from './status/progress.js';
 import type { FileOutcome } from './status/reports.js';
 import { awaitsReloads, type RenderSummary, summaryText } from './status/summary.js';
+import { readFileTexts } from './status/texts.js';
 import { why } from './status/why.js';
 
 export interface RendererSettings {
@@ -249,9 +250,15 @@ export class Renderer {
 
   /**
    * Explains what a destination, or the only file of a resource, is made from; with `reveal`, including all that is
-   * sensitive. Fails like `FileSet.find`.
+   * sensitive, except for the `texts` of the file and its templates. Fails like `FileSet.find`.
    */
-  async why(dest: string, resource: string, limit: number, reveal = false): Promise<RenderWhyResponse> {
+  async why(
+    dest: string,
+    resource: string,
+    limit: number,
+    reveal = false,
+    texts = false,
+  ): Promise<RenderWhyResponse> {
     const file = this.#controller.files.find(dest, resource);
     const explained = await why(
       file,
@@ -260,7 +267,10 @@ export class Renderer {
       this.#currentKeys().keys,
       this.#deps,
     );
-    return reveal ? this.#redactions.reveal(explained) : explained;
+    return {
+      ...(reveal ? this.#redactions.reveal(explained) : explained),
+      ...(texts && (await readFileTexts(file, explained, this.#deps.files))),
+    };
   }
 
   /**

@@ -12,9 +12,15 @@ export interface RenderControl {
   status(): Promise<RenderStatusResponse>;
   /**
    * Explains what a file is rendered from, selected by its path or else by its resource. Each list has at most `limit`
-   * entries. With `reveal`, sensitive values aren't redacted.
+   * entries. With `reveal`, sensitive values aren't redacted. With `texts`, the file and its templates are included.
    */
-  why(dest: string, resource: string, limit: number, reveal?: boolean): Promise<RenderWhyResponse>;
+  why(
+    dest: string,
+    resource: string,
+    limit: number,
+    reveal?: boolean,
+    texts?: boolean,
+  ): Promise<RenderWhyResponse>;
   /** Pauses a file, or all files for '', for `forMs` milliseconds; 0 pauses until it is resumed. */
   pause(dest: string, forMs: number): Promise<void>;
   /** Ends the pause of a file, or of all files for ''. */

@@ -1,8 +1,11 @@
 import {
+  FileText,
+  FileText_Omission,
   type PreviewedFile,
   Reason,
   Reason_Code,
   type RenderProblem,
+  type RenderWhyResponse,
   type Status,
 } from '../../proto/generated/render.js';
 
@@ -42,5 +45,17 @@ export function redactFile(file: PreviewedFile): PreviewedFile {
     diff: '',
     problem: file.problem && Reason.fromPartial({ message }),
     check: file.check && { ...file.check, detail: file.check.detail && message },
+  };
+}
+
+/** An unknown caller sees neither the diff nor the text of a file that may contain variables or files of this host. */
+export function redactExplanation(explanation: RenderWhyResponse): RenderWhyResponse {
+  const { diff, diffIsPrivate, content } = explanation;
+  return {
+    ...explanation,
+    diff: diffIsPrivate ? '' : diff,
+    content: content?.isPrivate
+      ? FileText.fromPartial({ path: content.path, omitted: FileText_Omission.PRIVATE })
+      : content,
   };
 }

@@ -10,7 +10,7 @@ import type { Caller, Principal } from '../../store/auth/index.js';
 import { isRootOrOwnAccount, type RenderAuthorizer } from '../authorization/render-authorizer.js';
 import type { ServiceMethods } from './method.js';
 import type { RenderControl } from './render-control.js';
-import { redactFile, redactProblem } from './render-redaction.js';
+import { redactExplanation, redactFile, redactProblem } from './render-redaction.js';
 
 /** As many keys as etcd allows in a transaction by default. */
 const MAX_PREVIEW_KEYS = 128;
@@ -128,20 +128,18 @@ export function renderMethods(render: RenderControl, authorizer: RenderAuthorize
     why: authorizer.method({
       permission: 'user',
       check: ({ limit }) => checkNotNegative('limit', limit),
-      run: async ({ dest, resource, limit, reveal }, principal, caller) => {
+      run: async ({ dest, resource, limit, reveal, texts }, principal, caller) => {
         if (reveal) {
           if (!(await mayReveal(principal, caller)))
             throw new ConfetdError('permission_denied', REVEAL_DENIED);
-          return await render.why(dest, resource, limit, true);
+          return await render.why(dest, resource, limit, true, texts);
         }
-        const explanation = await render.why(dest, resource, limit).catch((error: unknown) => {
+        const explanation = await render.why(dest, resource, limit, false, texts).catch((error: unknown) => {
           // A user who can't read all files must not learn which ones exist.
           throw canReadAll(principal) ? error : etcdError('permissionDenied');
         });
         if (!canRead(principal, explanation)) throw etcdError('permissionDenied');
-        return explanation.diffIsPrivate && !authorizer.authenticatesCallers()
-          ? { ...explanation, diff: '' }
-          : explanation;
+        return authorizer.authenticatesCallers() ? explanation : redactExplanation(explanation);
       },
     }),
     pause: authorizer.method({

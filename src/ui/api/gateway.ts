@@ -65,7 +65,12 @@ export type GatewayJson<Message> = Message extends string | boolean | undefined
       : { readonly [Name in keyof Message as FieldName<Name & string>]?: GatewayJson<Message[Name]> };
 
 /** In etcd's .proto files, a few names aren't in snake case. */
-type FieldName<Name extends string> = Name extends 'ID' | 'permType' | `${string}URLs`
+type FieldName<Name extends string> = Name extends
+  | 'ID'
+  | 'permType'
+  | 'isLearner'
+  | `${string}URLs`
+  | `${string}TTL`
   ? Name
   : SnakeCase<Name>;
 

@@ -21,6 +21,8 @@ export interface LocalStatus extends ReportedStatus {
   readonly revision: number;
   /** The name under which the host writes its reports; '' if it writes none. */
   readonly reportedAs: string;
+  /** How often each file has been replaced since the host's start. */
+  readonly swaps: ReadonlyMap<string, number>;
 }
 
 export async function fetchRenderStatus(): Promise<LocalStatus> {
@@ -28,6 +30,7 @@ export async function fetchRenderStatus(): Promise<LocalStatus> {
   return {
     revision: toNumber(status.source_revision),
     reportedAs: status.reported_as ?? '',
+    swaps: new Map(status.resources?.map(({ dest = '', swaps }) => [dest, toNumber(swaps)])),
     sourceError: status.source_error ?? '',
     configErrors: [...(status.config_errors ?? [])],
     sensitiveSubtrees: [...(status.sensitive_subtrees ?? [])],
@@ -113,6 +116,11 @@ const MAX_LISTED = 20;
 /** Fetches the details of one of the serving host's files. */
 export function fetchFileDetails(dest: string, limit = MAX_LISTED): Promise<FileDetails> {
   return call<RenderWhyResponse>('/render/why', { dest, limit });
+}
+
+/** Like {@link fetchFileDetails}, and includes the text of the file and of its templates. */
+export function fetchFileWithTexts(dest: string): Promise<FileDetails> {
+  return call<RenderWhyResponse>('/render/why', { dest, limit: MAX_LISTED, texts: true });
 }
 
 /** The renderer's methods that can fix a file that isn't up to date. */

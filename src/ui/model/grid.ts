@@ -7,6 +7,8 @@ export interface Column {
   readonly group: string;
   readonly name: string;
   readonly files: readonly string[];
+  /** The number of files, in which the copies of a file in different directories count once. */
+  readonly count: number;
 }
 
 export interface Cell {
@@ -29,41 +31,108 @@ const MAX_COLUMNS = 8;
 /** With more hosts than this, identical rows are merged. */
 const MAX_ROWS = 12;
 
+/** The first header row of files that are in another directory on each host. */
+const VARYING_DIRECTORY = 'In each host’s directory';
+
+/** If more of the names in the hosts' directories are distinct, the few equal ones are a coincidence. */
+const MAX_DISTINCT_SHARE = 2 / 3;
+
+/** Where a file is in the two header rows. */
+type Place = Pick<Column, 'group' | 'name'>;
+
 /** Returns a column for each file or, if there are too many files, for each directory. */
 export function gridColumns(views: readonly HostView[]): readonly Column[] {
-  const lists = new Set(views.map(({ host }) => host.files));
   const problemFiles = new Set(views.flatMap(({ badges }) => [...badges.keys()]));
-  const files = [...new Set([...[...lists].flat(), ...problemFiles])].sort();
-  const fileColumns = files.map((file) => createColumn([file], file));
+  const places = placeFiles([...new Set(views.map(({ host }) => host.files))], problemFiles);
+  const fileColumns = groupColumns(places, ({ name }) => name);
   if (fileColumns.length <= MAX_COLUMNS) return fileColumns;
-  const directories = new Map<string, string[]>();
-  for (const file of files) {
-    const { group, name } = splitPath(file);
-    const slash = name.indexOf('/');
-    const directory = slash === -1 ? file : `${group}/${name.slice(0, slash + 1)}`;
-    const members = directories.get(directory) ?? [];
-    members.push(file);
-    directories.set(directory, members);
-  }
-  const columns = [...directories].map(([directory, members]) =>
-    createColumn(members, members.length === 1 ? members[0] : directory),
-  );
+  const columns = groupColumns(places, ({ name }) => name.slice(0, name.indexOf('/') + 1) || name);
   if (columns.length <= MAX_COLUMNS) return columns;
   // Columns with a problem are the last to be merged into "other".
   const weight = ({ files: members }: Column) =>
     (members.some((file) => problemFiles.has(file)) ? 1e9 : 0) + members.length;
   const keptColumns = new Set([...columns].sort((a, b) => weight(b) - weight(a)).slice(0, MAX_COLUMNS - 1));
-  const remainingFiles = columns
-    .filter((column) => !keptColumns.has(column))
-    .flatMap((column) => column.files);
+  const others = columns.filter((column) => !keptColumns.has(column));
   return [
     ...columns.filter((column) => keptColumns.has(column)),
-    { group: '', name: 'other', files: remainingFiles },
+    {
+      group: '',
+      name: 'other',
+      files: others.flatMap(({ files }) => files),
+      count: others.reduce((sum, { count }) => sum + count, 0),
+    },
   ];
 }
 
-function createColumn(files: readonly string[], path = ''): Column {
-  return { ...splitPath(path), files };
+/**
+ * Places each file by its path. But hosts often have the same files in different directories, as when several run on
+ * one machine. Then, and if all files are in one deep directory, a file is placed by its path within that directory.
+ */
+function placeFiles(
+  lists: readonly (readonly string[])[],
+  unlisted: ReadonlySet<string>,
+): ReadonlyMap<string, Place> {
+  const files = [...new Set([...lists.flat(), ...unlisted])].sort();
+  const roots = [...new Set(lists.filter((list) => list.length > 0).map(commonDirectory))];
+  const names = new Map(
+    files.map((file) => {
+      const root = roots.findLast((directory) => file.startsWith(`${directory}/`));
+      return [file, root === undefined ? file : file.slice(root.length + 1)];
+    }),
+  );
+  const [root = ''] = roots;
+  const isRelative =
+    roots.length > 1
+      ? new Set(names.values()).size <= MAX_DISTINCT_SHARE * files.length
+      : root.split('/').length > 3;
+  const group = roots.length > 1 ? VARYING_DIRECTORY : root;
+  return new Map(
+    [...names].map(([file, name]) => [file, isRelative && name !== file ? { group, name } : splitPath(file)]),
+  );
+}
+
+/** Each row of the list of changes asks for the copies, and `views` changes only with a report. */
+const copiesCache = new WeakMap<readonly HostView[], ReadonlyMap<string, readonly string[]>>();
+
+/** Returns all paths that the hosts have for these files: those that share a column with them in the grid. */
+export function copiesOf(dests: readonly string[], views: readonly HostView[]): ReadonlySet<string> {
+  let copies = copiesCache.get(views);
+  if (copies === undefined) {
+    const places = placeFiles([...new Set(views.map(({ host }) => host.files))], new Set());
+    const columns = groupColumns(places, ({ name }) => name);
+    copies = new Map(columns.flatMap(({ files }) => files.map((file) => [file, files] as const)));
+    copiesCache.set(views, copies);
+  }
+  return new Set(dests.flatMap((dest) => copies.get(dest) ?? dest));
+}
+
+/** The deepest directory that contains all files, or its parent if it has too many files for a column each. */
+function commonDirectory(files: readonly string[]): string {
+  const parent = (path: string) => path.slice(0, Math.max(0, path.lastIndexOf('/')));
+  let directory = parent(files[0] ?? '');
+  for (const file of files)
+    while (directory !== '' && !file.startsWith(`${directory}/`)) directory = parent(directory);
+  return files.filter((file) => parent(file) === directory).length > MAX_COLUMNS
+    ? parent(directory)
+    : directory;
+}
+
+/** Merges the files for which `nameOf` is the same. A column with only one file keeps that file's name. */
+function groupColumns(places: ReadonlyMap<string, Place>, nameOf: (place: Place) => string): Column[] {
+  const columns = new Map<string, { readonly first: Place; files: string[]; names: Set<string> }>();
+  for (const [file, place] of places) {
+    const key = `${place.group}/${nameOf(place)}`;
+    const column = columns.get(key) ?? { first: place, files: [], names: new Set() };
+    column.files.push(file);
+    column.names.add(place.name);
+    columns.set(key, column);
+  }
+  return [...columns.values()].map(({ first, files, names: { size } }) => ({
+    group: first.group,
+    name: size === 1 ? first.name : nameOf(first),
+    files,
+    count: size,
+  }));
 }
 
 /** Splits a path for the two header rows: `/etc/nginx/sites/a.conf` becomes `/etc/nginx` and `sites/a.conf`. */

@@ -1,9 +1,6 @@
-import { buildReport, type FleetHost, listFiles } from '../../fleet/index.js';
-import { inKeyRanges } from '../../render/backends/index.js';
-import type { Change } from '../api/history.js';
+import { buildReport, type FleetHost, type HostReport, listFiles } from '../../fleet/index.js';
 import type { LocalStatus } from '../api/render.js';
 import type { Badge } from './badges.js';
-import { decodeUtf8 } from './bytes.js';
 
 /** A host's report, prepared for display. */
 export interface HostView {
@@ -41,22 +38,9 @@ export function hostBadge({ host, isBehind }: HostView): Badge | undefined {
 }
 
 /**
- * Returns the revision of the newest key change that the host has applied, so that up-to-date hosts all show the same
- * one. The reported revision may be lower, if later changes don't affect the host, or higher, because writing a report
- * also creates a revision. `changes` is sorted newest first.
+ * Whether a host has processed a revision for all files that it doesn't list as pending. The reported revision stands
+ * still while any file is pending, such as for a rollout slot. Such a host reports each change of that list at once.
  */
-export function displayedRevision(
-  { host: { report }, isBehind }: HostView,
-  changes: readonly Change[],
-): number {
-  const { revision: reportedRevision = 0, subtrees = [], files = [], waiting = [] } = report ?? {};
-  // A file that is not up to date is at an older revision than the host's other files.
-  const revision = Math.min(
-    reportedRevision,
-    ...[...files, ...waiting].map((file) => file.revision || reportedRevision),
-  );
-  const newestRelevant = changes.find(({ key }) => inKeyRanges(subtrees, decodeUtf8(key) ?? ''));
-  const isCurrent = !isBehind && revision >= (newestRelevant?.revision ?? 0);
-  const newestApplied = isCurrent ? changes[0] : changes.find((change) => change.revision <= revision);
-  return newestApplied?.revision ?? revision;
+export function hasProcessed(report: HostReport, revision: number): boolean {
+  return report.revision >= revision || (report.pending > 0 && report.pending === report.waiting.length);
 }

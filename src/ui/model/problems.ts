@@ -6,7 +6,8 @@ import {
 } from '../../fleet/index.js';
 import { withoutVolatile } from '../../lib/text/index.js';
 import type { Badge } from './badges.js';
-import type { HostView } from './host.js';
+import { copiesOf } from './grid.js';
+import { type HostView, hasProcessed } from './host.js';
 import { capitalize, formatList } from './text.js';
 
 /** One error, which may affect several files on several hosts. */
@@ -69,18 +70,20 @@ function toProblem(group: readonly FleetProblem[], views: readonly HostView[]): 
   const [first] = group as readonly [FleetProblem, ...FleetProblem[]];
   const dests = group.flatMap(({ dest }) => dest ?? []);
   const hosts = [...new Set(group.flatMap((reported) => reported.hosts))];
+  const paths = copiesOf(dests, views);
   const hostsWithFile = views.filter(
     ({ host: { name, isAlive, files } }) =>
-      isAlive && !hosts.includes(name) && files.some((file) => dests.includes(file)),
+      isAlive && !hosts.includes(name) && files.some((file) => paths.has(file)),
   );
   const hostNames = (selected: readonly HostView[]) => selected.map(({ host }) => host.name);
-  const hasProblem = ({ badges }: HostView) => dests.some((dest) => badges.has(dest));
+  const hasProblem = ({ badges }: HostView) => [...badges.keys()].some((dest) => paths.has(dest));
   const cause = group.find((reported) => reported.cause !== undefined)?.cause;
-  const hasReachedCause = ({ host }: HostView) => (host.report?.revision ?? 0) >= (cause?.revision ?? 0);
+  const hasReachedCause = ({ host: { report } }: HostView) =>
+    cause === undefined || (report !== undefined && hasProcessed(report, cause.revision));
   const updatedHosts = hostNames(hostsWithFile.filter((view) => !hasProblem(view) && hasReachedCause(view)));
   const blockedHosts = hostNames(
     hostsWithFile.filter(({ badges }) =>
-      dests.some((dest) => badges.get(dest) === 'blocked' || badges.get(dest) === 'paused'),
+      [...badges].some(([dest, badge]) => paths.has(dest) && (badge === 'blocked' || badge === 'paused')),
     ),
   );
   return { badge: first.state, dests, hosts, reason: first.reason, cause, updatedHosts, blockedHosts };
@@ -129,8 +132,7 @@ export function summarizeFleet(
     const files = new Set(matching.flatMap(({ dests }) => dests)).size;
     if (files === 0) continue;
     const noun = parts.length > 0 ? '' : files === 1 ? 'file ' : 'files ';
-    const rolloutNote =
-      badgeKind === 'failed' && shown.length < problems.length ? ' and stopped the rollout' : '';
+    const rolloutNote = badgeKind === 'failed' ? describeHalt(problems, files) : '';
     parts.push(
       `${files} ${noun}${statePredicate(badgeKind, files)} on ${describeHosts(matching)}${rolloutNote}`,
     );
@@ -145,12 +147,21 @@ export function summarizeFleet(
     );
   if (parts.length > 0) return capitalize(parts.join(', '));
   const files = views.reduce((sum, { host }) => sum + (host.report?.total ?? 0), 0);
-  if (files === 0) return 'No files yet';
+  const hasHooks = views.some(({ host }) => (host.report?.hooks?.length ?? 0) > 0);
+  if (files === 0) return hasHooks ? 'No hook has failed' : 'No files yet';
   const hostList = views.length === 1 ? (views[0]?.host.name ?? '') : `${views.length} hosts`;
   const count = files === 1 ? 'The file is' : `All ${files.toLocaleString('en')} files are`;
   return isRollingOut || views.some(({ isBehind }) => isBehind)
     ? `A change is being applied on ${hostList}`
     : `${count} up to date on ${hostList}`;
+}
+
+/** Says how many of the failed files have stopped a rollout; '' if none has. */
+function describeHalt(problems: readonly Problem[], failedFiles: number): string {
+  const shown = withoutHaltedRollouts(problems);
+  const { size } = new Set(problems.flatMap((problem) => (shown.includes(problem) ? [] : problem.dests)));
+  if (size === 0) return '';
+  return size === failedFiles ? ' and stopped the rollout' : `, and ${size} of them stopped the rollout`;
 }
 
 /** Returns the predicate of a sentence about `files` files in this state, such as "are blocked". */

@@ -3,7 +3,8 @@ import { inKeyRanges } from '../../render/backends/index.js';
 import type { Change } from '../api/history.js';
 import type { LocalStatus } from '../api/render.js';
 import { decodeUtf8 } from './bytes.js';
-import type { HostView } from './host.js';
+import { copiesOf } from './grid.js';
+import { type HostView, hasProcessed } from './host.js';
 
 /** How far a change has propagated to the hosts. */
 export interface Propagation {
@@ -26,10 +27,11 @@ export function changePropagation(
   const mayUseKey = ({ subtrees }: { readonly subtrees: readonly string[] }) =>
     key !== undefined && inKeyRanges(subtrees, key);
   const files = resources.filter(mayUseKey).map(({ dest }) => dest);
+  const paths = copiesOf(files, views);
   // Many hosts share the same array of files, so each array is searched only once.
   const hasFileByList = new Map<readonly string[], boolean>();
   const hasFile = (list: readonly string[]) => {
-    const cached = hasFileByList.get(list) ?? list.some((file) => files.includes(file));
+    const cached = hasFileByList.get(list) ?? list.some((file) => paths.has(file));
     hasFileByList.set(list, cached);
     return cached;
   };
@@ -48,8 +50,9 @@ export function changePropagation(
     outdatedFiles(view).some(({ state, cause }) => state === 'failed' && revision >= (cause?.revision ?? 0)),
   );
   const hasApplied = (report: HostReport) =>
-    (report.revision >= revision || !mayUseKey(report)) &&
-    !report.waiting.some((file) => file.revision < revision && files.includes(file.dest));
+    ((files.length > 0 ? hasProcessed(report, revision) : report.revision >= revision) ||
+      !mayUseKey(report)) &&
+    !report.waiting.some((file) => file.revision < revision && paths.has(file.dest));
   const isDone = (view: HostView) =>
     outdatedFiles(view).length === 0 && view.host.report && hasApplied(view.host.report);
   return {

@@ -9,3 +9,13 @@ export function formatList(names: readonly string[]): string {
 export function capitalize(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
+
+const MAX_PATH_LENGTH = 40;
+
+/** Shortens a long path for a heading by dropping its first directories. The file's name always remains. */
+export function shortPath(path: string): string {
+  if (path.length <= MAX_PATH_LENGTH) return path;
+  const slash = path.indexOf('/', path.length - MAX_PATH_LENGTH + 1);
+  const start = slash === -1 ? path.lastIndexOf('/') : slash;
+  return start <= 0 ? path : `…${path.slice(start)}`;
+}

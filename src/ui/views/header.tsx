@@ -21,7 +21,7 @@ export function Header() {
     <header>
       <b>confetd</b>
       <nav aria-label="Pages">
-        <a href="#hosts" aria-current={view === 'keys' ? undefined : 'page'}>
+        <a href="#hosts" aria-current={view === 'keys' || view === 'cluster' ? undefined : 'page'}>
           Hosts
           {failed > 0 && (
             <StatusBadge badge="failed">
@@ -32,6 +32,9 @@ export function Header() {
         </a>
         <a href="#keys" aria-current={view === 'keys' ? 'page' : undefined}>
           Keys
+        </a>
+        <a href="#cluster" aria-current={view === 'cluster' ? 'page' : undefined}>
+          Cluster
         </a>
       </nav>
       <span class="align-end row">
@@ -73,7 +76,7 @@ export function StatusLine() {
   if (status === undefined) return null;
   const { length: count } = status.members;
   const offline = hosts.value.filter(
-    ({ host }) => !host.isAlive && status.members.includes(host.name),
+    ({ host }) => !host.isAlive && status.members.some(({ name }) => name === host.name),
   ).length;
   const entries = [
     ['Served by', status.name],
@@ -82,7 +85,7 @@ export function StatusLine() {
     ['Revision', status.revision.toLocaleString('en')],
   ] as const;
   return (
-    <div class="status">
+    <section class="status" aria-label="Status of the cluster">
       <div>
         <dl>
           {entries.map(([name, value]) => (
@@ -94,7 +97,7 @@ export function StatusLine() {
         </dl>
         <Rollouts />
       </div>
-    </div>
+    </section>
   );
 }
 

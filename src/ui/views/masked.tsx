@@ -53,13 +53,15 @@ export function MaskedKey({
 interface MaskedDiffProps {
   /** The subtrees that the file's template may read. */
   readonly subtrees: readonly string[] | undefined;
+  /** The text of the button. */
+  readonly label?: string;
   readonly children: ComponentChildren;
 }
 
 /**
  * Hides, until a click, the diff of a file that isn't sensitive itself but may use the same keys as a sensitive file.
  */
-export function MaskedDiff({ subtrees = [], children }: MaskedDiffProps) {
+export function MaskedDiff({ subtrees = [], label = 'Show diff', children }: MaskedDiffProps) {
   const isRevealed = useSignal(false);
   if (isRevealed.value || !overlapsSensitive(subtrees)) return <>{children}</>;
   return (
@@ -70,7 +72,7 @@ export function MaskedDiff({ subtrees = [], children }: MaskedDiffProps) {
           isRevealed.value = true;
         }}
       >
-        Show diff
+        {label}
       </button>
       <span class="muted">It may contain values that a sensitive file uses too.</span>
     </p>

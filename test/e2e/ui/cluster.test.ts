@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import { confetctl } from '../../support/confetctl.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
-import { CHROMIUM, openPage, useBrowser } from './browser.js';
+import { CHROMIUM, expectAccessible, openPage, POLL_OPTIONS, useBrowser } from './browser.js';
 
 useBrowser();
 
@@ -41,6 +41,13 @@ describe.skipIf(CHROMIUM === undefined)('a cluster', () => {
       const problem = await first.page.getByRole('article').textContent();
       expect(problem).toContain('after a change of /web');
       expect(problem).toContain('Config check failed: exit 1: odd is unknown');
+      // Each host has the file in another directory. Their revisions differ although none lags, so none is shown.
+      expect(await first.page.locator('.grid th[scope=col]').allInnerTexts()).toEqual(['Host', 'web.conf']);
+      await expectAccessible(first.page, 'three-hosts');
+      await first.page.getByRole('link', { name: 'Cluster' }).click();
+      await expect
+        .poll(() => first.page.getByRole('row', { name: /^m\d follower/ }).count(), POLL_OPTIONS)
+        .toBe(2);
 
       await cluster.member('m1').stop();
       await cluster.member('m2').stop();

@@ -93,7 +93,7 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
     const file = join(directory, 'web.conf');
     await page.getByRole('link', { name: serving, exact: true }).first().click();
     await page.getByRole('link', { name: file }).last().click();
-    await page.getByRole('heading', { name: `${file} on ${serving}` }).waitFor();
+    await page.getByRole('heading', { name: `web.conf on ${serving}` }).waitFor();
     const change = page.getByLabel('Unapplied change');
     await change.waitFor();
     expect(await change.locator('del, ins, span').allTextContents()).toEqual([
@@ -151,8 +151,8 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
     };
     expect(await asRoot('put', '/web', 'odd again')).toMatchObject({ code: 0 });
     const file = join(otherDirectory, `${UNSAFE}web.conf`);
-    await page.getByRole('link', { name: file }).click();
-    await page.getByRole('heading', { name: `${file} on web2` }).waitFor();
+    await page.getByRole('article').getByTitle(file).click();
+    await page.getByRole('heading', { name: `web.conf on web2` }).waitFor();
     await page.getByRole('heading', { name: 'Failed' }).waitFor();
     await page.getByText('<b>odd</b> is unknown').waitFor();
     expect(await page.getByRole('button', { name: 'Try again' }).count()).toBe(0);

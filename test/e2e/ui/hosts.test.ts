@@ -2,7 +2,7 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
 import { reportedFile } from '../../support/file-status.js';
-import { CHROMIUM, openPage, POLL_OPTIONS, useBrowser } from './browser.js';
+import { CHROMIUM, expectAccessible, openPage, POLL_OPTIONS, useBrowser } from './browser.js';
 import { put, writeReports } from './fleet.js';
 
 useBrowser();
@@ -84,6 +84,7 @@ describe.skipIf(CHROMIUM === undefined)('the page of a single member', () => {
     await daemon.stop();
     await page.getByRole('alert').filter({ hasText: 'No connection to default since' }).waitFor();
     await page.getByRole('heading', { name: 'up to date' }).waitFor();
+    await expectAccessible(page, 'connection-lost');
     await daemon.restart();
     await page.getByRole('button', { name: 'Retry now' }).click();
     await page.getByRole('alert').waitFor({ state: 'detached' });
@@ -157,6 +158,7 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     await using opened = await openPage(`${daemon.url}/ui`);
     const { page } = opened;
     await page.getByRole('heading', { name: 'No files yet' }).waitFor();
+    await expectAccessible(page, 'no-files');
     const hosts = Array.from({ length: 50 }, (_, index) => ({
       name: `web${index}`,
       files,
@@ -178,6 +180,7 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
 
     const rows = page.getByRole('row');
     await expect.poll(() => rows.filter({ hasText: '47 hosts identical' }).count(), POLL_OPTIONS).toBe(1);
+    await expectAccessible(page, 'many-hosts');
     await page.getByRole('button', { name: /^Show all/ }).click();
     await expect.poll(() => rows.count(), POLL_OPTIONS).toBeGreaterThan(50);
     // "/" selects the search, which also finds files.
@@ -203,6 +206,8 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     expect(await others.getByRole('link').count()).toBe(16);
     expect(await others.getByRole('link', { name: 'web4 failed' }).count()).toBe(1);
     await page.getByText(`confetctl render why ${failedFiles[0]?.dest}`).waitFor();
+    await page.getByText('The file, its template and its history are available only on web3.').waitFor();
+    await expectAccessible(page, 'remote-file');
     await page.goto(`${daemon.url}/ui#file=web3/etc/unknown`);
     await page.getByText('The report of web3 doesn’t say what state this file is in.').waitFor();
   });

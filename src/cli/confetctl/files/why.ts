@@ -50,7 +50,7 @@ export const renderWhy = command({
       return;
     }
     const format = textOrJson(invocation.globals['write-out'], whyText, whyJson);
-    const request = { dest: resolve(name), resource: name, limit, reveal };
+    const request = { dest: resolve(name), resource: name, limit, reveal, texts: false };
     const response = await callRenderer(invocation.call(RenderService.why, request, 'read'));
     await invocation.print(
       format({ ...response, diff: reveal ? response.diff : '' }, invocation.deps.clock.wallMs()),

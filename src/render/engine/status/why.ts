@@ -62,6 +62,8 @@ export async function why(
     diff: lastDiff(file),
     diffIsPrivate: history.isPrivate,
     sensitive: status.sensitive || history.excerpt?.isSensitive === true,
+    content: undefined,
+    templates: [],
   };
   return explained.sensitive && !reveal ? withoutContent(explained) : explained;
 }

@@ -3,13 +3,14 @@ import { shellOperand } from '../../../lib/text/index.js';
 import { isProblem, stateText } from '../../../proto/index.js';
 import { inKeyRanges } from '../../../render/backends/index.js';
 import { toNumber } from '../../api/gateway.js';
-import { type FileDetails, fetchFileDetails, toState } from '../../api/render.js';
+import { type FileDetails, fetchFileWithTexts, toState } from '../../api/render.js';
 import { decodeUtf8, displayOutput } from '../../model/bytes.js';
 import { parseUnifiedDiff } from '../../model/diff.js';
+import { copiesOf } from '../../model/grid.js';
 import type { HostView } from '../../model/host.js';
 import { capitalize } from '../../model/text.js';
 import { linkTo } from '../../route.js';
-import { changes, hosts, isServingHost, problems } from '../../state.js';
+import { changes, hosts, isServingHost, localStatus, problems } from '../../state.js';
 import { BadgeIcon, StatusBadge } from '../badge.js';
 import { Diff } from '../diff.js';
 import { useAsync } from '../hooks.js';
@@ -22,6 +23,7 @@ import { FileDependencies } from './dependencies.js';
 import { FileHistory } from './history.js';
 import { FileWarning } from './problems.js';
 import { RemediationPanel } from './remediation.js';
+import { FileTexts } from './texts.js';
 
 interface FileProps {
   /** The host's name. */
@@ -29,7 +31,7 @@ interface FileProps {
   readonly dest: string;
 }
 
-/** One file on one host: its state, its last change, its dependencies and its history. */
+/** One file on one host: its state, its last change, its text and template, its dependencies and its history. */
 export function FilePage({ name, dest }: FileProps) {
   const view = hosts.value.find(({ host }) => host.name === name);
   if (view === undefined) return <h1>There is no host named {name}</h1>;
@@ -37,10 +39,11 @@ export function FilePage({ name, dest }: FileProps) {
     <>
       <section>
         <p class="muted">
-          <a href="#hosts">Hosts</a> › <a {...linkTo({ view: 'host', host: name })}>{name}</a>
+          <a href="#hosts">Hosts</a> › <a {...linkTo({ view: 'host', host: name })}>{name}</a> ›{' '}
+          <code>{dest}</code>
         </p>
         <h1>
-          {dest} on {name}
+          {dest.slice(dest.lastIndexOf('/') + 1)} on {name}
         </h1>
         <OtherHosts name={name} dest={dest} />
       </section>
@@ -60,12 +63,16 @@ const MAX_HOSTS = 16;
 
 /** The same file on other hosts, those with a problem first. */
 function OtherHosts({ name, dest }: FileProps) {
-  const all = hosts.value
-    .filter(({ host, badges }) => host.files.includes(dest) || badges.has(dest))
-    .map(
-      ({ host, badges }) =>
-        ({ host: host.name, badge: host.isAlive ? (badges.get(dest) ?? 'up_to_date') : 'offline' }) as const,
-    );
+  const paths = copiesOf([dest], hosts.value);
+  const all = hosts.value.flatMap(({ host, badges }) => {
+    const path = [...badges.keys(), ...host.files].find((file) => paths.has(file));
+    if (path === undefined) return [];
+    return {
+      host: host.name,
+      path,
+      badge: host.isAlive ? (badges.get(path) ?? 'up_to_date') : 'offline',
+    } as const;
+  });
   if (all.length < 2) return null;
   const chosen = new Set(
     all
@@ -80,10 +87,10 @@ function OtherHosts({ name, dest }: FileProps) {
     <nav class="hosts" aria-label="The same file on other hosts">
       {all
         .filter(({ host }) => chosen.has(host))
-        .map(({ host, badge }) => (
+        .map(({ host, path, badge }) => (
           <a
             key={host}
-            {...linkTo({ view: 'file', host, dest })}
+            {...linkTo({ view: 'file', host, dest: path })}
             class={`badge ${badge}`}
             aria-current={host === name ? 'page' : undefined}
           >
@@ -123,7 +130,10 @@ function RemoteFile({ view: { host, badges }, dest }: HostFileProps) {
       <aside>
         <section>
           <h2>Details</h2>
-          <p>The file’s dependencies and history are available only on {name}.</p>
+          <p>
+            The file, its template and its history are available only on {name}. If that host is a member, its
+            own page shows them.
+          </p>
           <Commands purpose="Run" hosts={[name]} commands={[`confetctl render why ${shellOperand(dest)}`]} />
         </section>
       </aside>
@@ -142,8 +152,10 @@ function LocalFile({ view, dest }: HostFileProps) {
   const hasApplied = (report?.revision ?? 0) >= newest;
   const problemKey = JSON.stringify(report?.files.find((file) => file.dest === dest));
   const waiting = report?.waiting.find((file) => file.dest === dest)?.reason.message;
-  const inputs = [newest, hasApplied, problemKey, waiting, refreshCount.value];
-  const { value: details, error } = useAsync(() => fetchFileDetails(dest), inputs);
+  // A change of the template or a repair rewrites the file without a change of keys.
+  const swaps = localStatus.value?.swaps.get(dest);
+  const inputs = [newest, hasApplied, problemKey, waiting, swaps, refreshCount.value];
+  const { value: details, error } = useAsync(() => fetchFileWithTexts(dest), inputs);
   const refresh = () => {
     refreshCount.value++;
   };
@@ -161,6 +173,7 @@ function LocalFile({ view, dest }: HostFileProps) {
         )}
         {details === undefined && error === '' && <p class="muted">Loading …</p>}
         {details !== undefined && <LastChange details={details} />}
+        {details !== undefined && <FileTexts details={details} />}
       </div>
       {details !== undefined && (
         <aside>
@@ -196,10 +209,7 @@ function FileState({ name, dest, details, waiting, refresh }: FileStateProps) {
     return (
       <section>
         <h2>
-          <StatusBadge badge={badge}>{capitalize(stateText(badge))}</StatusBadge>{' '}
-          {details !== undefined && (
-            <small>revision {toNumber(status?.applied_revision).toLocaleString('en')}</small>
-          )}
+          <StatusBadge badge={badge}>{capitalize(stateText(badge))}</StatusBadge>
         </h2>
         {reason !== undefined && <p>{capitalize(displayOutput(reason))}</p>}
         {warnings.map(({ message = '' }) => (

@@ -2,9 +2,9 @@ import { useSignal } from '@preact/signals';
 import { stateText } from '../../../proto/index.js';
 import { BADGES_BY_SEVERITY } from '../../model/badges.js';
 import { type Cell, type Column, countBadges, gridColumns, gridRows, type Row } from '../../model/grid.js';
-import { displayedRevision, type HostView } from '../../model/host.js';
+import type { HostView } from '../../model/host.js';
 import { linkTo } from '../../route.js';
-import { changes, cluster } from '../../state.js';
+import { cluster } from '../../state.js';
 import { BadgeIcon, StatusBadge } from '../badge.js';
 import { hasModifier, Search, Toggle } from '../controls.js';
 
@@ -78,21 +78,21 @@ function GridHeader({ columns }: { readonly columns: readonly Column[] }) {
     <thead>
       <tr>
         <td />
-        <td class="revision" />
-        {groups.map(({ name, count }) => (
-          <th key={name} scope="colgroup" colSpan={count}>
-            {name}
-          </th>
-        ))}
+        {groups.map(({ name, count }) =>
+          name === '' ? (
+            <td key={name} />
+          ) : (
+            <th key={name} scope="colgroup" colSpan={count}>
+              {name}
+            </th>
+          ),
+        )}
       </tr>
       <tr>
         <th scope="col">Host</th>
-        <th scope="col" class="revision">
-          Revision
-        </th>
-        {columns.map(({ group, name, files }) => (
+        {columns.map(({ group, name, count }) => (
           <th key={group + name} scope="col">
-            {name} {files.length > 1 && <small>{files.length}</small>}
+            {name} {count > 1 && <small>{count} files</small>}
           </th>
         ))}
       </tr>
@@ -106,7 +106,7 @@ function GridRow({ row, columns }: { readonly row: Row; readonly columns: readon
   if (first === undefined) return null;
   const { name, report } = first.host;
   const upToDateCount = (report?.total ?? 0) - first.badges.size;
-  const isMember = cluster.value?.members.includes(name);
+  const isMember = cluster.value?.members.some((member) => member.name === name);
   return (
     <tr class={isOpen.value ? 'expanded' : ''}>
       <th scope="row">
@@ -122,9 +122,6 @@ function GridRow({ row, columns }: { readonly row: Row; readonly columns: readon
           </Toggle>
         )}
       </th>
-      <td class="revision muted">
-        {report && displayedRevision(first, changes.value ?? []).toLocaleString('en')}
-      </td>
       {row.badge === 'offline' ? (
         <td colSpan={columns.length}>
           <StatusBadge badge="offline">offline</StatusBadge>

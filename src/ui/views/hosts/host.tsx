@@ -1,9 +1,9 @@
 import { stateText } from '../../../proto/index.js';
 import { mostSevere } from '../../model/badges.js';
-import { displayedRevision } from '../../model/host.js';
 import { linkTo } from '../../route.js';
-import { changes, hosts, problems } from '../../state.js';
+import { hosts, problems } from '../../state.js';
 import { StatusBadge } from '../badge.js';
+import { Hooks } from './hook-list.js';
 import { FileWarning, Problems } from './problems.js';
 
 /** One host: its problems and its files. */
@@ -26,7 +26,7 @@ export function HostPage({ name }: { readonly name: string }) {
         <p class="muted">
           {host.report === undefined
             ? 'The host’s report has the format of a newer version of confetd.'
-            : `${host.report.total} ${host.report.total === 1 ? 'file' : 'files'}, revision ${displayedRevision(view, changes.value ?? []).toLocaleString('en')}`}
+            : `${host.report.total} ${host.report.total === 1 ? 'file' : 'files'}`}
         </p>
         <Problems problems={hostProblems} offline={state === 'offline' ? [view] : []} />
         {host.report?.warnings?.map(({ dest, reason }) => (
@@ -50,6 +50,7 @@ export function HostPage({ name }: { readonly name: string }) {
           {unlistedCount > 0 && <li class="muted">and {unlistedCount} more</li>}
         </ul>
       </section>
+      <Hooks views={[view]} />
     </>
   );
 }

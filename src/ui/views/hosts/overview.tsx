@@ -3,21 +3,25 @@ import { withoutHaltedRollouts } from '../../model/problems.js';
 import { changes, cluster, heading, hosts, localStatus, problems, session } from '../../state.js';
 import { Changes } from '../changes.js';
 import { Grid } from './grid.js';
+import { Hooks } from './hook-list.js';
 import { Problems } from './problems.js';
 
 /** The default view: problems, all files on all hosts, and recent changes. */
 export function OverviewPage() {
   const { value: views } = hosts;
   const hasFiles = views.some(({ host }) => (host.report?.total ?? 0) > 0);
+  const hasHooks = views.some(({ host }) => (host.report?.hooks?.length ?? 0) > 0);
   const canRead = (keys: KeyRange) =>
     session.value?.access.readable.some((range) => isInRange(keys, range)) === true;
-  if (!hasFiles && problems.value.length === 0 && canRead(ALL_KEYS))
+  if (!hasFiles && !hasHooks && problems.value.length === 0 && canRead(ALL_KEYS))
     return localStatus.value === undefined ? <StoreOnly /> : <GettingStarted />;
   return (
     <>
       <section>
         <h1>
-          {hasFiles || problems.value.length > 0 ? heading.value : 'No file uses the keys that you can read'}
+          {hasFiles || hasHooks || problems.value.length > 0
+            ? heading.value
+            : 'No file uses the keys that you can read'}
         </h1>
         {!canRead(RESERVED) && (cluster.value?.members.length ?? 0) > 1 && (
           <p class="muted">
@@ -31,6 +35,7 @@ export function OverviewPage() {
         />
       </section>
       {hasFiles && <Grid hosts={views} />}
+      <Hooks views={views} />
       {changes.value !== undefined && changes.value.length > 0 && <Changes list={changes.value} />}
     </>
   );

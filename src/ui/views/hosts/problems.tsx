@@ -6,7 +6,7 @@ import { displayOutput, encodeUtf8 } from '../../model/bytes.js';
 import { invertDiff, parseUnifiedDiff } from '../../model/diff.js';
 import type { HostView } from '../../model/host.js';
 import { type Problem, statePredicate } from '../../model/problems.js';
-import { formatList } from '../../model/text.js';
+import { formatList, shortPath } from '../../model/text.js';
 import { linkTo } from '../../route.js';
 import { isServingHost } from '../../state.js';
 import { BadgeIcon } from '../badge.js';
@@ -53,22 +53,24 @@ function ProblemCard({ problem }: { readonly problem: Problem }) {
       : undefined;
   return (
     <article class="problem">
-      <h3>
+      <h2>
         <BadgeIcon badge={badge} colored />
         <span>
           {file === undefined ? (
             dests.length > 1 ? (
               `${dests.length} files`
             ) : (
-              (dest ?? hostError)
+              <span title={dest}>{dest === undefined ? hostError : shortPath(dest)}</span>
             )
           ) : (
-            <a {...linkTo({ view: 'file', ...file })}>{dest}</a>
+            <a {...linkTo({ view: 'file', ...file })} title={dest}>
+              {shortPath(file.dest)}
+            </a>
           )}
           {dest !== undefined && ` ${statePredicate(badge, dests.length)}`} on <HostNames names={names} />{' '}
           {cause !== undefined && <Cause cause={cause} />}
         </span>
-      </h3>
+      </h2>
       <div>
         {reason.code === 'Modified' && file !== undefined && isServingHost(file.host) ? (
           <ManualEditDiff dest={file.dest} reason={reason.message} />
@@ -125,7 +127,7 @@ function OfflineHostsCard({ views }: { readonly views: readonly HostView[] }) {
   const since = value?.changes[0]?.at;
   return (
     <article class="problem">
-      <h3>
+      <h2>
         <BadgeIcon badge="offline" colored />
         <span>
           <HostNames names={names} /> {names.length === 1 ? 'is' : 'are'} offline{' '}
@@ -135,11 +137,11 @@ function OfflineHostsCard({ views }: { readonly views: readonly HostView[] }) {
             </small>
           )}
         </span>
-      </h3>
+      </h2>
       <p>
         {report === undefined
           ? 'The current state of the files is unknown.'
-          : `At its last report, at revision ${report.revision.toLocaleString('en')}, it had ${report.total - report.problemCount - report.pending} of ${report.total} ${report.total === 1 ? 'file' : 'files'} up to date.`}
+          : `At its last report, it had ${report.total - report.problemCount - report.pending} of ${report.total} ${report.total === 1 ? 'file' : 'files'} up to date.`}
       </p>
       <div class="remediation">
         <p>

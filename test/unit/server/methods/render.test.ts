@@ -133,9 +133,9 @@ describe('in a cluster with users', () => {
       notices: [{ dest: '/etc/web' }],
     });
     await expect(
-      methods.why({ dest: '/etc/db', resource: '', limit: 1, reveal: false }, as('web')),
+      methods.why({ dest: '/etc/db', resource: '', limit: 1, reveal: false, texts: false }, as('web')),
     ).rejects.toThrow(DENIED);
-    await methods.why({ dest: '/etc/web', resource: '', limit: 1, reveal: false }, as('web'));
+    await methods.why({ dest: '/etc/web', resource: '', limit: 1, reveal: false, texts: false }, as('web'));
   });
 
   test('users resume, accept and retry only the files whose keys they may write', async () => {
@@ -270,9 +270,9 @@ test('a daemon that logs in to its store shows its files only to root and its ow
   const { status, why, wait, pause } = renderMethods(render, localRenderAuthorizer(true));
   const remote = { ...ANONYMOUS_CALLER, address: '10.0.0.1' };
   expect(await status({}, remote)).toMatchObject({ resources: [], hidden: 4, configErrors: [] });
-  await expect(why({ dest: '/etc/db', resource: '', limit: 1, reveal: false }, remote)).rejects.toThrow(
-    DENIED,
-  );
+  await expect(
+    why({ dest: '/etc/db', resource: '', limit: 1, reveal: false, texts: false }, remote),
+  ).rejects.toThrow(DENIED);
   const waited = await wait({ revision: 1, timeoutMs: 1, key: Buffer.alloc(0), reveal: false }, remote);
   expect(JSON.stringify(waited)).not.toMatch(/exit 1|secret|wrong/);
   const local = (account: number | undefined) => ({
@@ -306,7 +306,7 @@ test('an unauthenticated caller sees no diff that may contain secrets of the hos
   const diff = '@@ -1 +1 @@\n-a\n+b\n';
   const explain = async (diffIsPrivate: boolean, address: string) => {
     const control = { ...render, why: async () => RenderWhyResponse.fromPartial({ diff, diffIsPrivate }) };
-    const request = { dest: '/etc/web', resource: '', limit: 1, reveal: false };
+    const request = { dest: '/etc/web', resource: '', limit: 1, reveal: false, texts: false };
     return (
       await renderMethods(control, localRenderAuthorizer(false)).why(request, {
         ...ANONYMOUS_CALLER,

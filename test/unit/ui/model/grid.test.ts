@@ -23,6 +23,31 @@ describe('the grid', () => {
     expect(columns.flatMap(({ files }) => files).sort()).toEqual(wide.sort());
   });
 
+  test('has one column for a file that is in another directory on each host', () => {
+    const views = ['a', 'b', 'c'].map((name) => {
+      const files = ['1', '2', '3', 'sites/4'].map((file) => `/tmp/try/ui/${name}/${file}`);
+      return host(name, files, name === 'b' ? [failed('/tmp/try/ui/b/2')] : []);
+    });
+    const columns = gridColumns(views);
+    expect(columns.map(({ name, count }) => [name, count])).toEqual([
+      ['1', 1],
+      ['2', 1],
+      ['3', 1],
+      ['sites/4', 1],
+    ]);
+    expect(gridRows(views, columns, true).map(({ cells }) => cells[1])).toMatchObject([
+      { badge: 'up_to_date', files: ['/tmp/try/ui/a/2'] },
+      { badge: 'failed', files: ['/tmp/try/ui/b/2'] },
+      { badge: 'up_to_date', files: ['/tmp/try/ui/c/2'] },
+    ]);
+    expect(gridColumns(views.slice(0, 1))[0]).toMatchObject({ group: '/tmp/try/ui/a', name: '1' });
+  });
+
+  test('keeps the different files of hosts apart', () => {
+    const views = [host('a', ['/etc/nginx/nginx.conf']), host('b', ['/etc/haproxy/haproxy.cfg'])];
+    expect(gridColumns(views).map(({ group }) => group)).toEqual(['/etc/haproxy', '/etc/nginx']);
+  });
+
   test('has one row for hosts in the same state, if there are many', () => {
     const views = Array.from({ length: 50 }, (_, at) =>
       host(`h${at}`, ['/x'], at === 7 ? [failed('/x')] : []),

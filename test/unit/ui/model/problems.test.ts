@@ -85,6 +85,13 @@ describe('a rollout that was halted', () => {
     expect(summarizeFleet(views, problems)).toBe('1 file failed on c and stopped the rollout');
   });
 
+  test('is blamed only on the files that it blocks', () => {
+    const all = [...views, host('f', ['/y'], [failed('/y')])];
+    expect(summarizeFleet(all, findProblems(all))).toBe(
+      '2 files failed on 2 hosts, and 1 of them stopped the rollout',
+    );
+  });
+
   test('at the first host has changed nothing', () => {
     const [problem] = findProblems(views.slice(2));
     expect(problem && problemAdvice(problem)).toBe(

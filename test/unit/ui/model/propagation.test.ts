@@ -44,3 +44,14 @@ test('a host that waits for a rollout slot hasn’t applied the change, nor has 
     changePropagation({ key: '/web/a', revision }, local, [waitingHost('a'), host('b', ['/web.conf'])]).done;
   expect([done(3), done(5), done(8)]).toEqual([2, 1, 0]);
 });
+
+test('a file has applied a change although another file of its host waits for a rollout slot', () => {
+  const local = {
+    resources: [{ dest: '/db.conf', name: '', status: undefined, cause: undefined, subtrees: ['/db'] }],
+  };
+  const done = (view: ReturnType<typeof host>) =>
+    changePropagation({ key: '/db/a', revision: 8 }, local, [view]).done;
+  expect(done(waitingHost('a'))).toBe(1);
+  // The file may be among the pending ones that the report leaves out.
+  expect(done(waitingHost('a', 2))).toBe(0);
+});

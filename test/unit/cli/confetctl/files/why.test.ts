@@ -70,7 +70,9 @@ async function why(more: Partial<RenderWhyResponse>, ...args: readonly string[])
 describe('render why', () => {
   test('sends the argument both as an absolute path and as a resource name', async () => {
     const { requests } = await why({}, 'web', '--limit', '7');
-    expect(requests).toEqual([{ dest: `${process.cwd()}/web`, resource: 'web', limit: 7, reveal: false }]);
+    expect(requests).toEqual([
+      { dest: `${process.cwd()}/web`, resource: 'web', limit: 7, reveal: false, texts: false },
+    ]);
   });
 
   test('says why a file is blocked, and how far it is behind', async () => {

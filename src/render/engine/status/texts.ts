@@ -1,0 +1,68 @@
+import {
+  FileText,
+  FileText_Omission as Omission,
+  type RenderWhyResponse,
+} from '../../../proto/generated/render.js';
+import { scopeOf } from '../desired/key-guard.js';
+import type { RenderFiles } from '../disk/files.js';
+import { sha256 } from '../disk/observe.js';
+import { OTHERS_READ } from '../disk/world-readable.js';
+import type { ManagedFile } from '../file/managed-file.js';
+
+/** Bounds for the size of a response: of the file, and of all its templates together. */
+const MAX_BYTES = 256 * 1024;
+const MAX_TEMPLATES = 20;
+
+type Disk = Pick<RenderFiles, 'resolve' | 'read'>;
+
+/** Reads a file and its templates for a caller who may read the file's keys. */
+export async function readFileTexts(
+  file: ManagedFile,
+  { sensitive, templateFiles }: Pick<RenderWhyResponse, 'sensitive' | 'templateFiles'>,
+  disk: Disk,
+): Promise<Pick<RenderWhyResponse, 'content' | 'templates'>> {
+  const content = sensitive ? omit(file.dest, Omission.SENSITIVE) : await readContent(file, disk);
+  // The secret of a sensitive file may be written in its template.
+  if (content.omitted === Omission.SENSITIVE) return { content, templates: [] };
+  const templates: FileText[] = [];
+  let remainingBytes = MAX_BYTES;
+  for (const path of templateFiles.slice(0, MAX_TEMPLATES)) {
+    const found = await read(path, disk);
+    const template = found ? truncate(path, found.content, remainingBytes) : omit(path, Omission.UNREADABLE);
+    remainingBytes -= template.text.length;
+    templates.push(template);
+  }
+  return { content, templates };
+}
+
+async function readContent({ dest, resource, record, history }: ManagedFile, disk: Disk): Promise<FileText> {
+  const found = await read(dest, disk);
+  if (found === undefined) return omit(dest, Omission.UNREADABLE);
+  // The mode may have changed since the file was last assessed.
+  if (resource.sensitive !== false && (found.mode & OTHERS_READ) === 0) return omit(dest, Omission.SENSITIVE);
+  // Permission for the keys covers only what was made from them, not whatever else is found at this path.
+  const { applied } = record.value;
+  if (applied?.sha256 !== sha256(found.content) || applied.scope !== scopeOf(resource))
+    return omit(dest, Omission.FOREIGN);
+  // Nothing records what a version from before the last restart has read.
+  const isPrivate = history.isPrivate || history.totals.succeededAt === 0;
+  return { ...truncate(dest, found.content, MAX_BYTES), isPrivate };
+}
+
+/** The file's status reports why it can't be read, so the error is dropped here. */
+function read(path: string, disk: Disk) {
+  return disk
+    .resolve(path)
+    .then((resolved) => disk.read(resolved))
+    .catch(() => undefined);
+}
+
+function truncate(path: string, content: Buffer, maxBytes: number): FileText {
+  // A copy, because a view would take its whole buffer along to the other thread.
+  const text = Buffer.copyBytesFrom(content, 0, maxBytes);
+  return FileText.fromPartial({ path, size: content.length, text });
+}
+
+function omit(path: string, omitted: Omission): FileText {
+  return FileText.fromPartial({ path, omitted });
+}

@@ -1,0 +1,61 @@
+import { type ByteString, type KeyRange, mapConcurrently } from '../../lib/index.js';
+import type { LeaseTimeToLiveResponse, RangeResponse } from '../../proto/generated/etcd_rpc.js';
+import { fromBase64 } from '../model/bytes.js';
+import { call, toNumber } from './gateway.js';
+import { rangeRequest } from './kv.js';
+
+export interface Lease {
+  /** In hexadecimal, as confetctl prints it. */
+  readonly id: string;
+  readonly keys: readonly ByteString[];
+  /** In seconds. */
+  readonly grantedTtl: number;
+  readonly remainingTtl: number;
+}
+
+export interface LeaseList {
+  /** The first leases, in the order of their first keys. */
+  readonly leases: readonly Lease[];
+  /** The number of further leases among the keys that were searched. */
+  readonly more: number;
+  /** Whether there are more than MAX_SEARCHED_KEYS keys. */
+  readonly isTruncated: boolean;
+}
+
+export const MAX_SEARCHED_KEYS = 10_000;
+const MAX_LEASES = 50;
+/** Without TLS, a browser has six connections for all tabs. */
+const CONCURRENCY = 3;
+
+/**
+ * Finds the leases of the keys in some ranges. It searches the keys, because etcd's own list of leases has no limit,
+ * and is denied to users who may not read all leased keys.
+ */
+export async function fetchLeases(ranges: readonly KeyRange[]): Promise<LeaseList> {
+  const keysByLease = new Map<string, Set<ByteString>>();
+  let remaining = MAX_SEARCHED_KEYS;
+  let isTruncated = false;
+  for (const range of ranges) {
+    // A limit of 0 would be no limit.
+    const request = { ...rangeRequest(range), keys_only: true, limit: remaining + 1 };
+    const { kvs = [] } = await call<RangeResponse>('/kv/range', request);
+    for (const { key, lease } of kvs.slice(0, remaining))
+      if (lease !== undefined)
+        keysByLease.set(lease, (keysByLease.get(lease) ?? new Set()).add(fromBase64(key)));
+    remaining -= kvs.length;
+    isTruncated = remaining < 0;
+    if (isTruncated) break;
+  }
+  const listed = [...keysByLease].slice(0, MAX_LEASES);
+  const leases = await mapConcurrently(listed, CONCURRENCY, async ([ID, keys]) => {
+    const { TTL, grantedTTL } = await call<LeaseTimeToLiveResponse>('/lease/timetolive', { ID });
+    const id = BigInt(ID).toString(16).padStart(16, '0');
+    return { id, keys: [...keys], grantedTtl: toNumber(grantedTTL), remainingTtl: toNumber(TTL) };
+  });
+  // A lease that has ended meanwhile has no granted TTL.
+  return {
+    leases: leases.filter(({ grantedTtl }) => grantedTtl > 0),
+    more: keysByLease.size - listed.length,
+    isTruncated,
+  };
+}

@@ -1,0 +1,35 @@
+import type { Badge } from './badges.js';
+import { BADGES_BY_SEVERITY } from './badges.js';
+import type { HostView } from './host.js';
+
+/** A hook, and the hosts on which it is in each state. */
+export interface FleetHook {
+  readonly name: string;
+  readonly subtrees: readonly string[];
+  /** The most severe state first. */
+  readonly states: readonly { readonly badge: Badge; readonly hosts: readonly string[] }[];
+}
+
+/** Lists the hooks of all hosts, those with a problem first. Hooks with the same name and keys count as one. */
+export function groupHooks(views: readonly HostView[]): readonly FleetHook[] {
+  const hooks = new Map<string, Omit<FleetHook, 'states'> & { readonly hosts: Map<Badge, string[]> }>();
+  for (const { host } of views)
+    for (const { name, subtrees, state } of host.report?.hooks ?? []) {
+      const key = JSON.stringify([name, subtrees]);
+      const hook = hooks.get(key) ?? { name, subtrees, hosts: new Map<Badge, string[]>() };
+      const badge = host.isAlive ? state : 'offline';
+      hook.hosts.set(badge, [...(hook.hosts.get(badge) ?? []), host.name]);
+      hooks.set(key, hook);
+    }
+  const hasFailed = ({ states }: FleetHook) => Number(states.some(({ badge }) => badge === 'failed'));
+  return [...hooks.values()]
+    .map(({ name, subtrees, hosts }) => ({
+      name,
+      subtrees,
+      states: BADGES_BY_SEVERITY.filter((badge) => hosts.has(badge)).map((badge) => ({
+        badge,
+        hosts: hosts.get(badge) ?? [],
+      })),
+    }))
+    .sort((a, b) => hasFailed(b) - hasFailed(a) || a.name.localeCompare(b.name));
+}
