@@ -1,14 +1,13 @@
-import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
 import type { BootedHost } from '../../support/booted-host.js';
 import { Page } from '../operations/lan.js';
 
-const readme = new Page('README.md', readFileSync('README.md', 'utf8'));
+const page = new Page('how-to/nginx.md');
 
-/** Gives a host the README's files for nginx, and a web server on port 8001 that responds with `hello`. */
+/** Gives a host the files of docs/how-to/nginx.md, and a web server on port 8001 that responds with `hello`. */
 export async function addReadmeExample(host: BootedHost): Promise<void> {
   for (const name of ['templates/nginx.conf.hbs', 'conf.d/nginx.toml'])
-    await host.write(`/etc/confetd/${name}`, readme.block(name));
+    await host.write(`/etc/confetd/${name}`, page.block(name));
   await host.write(
     '/usr/local/lib/hello.pl',
     String.raw`$SIG{PIPE} = 'IGNORE';

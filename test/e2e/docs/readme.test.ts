@@ -1,45 +1,23 @@
-import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Child, type Result, run } from '../../support/child.js';
-import {
-  claimPort,
-  Daemon,
-  eventually,
-  runConfetd,
-  scratch,
-  waitForFile,
-  writeFiles,
-} from '../../support/daemon.js';
+import { cpSync, existsSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { type Result, run } from '../../support/child.js';
+import { claimPort, Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 import { peer, peers } from '../../support/peers.js';
-import { CONFETCTL, CONFETD, type CommandLine, inShell } from '../../support/programs.js';
+import { CONFETCTL, CONFETD } from '../../support/programs.js';
+import { Page } from '../operations/lan.js';
 import { fencesOf } from './resource-page.js';
+import { exec, freeLoopbackNetwork, pathWith, Terminal } from './terminal.js';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
 const page = readFileSync(join(ROOT, 'README.md'), 'utf8');
 const fences = fencesOf(page);
-
-/** Returns the only code block that contains this text. */
-function block(what: string): string {
-  const [found, ...more] = fences.filter(({ text }) => text.includes(what));
-  if (found === undefined || more.length > 0) throw new Error(`not in one block of README.md: ${what}`);
-  return found.text;
-}
-
-/** Creates shell scripts in a new directory, and returns a PATH that starts with it. */
-function programs(directory: string, scripts: Readonly<Record<string, string>>): string {
-  const bin = join(directory, 'bin');
-  for (const [name, script] of Object.entries(scripts)) {
-    writeFiles(bin, { [name]: `#!/bin/sh\n${script}\n` });
-    chmodSync(join(bin, name), 0o755);
-  }
-  return `${bin}:/usr/sbin:/sbin:${process.env.PATH}`;
-}
-
-const exec = (program: CommandLine): string => `exec ${inShell(program)} "$@"`;
+const block = (label: string): string => new Page('README.md', page).block(label);
+const SAMPLE_FILES = ['out/nginx.conf', 'out/haproxy.cfg'];
 
 test('the page is short and has no broken links', () => {
   expect(page.split('\n').length).toBeLessThanOrEqual(120);
+  expect(page.split(/\s+/).length).toBeLessThanOrEqual(1_100);
   for (const [, path = ''] of page.matchAll(/(?:\]\(|src(?:set)?=")(?!http)([^)#"]+)/g))
     expect([path, existsSync(join(ROOT, path))]).toEqual([path, true]);
 });
@@ -76,91 +54,107 @@ test('the setup commands come first, and match package.json', () => {
   expect(number(required)).toBeGreaterThanOrEqual(number(engines.node.replace('>=', '')));
 });
 
-test('every block is used by a test of this file', () => {
-  const used = [
-    'npm ci',
-    'confetctl register',
-    'curl',
-    '[template]',
-    'events {}',
-    '--data-dir',
-    '--onetime',
-    '[[hook]]',
-    'certs init',
-  ].map(block);
-  expect(new Set(used)).toEqual(new Set(fences.map(({ text }) => text)));
+/** Runs what `npm start` runs, in a copy of the samples. `here` replaces their ports, which may be in use, by free ones. */
+async function startDemo() {
+  const directory = scratch();
+  for (const name of ['conf.d', 'templates'])
+    cpSync(join(ROOT, name), join(directory, name), { recursive: true });
+  const ports = new Map<string, number>();
+  for (const port of ['8080', '8081', '8001', '8002']) ports.set(port, await claimPort());
+  const here = (text: string): string => text.replace(/\b\d{4}\b/g, (port) => `${ports.get(port) ?? port}`);
+  for (const name of ['templates/nginx.conf.tmpl', 'templates/haproxy.cfg.hbs'])
+    writeFiles(directory, { [name]: here(readFileSync(join(directory, name), 'utf8')) });
+  const daemon = await Daemon.start({ cwd: directory, args: ['--demo', '--confdir', '.'] });
+  const env = {
+    PATH: pathWith({
+      npx: `program=$1; shift; [ $program = confetd ] || ${exec(CONFETCTL)}; ${exec(CONFETD)}`,
+    }),
+    ETCDCTL_ENDPOINTS: daemon.endpoint,
+  };
+  onTestFinished(async () => {
+    await daemon.stop();
+    await run('/bin/sh', ['-c', 'kill $(cat out/*.pid)'], { cwd: directory });
+  });
+  await eventually(() => SAMPLE_FILES.map((name) => readFileSync(join(directory, name))));
+  return { directory, daemon, env, here };
+}
+
+test('the excerpts are parts of the samples', () => {
+  const flat = (text: string): string => text.replace(/^ +/gm, '');
+  expect(flat(readFileSync(join(ROOT, 'templates/haproxy.cfg.hbs'), 'utf8'))).toContain(block('template'));
+  expect(readFileSync(join(ROOT, 'conf.d/changes.toml'), 'utf8')).toContain(block('conf.d/changes.toml'));
 });
 
-describe.skipIf(!peers('nginx', 'haproxy'))('with a real nginx and HAProxy', () => {
-  let directory: string;
-  let daemon: Daemon;
-  let ports: Record<string, string>;
-  let env: Readonly<Record<string, string>>;
+test('the three jobs and the three hosts work as typed, one after the other in one terminal', async () => {
+  const { directory, env, here } = await startDemo();
+  const terminal = new Terminal(directory, env);
+  const network = freeLoopbackNetwork();
+  const inline = (start: string): string =>
+    page.match(/(?<=`)[^`\n]+(?=`)/g)?.find((code) => code.startsWith(start)) ?? `the page lacks ${start}`;
+  const type = async (commands: string): Promise<string> => {
+    const { output, failed } = await terminal.type(here(commands).replace(/127\.0\.0\.(?=[2-4])/g, network));
+    expect(failed, output).toEqual([]);
+    return output;
+  };
+  expect(fences.filter(({ language }) => language === 'sh').map(({ info }) => info)).toEqual([
+    ...['', 'put', 'nginx', 'one-shot', 'hook', 'hosts'],
+  ]);
 
-  /** Substitutes free ports for the fixed ones of the samples, which may be in use. */
-  const here = (text: string): string =>
-    Object.entries(ports).reduce((all, [port, free]) => all.replaceAll(port, free), text);
-  const shell = (commands: string): Promise<Result> =>
-    run('/bin/sh', ['-ec', here(commands)], { cwd: directory, env });
+  expect((await type(block('put'))).match(/^out\/[\w.]+(?=: +server )/gm)).toEqual(SAMPLE_FILES);
 
-  beforeAll(async () => {
-    directory = scratch();
-    for (const name of ['conf.d', 'templates'])
-      cpSync(join(ROOT, name), join(directory, name), { recursive: true });
-    ports = {};
-    for (const port of ['8080', '8081', '8001', '8002']) ports[port] = `${await claimPort()}`;
-    for (const name of ['nginx.conf.tmpl', 'haproxy.cfg.hbs'])
-      writeFiles(directory, {
-        [`templates/${name}`]: here(readFileSync(join(directory, 'templates', name), 'utf8')),
-      });
-    daemon = await Daemon.start({ cwd: directory, args: ['--demo', '--confdir', '.'] });
-    ports = { ...ports, '2379': `${daemon.clientPort}` };
-    env = {
-      PATH: programs(directory, { npx: `shift; ${exec(CONFETCTL)}` }),
-      ETCDCTL_ENDPOINTS: daemon.endpoint,
-    };
-    await eventually(() =>
-      ['nginx.conf', 'haproxy.cfg'].map((name) => readFileSync(join(directory, 'out', name))),
-    );
-  });
-  afterAll(async () => {
-    await shell('kill $(cat out/haproxy.pid)');
-    await daemon?.stop();
-  });
-
-  test('the commands in "Try it" work as documented', async () => {
-    // Behaves like an interactive shell: it has job control and reads one command at a time.
-    const terminal = new Child('/bin/bash', ['-m'], { cwd: directory, env, open: true });
-    const type = (text: string): void => terminal.write(here(text));
-    const shown = { what: () => terminal.output };
-    const responses = async (): Promise<string> => (await shell(block('curl'))).stdout;
-    type(block('confetctl register'));
+  if (peers('nginx')) {
+    const responses = (): Promise<string> => type(`${inline('curl ')} -s; ${inline('curl ')} -s`);
+    expect(await type(block('nginx'))).not.toContain('emerg');
     // Either server may be the first.
-    await eventually(async () => expect(['a\nb\n', 'b\na\n']).toContain(await responses()), shown);
-    expect(terminal.output).not.toContain('emerg');
-    type(`${/`(kill [^`]+)`/.exec(page)?.[1]}\n`);
-    await eventually(async () => expect(await responses()).toBe('a\na\n'), shown);
-    for (const name of ['nginx.conf', 'haproxy.cfg'])
-      await waitForFile(join(directory, 'out', name), (text) => !text.includes(here('127.0.0.1:8002')));
+    await eventually(async () => expect(['a\nb\n', 'b\na\n']).toContain(await responses()));
+    await type(inline('kill %2'));
+    for (const name of SAMPLE_FILES)
+      await waitForFile(join(directory, name), (text) => !text.includes(here('127.0.0.1:8002')));
+    await eventually(async () => expect(await responses()).toBe('a\na\n'));
     await eventually(async () =>
-      expect((await shell('npx confetctl render status')).stdout).toMatch(
+      expect(await type('npx confetctl render status')).toMatch(
         /^up to date +out\/nginx\.conf +rev \d+, loaded by nginx$/m,
       ),
     );
-    type('kill %1; wait; exit\n');
-    await terminal.exited;
-    const stop = /`(nginx [^`]* -s stop)`/.exec(page)?.[1] ?? '';
-    expect((await shell(stop)).code).toBe(0);
-  });
+    await type(inline('kill %1;'));
+    await eventually(() => expect(existsSync(join(directory, 'out/nginx.pid'))).toBe(false));
+  }
 
-  test('the samples document how to start each service, which is reloaded from then on', async () => {
+  expect(await type(block('one-shot'))).toMatch(/^port = 9000$/m);
+
+  const change = (await type(block('hook'))).trim().split('\n').at(-1) ?? '';
+  expect(JSON.parse(change)).toMatchObject({ key: '/services/api/a', value: '127.0.0.1:8003' });
+
+  const hosts = await type(block('hosts'));
+  expect(hosts.match(/ is healthy/g)).toHaveLength(3);
+  expect(hosts.match(/^out\/hosts\/.*/gm)).toEqual(
+    ['a', 'b', 'c'].map((host) => `out/hosts/${host}/out/app.conf:port = 9090`),
+  );
+  // etcdctl and curl can use the cluster too, but only with a certificate.
+  expect(await type(`${peer('etcdctl') ?? 'npx confetctl'} put /a b`)).toBe('OK\n');
+  const curl = `curl -s --cacert $ETCDCTL_CACERT https://${network}3:2379/v2/keys/a?quorum=true`;
+  expect(await type(`${curl} --cert $ETCDCTL_CERT --key $ETCDCTL_KEY`)).toContain('"value":"b"');
+  expect(await terminal.type(curl)).toMatchObject({ output: '', failed: [expect.any(String)] });
+
+  await type(inline('kill %1 %2 %3'));
+  expect(await type('jobs -r')).toBe('');
+});
+
+test.skipIf(!peers('nginx', 'haproxy'))(
+  'the samples document how to start each service, which is reloaded from then on',
+  async () => {
+    const { directory, daemon, env, here } = await startDemo();
+    const shell = (commands: string): Promise<Result> =>
+      run('/bin/sh', ['-ec', `PATH=$PATH:/usr/sbin; ${commands}`], { cwd: directory, env });
     for (const name of ['nginx', 'haproxy']) {
       const start = /started with: (.+)/.exec(
         readFileSync(join(directory, `conf.d/${name}.toml`), 'utf8'),
       )?.[1];
       expect((await shell(start ?? 'false')).code).toBe(0);
     }
-    expect((await shell('npx confetctl put --wait /services/health/a 127.0.0.1:2379')).code).toBe(0);
+    expect(
+      (await shell(`npx confetctl put --wait /services/health/a 127.0.0.1:${daemon.clientPort}`)).code,
+    ).toBe(0);
     // HAProxy forwards the path unchanged, and confetd serves /health.
     const urls = ['http://127.0.0.1:8080/health/health', 'http://127.0.0.1:8081/health/'];
     await eventually(async () => {
@@ -176,124 +170,5 @@ describe.skipIf(!peers('nginx', 'haproxy'))('with a real nginx and HAProxy', () 
     ).toEqual([true, true]);
     expect(readFileSync(join(directory, 'out/changes.log'), 'utf8')).toContain('"/services/health/a"');
     expect((await shell('nginx -p out -c nginx.conf -s stop')).code).toBe(0);
-  });
-
-  test('the example of "Your own files" passes its own check, and its nginx is reloaded', async () => {
-    const host = scratch();
-    const port = await claimPort();
-    mkdirSync(join(host, 'etc/nginx'), { recursive: true });
-    const dest = join(host, 'etc/nginx/nginx.conf');
-    for (const { language, info, text } of fences.filter(({ info }) => info !== '')) {
-      expect([language, dirname(info)]).toEqual(
-        info.endsWith('.toml') ? ['toml', 'conf.d'] : ['hbs', 'templates'],
-      );
-      writeFiles(host, {
-        [info]: text
-          .replace('/etc/nginx/nginx.conf', dest)
-          .replace('listen 80;', `listen 127.0.0.1:${port};`)
-          .replace(
-            'service = "nginx"',
-            `service = { name = "nginx", config = "${dest}", pid_file = "${host}/nginx.pid" }`,
-          ),
-      });
-    }
-    // Wraps the system's nginx so that it uses the test's directory and configuration file.
-    const global = `pid ${host}/nginx.pid; error_log ${host}/error.log;`;
-    const PATH = programs(host, {
-      nginx: `case "$*" in *-c*) ;; *) set -- -c ${dest} "$@";; esac; exec /usr/sbin/nginx -p ${host} -g '${global}' "$@"`,
-    });
-    const own = await Daemon.start({ cwd: host, args: ['--confdir', host], env: { PATH } });
-    await eventually(() => expect(readFileSync(dest, 'utf8')).toContain(`listen 127.0.0.1:${port}`), {
-      what: () => own.process.output,
-    });
-    expect((await run(join(host, 'bin/nginx'), [])).code).toBe(0);
-    const { code, stderr } = await own.confetctl('put', '--wait', '/services/store/a', own.endpoint);
-    expect([code, stderr]).toEqual([0, '']);
-    await eventually(async () => {
-      const response = await fetch(`http://127.0.0.1:${port}/store/health`);
-      expect(await response.text()).toBe('{"health":"true"}');
-    });
-    expect((await run(join(host, 'bin/nginx'), ['-s', 'stop'])).code).toBe(0);
-    await own.stop();
-  });
-});
-
-test('both documented ways to run confetd work', async () => {
-  const [own = '', remote = ''] = block('--data-dir').trim().split('\n');
-  const directory = scratch();
-  writeFiles(directory, {
-    'templates/a.tmpl': '{{getv "/a" "none"}}\n',
-    'conf.d/a.toml': '[template]\nsrc = "a.tmpl"\ndest = "a.out"\n',
-  });
-  const words = (line: string): string[] => line.split(' ').slice(1);
-  expect(words(own)).toEqual(['--data-dir', '/var/lib/confetd']);
-  const store = await Daemon.start({ cwd: directory, args: ['--confdir', '.'] });
-  await store.confetctl('put', '/a', 'from the store');
-  const other = scratch();
-  const flags = words(remote).map((word) => word.replace('http://10.0.0.1:2379', store.url));
-  const { code } = await runConfetd(['--onetime', ...flags, '--confdir', directory], { cwd: other });
-  expect(code).toBe(0);
-  expect(readFileSync(join(other, 'a.out'), 'utf8')).toBe('from the store\n');
-  await store.stop();
-});
-
-test('the one-shot renders the example of "Your own files" from the environment, and then runs nginx', async () => {
-  const directory = scratch();
-  writeFiles(directory, {
-    'conf.d/nginx.toml': block('[template]').replace('/etc/nginx/', '').replace('service = "nginx"', ''),
-    'templates/nginx.conf.hbs': block('events {}'),
-  });
-  const PATH = programs(directory, { confetd: exec(CONFETD), nginx: 'cat nginx.conf' });
-  const env = { PATH, CONFD_CONFDIR: directory };
-  expect(await run('/bin/sh', ['-ec', block('--onetime')], { cwd: directory, env })).toMatchObject({
-    code: 0,
-    stdout: expect.stringMatching(/upstream web {\s+server 10.0.0.7:80;/),
-  });
-});
-
-test('the hook runs its command for a changed key', async () => {
-  const directory = scratch();
-  writeFiles(directory, { 'conf.d/notify.toml': block('[[hook]]') });
-  const env = { PATH: programs(directory, { logger: `echo "$1" >> ${directory}/syslog` }) };
-  const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', '.'], env });
-  // A key that was written before the hook started doesn't trigger it.
-  let port = 80;
-  await eventually(async () => {
-    await daemon.confetctl('put', '/services/web/a', `10.0.0.7:${port++}`);
-    expect(readFileSync(join(directory, 'syslog'), 'utf8')).toContain('changed: /services/web/a\n');
-  });
-  await daemon.stop();
-});
-
-test('three hosts with certificates form a cluster, which etcdctl and curl can use, too', async () => {
-  const directory = scratch();
-  const env = {
-    PATH: programs(directory, {
-      npx: `program=$1; shift; [ $program = confetd ] || ${exec(CONFETCTL)}; ${exec(CONFETD)}`,
-    }),
-  };
-  // Use other loopback addresses, on which the default ports are free.
-  const network = `127.${1 + Math.floor(Math.random() * 250)}.${Math.floor(Math.random() * 250)}.`;
-  const lines = block('certs init').replaceAll('127.0.0.', network).trim().split('\n');
-  const [init = '', start = '', check = ''] = lines;
-  expect((await run('/bin/sh', ['-ec', init], { cwd: directory, env })).code).toBe(0);
-  const [, command = ''] = /do (npx .*) & done$/.exec(start) ?? [];
-  const members = ['a', 'b', 'c'].map(
-    (host) => new Child('/bin/sh', ['-c', `host=${host}; exec ${command}`], { cwd: directory, env }),
-  );
-  const shell = (commands: string): Promise<Result> =>
-    run('/bin/sh', ['-ec', `. certs/admin/env; ${commands}`], { cwd: directory, env });
-  await eventually(
-    async () => {
-      const { code, stdout } = await shell(check);
-      expect([code, stdout.match(/ is healthy/g)?.length]).toEqual([0, 3]);
-    },
-    { timeoutMs: 60_000, what: () => members.map(({ output }) => output).join('\n') },
-  );
-  const etcdctl = peer('etcdctl');
-  if (etcdctl !== undefined) expect((await shell(`${etcdctl} put /a b`)).stdout).toBe('OK\n');
-  else expect((await shell('npx confetctl put /a b')).stdout).toBe('OK\n');
-  const curl = 'curl -sS --cacert $ETCDCTL_CACERT --cert $ETCDCTL_CERT --key $ETCDCTL_KEY';
-  expect((await shell(`${curl} https://${network}3:2379/v2/keys/a`)).stdout).toContain('"value":"b"');
-  expect((await shell(`curl -sS --cacert $ETCDCTL_CACERT https://${network}3:2379/health`)).stdout).toBe('');
-}, 90_000);
+  },
+);

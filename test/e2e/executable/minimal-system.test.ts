@@ -6,7 +6,7 @@ import { Reader } from '../how-to/reader.js';
 import { Page } from '../operations/lan.js';
 import { applyDockerfile, Container, canRunContainers, initOf } from './container.js';
 
-const README = readFileSync('README.md', 'utf8');
+const NGINX_PAGE = readFileSync('docs/how-to/nginx.md', 'utf8');
 const HEALTH = 'confetd ctl endpoint health --dial-timeout 30s --command-timeout 30s';
 
 describe.skipIf(!canRunContainers())(
@@ -40,16 +40,16 @@ describe.skipIf(!canRunContainers())(
       expect(await container.run(withOtherProgram, { env })).toMatchObject({ code: 7, stdout: '1\n' });
     });
 
-    describe("the README's load balancer", () => {
-      const inReadme = (pattern: RegExp): string =>
-        pattern.exec(README)?.[0] ?? `the README lacks ${pattern}`;
+    describe('docs/how-to/nginx.md', () => {
+      const inPage = (pattern: RegExp): string =>
+        pattern.exec(NGINX_PAGE)?.[0] ?? `the page lacks ${pattern}`;
 
-      /** Has the README's files, and a web server on port 8001. */
+      /** Has the page's files, and a web server on port 8001. */
       async function loadBalancer(): Promise<Container> {
         const container = await Container.create();
         const files = scratch();
         for (const name of ['templates/nginx.conf.hbs', 'conf.d/nginx.toml'])
-          writeFiles(files, { [name]: new Page('README.md', README).block(name) });
+          writeFiles(files, { [name]: new Page('how-to/nginx.md').block(name) });
         await container.copy(files, '/etc/confetd');
         const script = "http.createServer((_, r) => r.end('hello')).listen(8001, () => console.log('ready'))";
         const server = container.outside.spawn(0, [process.execPath, '-e', script]);
@@ -63,17 +63,17 @@ describe.skipIf(!canRunContainers())(
       test('follows the keys of a daemon, which checks the file and reloads nginx', async () => {
         const container = await loadBalancer();
         await container.sh('ln -s confetd /usr/bin/confetctl');
-        const host = container.start(['sh', '-ec', `nginx; ${inReadme(/^confetd --data-dir .*/m)} & wait`]);
+        const host = container.start(['sh', '-ec', `nginx; ${inPage(/^confetd --data-dir .*/m)} & wait`]);
         await container.sh(HEALTH);
         expect(await get(container)).toContain('404');
-        await container.sh(inReadme(/(?<=`)confetctl put --wait \/services[^`]+/));
+        await container.sh(inPage(/(?<=`)confetctl put --wait \/services[^`]+/));
         await host.printed('nginx uses the files');
         await eventually(async () => expect(await get(container)).toBe('hello'));
       });
 
       test('starts from the environment', async () => {
         const container = await loadBalancer();
-        const command = inReadme(/^SERVICES_WEB_A=.*/m).replace('10.0.0.7:80', '127.0.0.1:8001');
+        const command = inPage(/^SERVICES_WEB_A=.*/m).replace('10.0.0.7:80', '127.0.0.1:8001');
         const nginx = container.start(['sh', '-c', command]);
         await eventually(async () => expect(await get(container)).toBe('hello'), {
           what: () => nginx.output,
