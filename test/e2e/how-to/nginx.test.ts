@@ -28,7 +28,7 @@ test('the preview shows the change and writes nothing, and the next step install
   expect(readFileSync(join(etc, 'nginx/nginx.conf'), 'utf8')).toBe('# original\n');
 
   expect((await reader.run(belowEtc('install'))).code).toBe(0);
-  expect(readdirSync(join(etc, 'confetd'), { recursive: true }).sort()).toEqual([
+  expect(readdirSync(join(etc, 'confetd'), { recursive: true, encoding: 'utf8' }).sort()).toEqual([
     'conf.d',
     'conf.d/nginx.toml',
     'templates',
