@@ -5,7 +5,7 @@ import { Daemon, eventually, runConfetd, scratch, writeFiles } from '../../suppo
 
 const RECIPE = `check_cmd = "grep -q '^good' {{src}}"
 proof = { exit = true }
-
+programs = ["app"]
 [settings]
 config = "app.out"
 `;

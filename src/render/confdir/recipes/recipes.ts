@@ -151,7 +151,15 @@ export function recipesFromCopies(copies: readonly Pick<ConfdFile, 'name' | 'tex
 function parse(path: string, bytes: Buffer, file: string): ParsedRecipe {
   const name = serviceName(path);
   const base = shippedRecipes.names.includes(name) ? shippedRecipes.read(name) : undefined;
-  return readRecipe(bytes, file, name, base === undefined || 'error' in base ? undefined : base);
+  const parsed = readRecipe(bytes, file, name, base === undefined || 'error' in base ? undefined : base);
+  if (parsed.recipe === undefined || canFindProcess(parsed.recipe)) return parsed;
+  const advice = `programs is missing: confetd needs the name of the service's main process, as in programs = [${JSON.stringify(name)}]. Without it, only a systemd unit can be found, by the setting unit and no pid_file`;
+  return { problems: [...parsed.problems, fileProblem(file, advice)], recipe: undefined };
+}
+
+/** A service that can't be found would count as stopped, so its files would be replaced without a reload. */
+function canFindProcess({ programs, settings }: Recipe): boolean {
+  return programs.length > 0 || (settings.has('unit') && !settings.has('pid_file'));
 }
 
 function serviceName(path: string): string {

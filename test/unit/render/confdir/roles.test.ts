@@ -9,6 +9,7 @@ const RECIPE = `check_cmd = "check {{src}}"
 restart = true
 restart_for = ["^port .*"]
 proof = { exit = true }
+programs = ["app"]
 settings = { config = "/etc/dns.conf", zone_dir = "/var/z[1]" }
 
 [roles.main]

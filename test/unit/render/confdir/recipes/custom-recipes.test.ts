@@ -17,6 +17,7 @@ useDirectory();
 const recipe = (name: string, ...lines: readonly string[]) =>
   write(`../services/${name}.toml`, lines.join('\n'));
 const options: LoadOptions = {};
+const PROGRAMS = 'programs = ["billingd"]';
 
 async function read(previous: readonly ConfdFile[] = []): Promise<Generation> {
   const reserved = reservedDirectories(root, options);
@@ -36,7 +37,7 @@ const messages = ({ problems }: Generation) =>
 describe('a recipe in CONFDIR/services', () => {
   it('extends the recipe of the package, or adds one', async () => {
     await recipe('nginx', 'reload_cmd = "service nginx reload"');
-    await recipe('billing', 'reload_signal = "SIGUSR1"', 'proof = { sockets = true }');
+    await recipe('billing', 'reload_signal = "SIGUSR1"', 'proof = { sockets = true }', PROGRAMS);
     await write('a.toml', template('service = "nginx"'));
     await write('b.toml', template('service = "billing"').replace('a.conf', 'b.conf'));
     const now = await read();
@@ -53,11 +54,25 @@ describe('a recipe in CONFDIR/services', () => {
     expect(reloads(now)).toEqual([expect.anything()]);
   });
 
+  it.each([
+    ['nothing', '', false],
+    ['a PID file', 'pid_file = "/run/billing.pid"', false],
+    ['a PID file and a unit', 'pid_file = "/run/billing.pid"\nunit = "billing.service"', false],
+    ['a unit', 'unit = "billing.service"', true],
+  ])(
+    'without programs, and with %s, is valid only if its service can be found',
+    async (_name, settings, isValid) => {
+      await recipe('billing', 'reload_cmd = "one"', 'proof = { exit = true }', '[settings]', settings);
+      await write('a.toml', template('service = "nginx"'));
+      expect(messages(await read())).toEqual(isValid ? [] : [expect.stringContaining('programs is missing')]);
+    },
+  );
+
   it('stays in use in its last valid version, also for new resources and after a restart', async () => {
-    await recipe('billing', 'reload_cmd = "one"', 'proof = { exit = true }');
+    await recipe('billing', 'reload_cmd = "one"', 'proof = { exit = true }', PROGRAMS);
     await write('a.toml', template('service = "billing"'));
     const first = await read();
-    await recipe('billing', 'reload_cmd = "two"', 'prof = { exit = true }');
+    await recipe('billing', 'reload_cmd = "two"', 'prof = { exit = true }', PROGRAMS);
     await write('b.toml', template('service = "billing"').replace('a.conf', 'b.conf'));
     const error = 'services/billing.toml:2: unknown key prof: did you mean proof?';
     for (const previous of [first.files, restored(first)]) {
@@ -66,7 +81,7 @@ describe('a recipe in CONFDIR/services', () => {
       expect(reloads(now)).toEqual([{ command: 'one' }, { command: 'one' }]);
       expect(reloads(await read(restored(now)))).toEqual(reloads(now));
     }
-    await recipe('billing', 'reload_cmd = "two"', 'proof = { exit = true }');
+    await recipe('billing', 'reload_cmd = "two"', 'proof = { exit = true }', PROGRAMS);
     const last = await read(first.files);
     expect([messages(last), reloads(last)]).toEqual([[], [{ command: 'two' }, { command: 'two' }]]);
   });
@@ -84,7 +99,7 @@ describe('a recipe in CONFDIR/services', () => {
   });
 
   it('is remembered while a previous version of a resource needs it, even if its file is removed', async () => {
-    await recipe('billing', 'reload_cmd = "one"', 'proof = { exit = true }');
+    await recipe('billing', 'reload_cmd = "one"', 'proof = { exit = true }', PROGRAMS);
     await write('a.toml', template('service = "billing"'));
     const first = await read();
     await rename(join(root, 'services'), join(root, 'moved'));

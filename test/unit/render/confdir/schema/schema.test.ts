@@ -136,7 +136,7 @@ test('a service can be a shipped recipe, a systemd unit or a custom recipe, with
     '{ name = "haproxy", socket = "/a" }',
   ])
     expect([service, schemaAccepts(template(`service = ${service}`))]).toEqual([service, true]);
-  const text = 'reload_cmd = "true"\nproof = { exit = true }\n[settings]\nport = "80"\n';
+  const text = 'programs = ["app"]\nreload_cmd = "true"\nproof = { exit = true }\n[settings]\nport = "80"\n';
   const custom = confdSchema(recipesFromCopies([{ name: '../services/app.toml', text }]));
   const toml = template('service = { name = "app", port = "81" }');
   expect([schemaAccepts(toml), schemaAccepts(toml, custom)]).toEqual([false, true]);
