@@ -68,7 +68,7 @@ export class ClientApi extends Listener {
     const gateway =
       options.servesJson === false ? [] : gatewayRoutes(services, context, counts, options.versions);
     const v2 = options.servesV2 === false ? [] : v2Routes(methods, clock);
-    const page = options.page === undefined ? [] : pageRoutes(options.page);
+    const page = options.page === undefined ? [] : pageRoutes(options.page, options.pageToken);
     const http = httpRouter([...pathRoutes(methods.paths, PATH_FORMATTERS), ...gateway, ...v2, ...page], {
       maxBodyBytes: methods.limits.maxRequestBytes,
       requestBudget,

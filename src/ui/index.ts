@@ -10,12 +10,19 @@
  * This file is the entry point of the browser's bundle (build.mjs). No other module imports src/ui.
  */
 
+import { takePageToken } from './api/page-token.js';
 import { maintainConnection, reconnect } from './live.js';
 import { mountPage } from './page.js';
+import { guardPendingEdits } from './pending-edits.js';
 import { onHashChange } from './route.js';
 
+takePageToken();
 void maintainConnection();
-addEventListener('hashchange', onHashChange);
+guardPendingEdits();
+addEventListener('hashchange', () => {
+  if (takePageToken()) reconnect();
+  onHashChange();
+});
 // The watch may not notice that its connection died while a laptop was asleep.
 addEventListener('online', reconnect);
 // Lets the browser paint the static header while the first requests are in flight. A hidden tab is never painted.

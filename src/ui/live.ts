@@ -252,5 +252,5 @@ async function reloadIfUpgraded(): Promise<void> {
   const etag = response?.ok ? (response.headers.get('etag') ?? undefined) : undefined;
   runningEtag ??= etag;
   if (etag === undefined || etag === runningEtag) return;
-  if (document.querySelector('textarea, dialog[open]') === null) location.reload();
+  if (document.querySelector('textarea, dialog[open], .pending-edits') === null) location.reload();
 }

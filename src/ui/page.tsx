@@ -8,6 +8,7 @@ import { FilePage } from './views/hosts/file.js';
 import { HostPage } from './views/hosts/host.js';
 import { OverviewPage } from './views/hosts/overview.js';
 import { KeysPage } from './views/keys/keys.js';
+import { PendingTransaction } from './views/keys/transaction.js';
 import { UndoDialog } from './views/keys/undo.js';
 import { AccessDenied, SignIn } from './views/sign-in.js';
 
@@ -17,6 +18,7 @@ function Page() {
       <Header />
       <StatusLine />
       <main>
+        <PendingTransaction />
         <View />
       </main>
       <UndoDialog />

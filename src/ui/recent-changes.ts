@@ -1,10 +1,14 @@
 import { type KeyRange, withoutReserved } from '../lib/index.js';
 import { type Change, fetchHistory } from './api/history.js';
+import type { ChangesSince } from './model/impact.js';
+import { groupByRevision, MAX_TXN_KEYS } from './model/transactions.js';
 
-/** Number of recent changes to keep, and of older ones to load at once. */
+/** Number of recent revisions to keep, and of older ones to load at once. */
 const PAGE_SIZE = 30;
+/** The most changes that one request asks for. */
+const MAX_LIMIT = 1_000;
 
-/** The most recent key changes, newest first, updated incrementally. */
+/** The key changes of the most recent revisions, newest first, updated incrementally. */
 export class RecentChanges {
   readonly #ranges: readonly KeyRange[];
   #changes: readonly Change[] = [];
@@ -21,9 +25,9 @@ export class RecentChanges {
   /** Fetches the changes since the last call. `eventCount` estimates their number, which sizes the first request. */
   async read(eventCount: number): Promise<void> {
     const since = this.#changes[0]?.revision ?? 0;
-    const limit = Math.min(eventCount, this.#capacity);
-    const fetched = await this.#fetchAll(since, limit, this.#capacity);
-    this.#changes = newestFirst([...fetched, ...this.#changes]).slice(0, this.#capacity);
+    const count = this.#capacity;
+    const { changes } = await fetchRevisions(this.#ranges, { since, upTo: 0, count, expected: eventCount });
+    this.#changes = newestRevisions([...changes, ...this.#changes], this.#capacity);
   }
 
   /** Adds older changes. Returns false if there are none. */
@@ -31,50 +35,76 @@ export class RecentChanges {
     const last = this.#changes.at(-1);
     if (last === undefined) return false;
     this.#capacity += PAGE_SIZE;
-    // The last revision may have changed more keys than those that are known.
-    const knownKeys = this.#changes
-      .filter(({ revision }) => revision === last.revision)
-      .map(({ key }) => key);
-    const minCount = PAGE_SIZE + knownKeys.length;
-    const fetched = (await this.#fetchAll(0, minCount, minCount, last.revision)).filter(
-      ({ revision, key }) => revision < last.revision || !knownKeys.includes(key),
-    );
+    const query = { since: 0, upTo: last.revision - 1, count: PAGE_SIZE, expected: PAGE_SIZE };
+    const { changes } = await fetchRevisions(this.#ranges, query);
     // If `last` was evicted by new changes in the meantime, appending would leave a gap.
     if (this.#changes.includes(last))
-      this.#changes = [...this.#changes, ...newestFirst(fetched).slice(0, PAGE_SIZE)];
-    return fetched.length > 0;
-  }
-
-  async #fetchAll(...query: [since: number, limit: number, minCount: number, upTo?: number]) {
-    return (await Promise.all(this.#ranges.map((range) => fetchChanges(range, ...query)))).flat();
+      this.#changes = [...this.#changes, ...newestRevisions(changes, PAGE_SIZE)];
+    return changes.length > 0;
   }
 }
 
-function newestFirst(changes: readonly Change[]): readonly Change[] {
-  return changes.toSorted((a, b) => b.revision - a.revision);
-}
-
-/**
- * Fetches the changes after revision `since` up to `upTo` (0 for the current one), newest first, in pages of `limit`.
- * Stops early once it has `minCount` changes.
- */
-async function fetchChanges(
-  range: KeyRange,
+/** Fetches all changes after a revision; undefined if they are too many, or some were compacted. */
+export async function fetchChangesSince(
+  readable: readonly KeyRange[],
   since: number,
-  limit: number,
-  minCount: number,
-  upTo = 0,
-): Promise<readonly Change[]> {
-  const fetched: Change[] = [];
-  let cursor: object | undefined;
-  do {
-    const page = await fetchHistory(range, limit, cursor, upTo);
-    fetched.push(...page.changes);
-    cursor = page.cursor;
-  } while (
-    cursor !== undefined &&
-    fetched.length < minCount &&
-    (fetched.at(-1)?.revision ?? since + 1) > since
-  );
-  return fetched.filter(({ revision }) => revision > since);
+): Promise<ChangesSince | undefined> {
+  const query = { since, upTo: 0, count: 10 * PAGE_SIZE, expected: PAGE_SIZE };
+  const { changes, isComplete } = await fetchRevisions(readable.flatMap(withoutReserved), query);
+  return isComplete ? { since, changes: newestRevisions(changes, Number.POSITIVE_INFINITY) } : undefined;
+}
+
+function newestRevisions(changes: readonly Change[], count: number): readonly Change[] {
+  return groupByRevision(changes.toSorted((a, b) => b.revision - a.revision))
+    .slice(0, count)
+    .flat();
+}
+
+/** Selects the newest `count` revisions after `since`, up to `upTo` (0 for the current one). */
+interface Query {
+  readonly since: number;
+  readonly upTo: number;
+  readonly count: number;
+  /** An estimate of the number of changes. */
+  readonly expected: number;
+}
+
+interface Fetched {
+  readonly changes: readonly Change[];
+  /** Whether these are all changes after `since`. */
+  readonly isComplete: boolean;
+}
+
+async function fetchRevisions(ranges: readonly KeyRange[], query: Query): Promise<Fetched> {
+  const results = await Promise.all(ranges.map((range) => fetchRange(range, query)));
+  return {
+    changes: results.flatMap(({ changes }) => changes),
+    isComplete: results.every(({ isComplete }) => isComplete),
+  };
+}
+
+/** Of a revision with very many changes, such as the deletion of a directory, keeps one more than can be undone. */
+async function fetchRange(range: KeyRange, { since, upTo, count, expected }: Query): Promise<Fetched> {
+  const changes: Change[] = [];
+  const sizes = new Map<number, number>();
+  let isComplete = true;
+  // One more change shows that the last revision is complete.
+  let next = { limit: Math.min(expected, count) + 1, cursor: undefined as object | undefined, upTo };
+  for (;;) {
+    const page = await fetchHistory(range, next.limit, next.cursor, next.upTo);
+    isComplete &&= page.compactRevision <= since;
+    for (const change of page.changes) {
+      if (change.revision <= since) return { changes, isComplete };
+      const size = sizes.get(change.revision) ?? 0;
+      if (size === 0 && sizes.size === count) return { changes, isComplete: false };
+      sizes.set(change.revision, size + 1);
+      if (size <= MAX_TXN_KEYS) changes.push(change);
+      isComplete &&= size < MAX_TXN_KEYS;
+    }
+    if (page.cursor === undefined) return { changes, isComplete };
+    const limit = Math.min(4 * next.limit, MAX_LIMIT);
+    const last = page.changes.at(-1)?.revision ?? 0;
+    const skipsRest = (sizes.get(last) ?? 0) > MAX_TXN_KEYS;
+    next = skipsRest ? { limit, cursor: undefined, upTo: last - 1 } : { ...next, limit, cursor: page.cursor };
+  }
 }

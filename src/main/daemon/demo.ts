@@ -1,8 +1,26 @@
 import { basename, dirname, join, relative } from 'node:path';
 import { isTlsUrl, parseUnixUrl } from '../../lib/index.js';
+import type { Random } from '../../lib/io/index.js';
 
 /** The port that confetctl connects to by default. */
 const DEFAULT_CLIENT_PORT = '2379';
+
+/**
+ * Creates a token of 128 bits for this run, and the link to the web page that contains it. It is in the fragment, which
+ * browsers send to no server. Returns undefined for a Unix socket, which a browser can't open.
+ */
+export function createPageLink(
+  clientUrl: string,
+  random: Pick<Random, 'uint32'>,
+): { readonly token: string; readonly url: string } | undefined {
+  if (parseUnixUrl(clientUrl) !== undefined) return undefined;
+  const token = Array.from({ length: 4 }, () => random.uint32().toString(16).padStart(8, '0')).join('');
+  return { token, url: `${new URL(clientUrl).origin}/ui#token=${token}` };
+}
+
+export function pageHint(link: string): string {
+  return `The web page, with the right to change keys:\n  ${link}\n`;
+}
 
 /** The text that --demo prints once the samples are rendered. Its command can be pasted into a shell unchanged. */
 export function demoHint(

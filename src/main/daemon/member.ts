@@ -37,9 +37,10 @@ import { commandWithOtherPorts } from '../flags/other-ports.js';
 import { BcryptClient } from '../threads/bcrypt/client.js';
 import { exportInThread } from '../threads/snapshot/client.js';
 import type { DaemonContext } from './context.js';
+import { createPageLink } from './demo.js';
 import { settingsConflicts } from './existing-member.js';
 import type { AccessPolicy } from './listeners.js';
-import { createExposure } from './listeners.js';
+import { createExposure, localClientUrl } from './listeners.js';
 import type { DaemonServer } from './server.js';
 import { loadClientTls, loadPeerTls } from './tls.js';
 
@@ -155,9 +156,12 @@ export async function startMemberServer(
   const scheduled = scheduleSnapshots(flags, { member, disk, clock, log, snapshots });
   if (scheduled !== undefined) registerSnapshotMetrics(registry, scheduled);
 
+  const link = flags.demo && !flags['no-render'] ? createPageLink(localClientUrl(flags), random) : undefined;
+
   return {
     member,
     dataDirectory: directory,
+    pageLink: link?.url,
     registry,
     feed: memberFeed(member),
     keys: memberKeys(member),
@@ -177,6 +181,7 @@ export async function startMemberServer(
         versions,
         registry,
         page: readPage,
+        pageToken: link?.token,
         adminGroup,
         browsers: browsers.clients,
         ...(render && { render }),

@@ -15,7 +15,7 @@ import { backendNames, usesBackend } from '../flags/layers.js';
 import { logsIn, sourceSpec } from '../flags/source-spec.js';
 import { RendererClient } from '../threads/renderer/client.js';
 import type { DaemonContext } from './context.js';
-import { demoHint } from './demo.js';
+import { demoHint, pageHint } from './demo.js';
 import { localClientUrl } from './listeners.js';
 import { localAccessWarningListener } from './privilege-warnings.js';
 import type { DaemonServer } from './server.js';
@@ -125,6 +125,12 @@ function announceReady(
 ): void {
   progress.rendered();
   unit.ready(readyStatus(event));
+  if (server.pageLink !== undefined) {
+    if (isInteractive) progress.write(`\n${pageHint(server.pageLink)}`);
+    // The token must stay out of the log.
+    else if (!flags['log-outputs'].some((output) => output.endsWith('stdout')))
+      process.stdout.on('error', () => {}).write(pageHint(server.pageLink));
+  }
   if (isInteractive && flags.demo && server.member !== undefined)
     progress.write(
       demoHint(localClientUrl(flags), { argv: process.argv, env: process.env, cwd: process.cwd() }),

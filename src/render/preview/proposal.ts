@@ -42,8 +42,9 @@ export async function previewProposedKeys(
   const changed = changedAt > 0 ? await load(subtrees, changedAt) : withKeys(snapshot, keys);
   const before = await previewer.at(snapshot, affected);
   const after = await previewer.at(changed, affected);
-  // Groups are ignored, so that each file is reported with its own problem only.
-  const options = { disk: changedAt > 0, ignoreGroups: true };
+  // Groups are ignored, so that each file is reported with its own problem only. Without the disk, every diff would
+  // count as private.
+  const options = { disk: true, ignoreGroups: true };
   const oldFiles = byDest(await before.render(() => true, options));
   const newFiles = byDest(await after.render(() => true, options));
   const files: PreviewedFile[] = [];

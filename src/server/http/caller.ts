@@ -33,6 +33,10 @@ export class HttpCaller implements Caller {
     return login === undefined ? { token: '', certificate } : { token: '', certificate, login };
   }
 
+  get pageToken(): string | undefined {
+    return this.request.headers['confetd-page-token']?.toString();
+  }
+
   /**
    * The common name of the client certificate. Empty for requests through a proxy: the certificate would be that of the
    * proxy.

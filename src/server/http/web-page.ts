@@ -1,4 +1,6 @@
-import { NOT_FOUND, type Reply, text } from './response.js';
+import { isPageToken } from '../authorization/page-token.js';
+import { HttpCaller } from './caller.js';
+import { json, NOT_FOUND, type Reply, text } from './response.js';
 import type { HttpRequest, Route } from './router.js';
 
 export interface PageFile {
@@ -31,7 +33,7 @@ const HEADERS = {
  * The web page, at `/ui` and for browsers also at `/`. It contains no data: its script calls the API like any other
  * client.
  */
-export function pageRoutes(files: () => Promise<PageFiles>): Route[] {
+export function pageRoutes(files: () => Promise<PageFiles>, pageToken?: string): Route[] {
   const serveFile = async (name: string, { headers: requestHeaders }: HttpRequest): Promise<Reply> => {
     const file = (await files()).get(name);
     if (file === undefined) return NOT_FOUND;
@@ -48,6 +50,16 @@ export function pageRoutes(files: () => Promise<PageFiles>): Route[] {
     };
   };
   return [
+    {
+      path: '/ui/token',
+      verbs: ['POST'],
+      serve: async (request) => {
+        if (pageToken === undefined) return json(200, { state: 'none' });
+        return json(200, {
+          state: isPageToken(pageToken, new HttpCaller(request).pageToken) ? 'valid' : 'invalid',
+        });
+      },
+    },
     {
       path: '/ui/',
       verbs: ['GET'],

@@ -7,6 +7,7 @@ import type {
   ResourceStatus,
 } from '../../proto/generated/render.js';
 import type { Caller, Principal } from '../../store/auth/index.js';
+import { isPageToken } from '../authorization/page-token.js';
 import { isRootOrOwnAccount, type RenderAuthorizer } from '../authorization/render-authorizer.js';
 import type { ServiceMethods } from './method.js';
 import type { RenderControl } from './render-control.js';
@@ -30,7 +31,11 @@ export type RenderMethods = ServiceMethods<typeof RenderService>;
  * from them, and a user who may write them may also pause the file. Responses omit all other files, except for the
  * names of those that a change affects. The same goes for hooks.
  */
-export function renderMethods(render: RenderControl, authorizer: RenderAuthorizer): RenderMethods {
+export function renderMethods(
+  render: RenderControl,
+  authorizer: RenderAuthorizer,
+  pageToken?: string,
+): RenderMethods {
   const canRead = (principal: Principal, { subtrees }: Pick<ResourceStatus, 'subtrees'>): boolean =>
     authorizer.allows(principal, subtrees, 'read');
   const canReadAll = (principal: Principal): boolean => authorizer.allows(principal, [''], 'read');
@@ -176,19 +181,21 @@ export function renderMethods(render: RenderControl, authorizer: RenderAuthorize
     preview: authorizer.method({
       permission: 'user',
       check: checkPreview,
-      run: async (request, principal) => {
+      run: async (request, principal, caller) => {
         const names = request.keys.map(({ key }) => byteText(key));
         const isPast = request.revision > 0;
         if (!authorizer.allows(principal, names, isPast ? 'read' : 'write'))
           throw etcdError('permissionDenied');
+        const hasToken = isPageToken(pageToken, caller.pageToken);
         // Templates may also read files and variables of this host, and proposed keys may choose them.
-        if (!isPast && !authorizer.authenticatesCallers())
+        if (!isPast && !authorizer.authenticatesCallers() && !hasToken)
           throw new ConfetdError(
             'failed_precondition',
             'confetd: a preview shows parts of files, so it requires users: see docs/how-to/users.md',
           );
         const preview = await render.preview(request);
-        if (!authorizer.authenticatesCallers())
+        // With the token, a preview shows what a check would show to the same caller.
+        if (!authorizer.authenticatesCallers() && !(hasToken && (await mayReveal(principal, caller))))
           for (const file of preview.files)
             if (file.diffIsPrivate) Object.assign(file, { diff: '', problem: undefined });
         if (canReadAll(principal)) return preview;

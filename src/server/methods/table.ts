@@ -80,6 +80,8 @@ export interface MethodTableDeps {
   readonly snapshots?: Pick<Snapshots, 'open'>;
   /** Served at /metrics; without it, that path doesn't exist. */
   readonly registry?: Registry;
+  /** The token with which the web page may change keys and preview changes although there are no users. */
+  readonly pageToken?: string | undefined;
 }
 
 /** Builds the table. Each entry states the permission that it requires, its validation and its handler. */
@@ -178,7 +180,10 @@ export function createMethodTable(deps: MethodTableDeps): MethodTable {
     },
     Health: healthMethods(gate),
     V2: v2Methods(member, gate),
-    Render: render === undefined ? undefined : renderMethods(render, memberRenderAuthorizer(gate, member)),
+    Render:
+      render === undefined
+        ? undefined
+        : renderMethods(render, memberRenderAuthorizer(gate, member), deps.pageToken),
     paths: memberPaths(deps),
     limits,
     headers,

@@ -41,6 +41,8 @@ export interface Caller {
    * which the caller is rejected while authentication is disabled.
    */
   readonly restriction?: string | undefined;
+  /** The token from the link that --demo prints, as the web page presents it; not yet verified. */
+  readonly pageToken?: string | undefined;
   /** The client's Unix user ID, if it runs on this host and the ID can be determined. */
   account?(): Promise<number | undefined>;
   /**

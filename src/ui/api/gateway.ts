@@ -15,10 +15,16 @@ const TIMEOUT_MS = 10_000;
 /** The time of the host that serves this page, minus the browser's. */
 let clockOffsetMs = 0;
 let token = '';
+let anonymousHeaders: Readonly<Record<string, string>> = {};
 
 /** Returns the current Unix time in milliseconds by the serving host's clock. */
 export function serverTime(): number {
   return Date.now() + clockOffsetMs;
+}
+
+/** Sets the headers that are sent while nobody is signed in. */
+export function setAnonymousHeaders(headers: typeof anonymousHeaders): void {
+  anonymousHeaders = headers;
 }
 
 export function setAuthToken(value: string): void {
@@ -35,7 +41,7 @@ export async function post(path: string, body: string, signal: AbortSignal): Pro
   try {
     response = await fetch(`/v3${path}`, {
       method: 'POST',
-      headers: token === '' ? {} : { authorization: token },
+      headers: token === '' ? anonymousHeaders : { authorization: token },
       body,
       signal,
     });

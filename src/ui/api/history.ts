@@ -24,8 +24,8 @@ export interface Change {
 export interface HistoryPage {
   readonly changes: readonly Change[];
   readonly cursor: object | undefined;
-  /** Whether older changes were compacted. */
-  readonly isCompacted: boolean;
+  /** Changes up to this revision were compacted; 0 if none were. */
+  readonly compactRevision: number;
 }
 
 /**
@@ -48,7 +48,7 @@ export async function fetchHistory(
   return {
     changes: (response.changes ?? []).map(toChange),
     cursor: response.next,
-    isCompacted: toNumber(response.compact_revision) > 0,
+    compactRevision: toNumber(response.compact_revision),
   };
 }
 

@@ -162,7 +162,7 @@ const PREVIEW_TIMEOUT_MS = 35_000;
  * Fetches how the writes would change the serving host's files or, given a revision, how that revision did change them.
  */
 export function fetchPreview(writes: readonly Omit<KeyWrite, 'base'>[], revision = 0): Promise<Preview> {
-  const keys = writes.map(({ key, value }) => ({ key: toBase64(key), value: value && toBase64(value) }));
+  const keys = proposedKeys(writes);
   return call<RenderPreviewResponse>('/render/preview', { keys, revision }, PREVIEW_TIMEOUT_MS).catch(
     (error: unknown) => {
       if (!(error instanceof RpcError) || error.code !== GRPC_CODE.notFound) throw error;
@@ -172,4 +172,16 @@ export function fetchPreview(writes: readonly Omit<KeyWrite, 'base'>[], revision
       );
     },
   );
+}
+
+/** A host runs one check at a time, for at most a minute, so this leaves time to wait for another one. */
+const CHECK_TIMEOUT_MS = 125_000;
+
+/** Like {@link fetchPreview}, but also runs the services' checks on the files that would change. */
+export function fetchCheck(writes: readonly Omit<KeyWrite, 'base'>[]): Promise<Preview> {
+  return call<RenderPreviewResponse>('/render/check', { keys: proposedKeys(writes) }, CHECK_TIMEOUT_MS);
+}
+
+function proposedKeys(writes: readonly Omit<KeyWrite, 'base'>[]) {
+  return writes.map(({ key, value }) => ({ key: toBase64(key), value: value && toBase64(value) }));
 }

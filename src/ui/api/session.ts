@@ -13,7 +13,8 @@ import {
   READ_ONLY_ACCESS,
 } from '../model/access.js';
 import { fromBase64 } from '../model/bytes.js';
-import { call, type GatewayJson, GRPC_CODE, RpcError, setAuthToken } from './gateway.js';
+import { call, type GatewayJson, GRPC_CODE, RpcError, setAnonymousHeaders, setAuthToken } from './gateway.js';
+import { pageTokenHeader, verifyPageToken } from './page-token.js';
 
 export interface Session {
   readonly isAuthEnabled: boolean;
@@ -22,6 +23,8 @@ export interface Session {
    */
   readonly user: string | undefined;
   readonly access: Access;
+  /** Why nothing can be changed, unless that is due to the user's roles. */
+  readonly readOnlyReason?: 'needs link' | 'needs users' | 'no quorum';
   /** Whether a stored token has just been rejected. */
   readonly isExpired?: boolean;
   /** Set if the host denies access to this browser in a way that signing in wouldn't fix. */
@@ -57,9 +60,11 @@ export async function fetchSession(): Promise<Session> {
   const stored = readStoredToken();
   const user = stored?.user;
   setAuthToken(stored?.token ?? '');
+  setAnonymousHeaders(pageTokenHeader());
   // While authentication is on, only root may call this method, so its result also tells whether the user is root.
   const authStatus = call<AuthStatusResponse>('/auth/status');
   authStatus.catch(() => {});
+  const pageToken = verifyPageToken();
   try {
     await call('/maintenance/status');
   } catch (error) {
@@ -72,14 +77,17 @@ export async function fetchSession(): Promise<Session> {
   }
   try {
     const { enabled = false } = await authStatus;
-    if (!enabled) return { isAuthEnabled: false, user: undefined, access: READ_ONLY_ACCESS };
-    return { isAuthEnabled: true, user: user ?? '', access: FULL_ACCESS };
+    if (enabled) return { isAuthEnabled: true, user: user ?? '', access: FULL_ACCESS };
+    const state = await pageToken;
+    if (state === 'valid') return { isAuthEnabled: false, user: undefined, access: FULL_ACCESS };
+    const readOnlyReason = state === 'invalid' ? 'needs link' : 'needs users';
+    return { isAuthEnabled: false, user: undefined, access: READ_ONLY_ACCESS, readOnlyReason };
   } catch (error) {
     if (!(error instanceof RpcError)) throw error;
     if (error.code === GRPC_CODE.permissionDenied)
       return { isAuthEnabled: true, user: user ?? '', access: await fetchAccess(user) };
     // Without a quorum no key can be changed, but this member can still serve its own state.
-    return { isAuthEnabled: user !== undefined, user, access: READ_ONLY_ACCESS };
+    return { isAuthEnabled: user !== undefined, user, access: READ_ONLY_ACCESS, readOnlyReason: 'no quorum' };
   }
 }
 

@@ -17,7 +17,7 @@ export interface Access {
 }
 
 export const FULL_ACCESS: Access = { allows: () => true, canWrite: true, readable: [ALL_KEYS] };
-/** Without authentication the page is read-only, so that it makes no anonymous changes. */
+/** Without a user or the token of --demo, the page is read-only, so that it makes no anonymous changes. */
 export const READ_ONLY_ACCESS: Access = {
   allows: (mode) => mode === 'read',
   canWrite: false,

@@ -1,6 +1,6 @@
 import type { HostReport } from '../../fleet/index.js';
+import type { ByteString } from '../../lib/index.js';
 import { inKeyRanges } from '../../render/backends/index.js';
-import type { Change } from '../api/history.js';
 import type { LocalStatus } from '../api/render.js';
 import { decodeUtf8 } from './bytes.js';
 import { copiesOf } from './grid.js';
@@ -19,13 +19,13 @@ export interface Propagation {
 }
 
 export function changePropagation(
-  { key: bytes, revision }: Pick<Change, 'key' | 'revision'>,
+  { keys, revision }: { readonly keys: readonly ByteString[]; readonly revision: number },
   { resources }: Pick<LocalStatus, 'resources'>,
   views: readonly HostView[],
 ): Propagation {
-  const key = decodeUtf8(bytes);
+  const names = keys.flatMap((key) => decodeUtf8(key) ?? []);
   const mayUseKey = ({ subtrees }: { readonly subtrees: readonly string[] }) =>
-    key !== undefined && inKeyRanges(subtrees, key);
+    names.some((name) => inKeyRanges(subtrees, name));
   const files = resources.filter(mayUseKey).map(({ dest }) => dest);
   const paths = copiesOf(files, views);
   // Many hosts share the same array of files, so each array is searched only once.

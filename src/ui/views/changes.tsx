@@ -2,9 +2,11 @@ import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import type { Change } from '../api/history.js';
 import { loadOlderChanges } from '../live.js';
+import { displayLine } from '../model/bytes.js';
 import { splitPath } from '../model/grid.js';
 import { changePropagation, type Propagation } from '../model/propagation.js';
 import { formatList } from '../model/text.js';
+import { commonDirectory, groupByRevision, MAX_TXN_KEYS, type Transaction } from '../model/transactions.js';
 import { hosts, localStatus } from '../state.js';
 import { Toggle } from './controls.js';
 import { useAction } from './hooks.js';
@@ -12,18 +14,19 @@ import { Author } from './hosts/cause.js';
 import { KeyLink } from './key-link.js';
 import { HistoricalDiff } from './keys/preview.js';
 import { UndoButton } from './keys/undo.js';
-import { ShortValue } from './masked.js';
 import { Time } from './time.js';
+import { ValueChange } from './value-change.js';
 
 const INITIAL_ROWS = 10;
 const ROWS_PER_PAGE = 30;
 
-/** The newest changes of keys. */
+/** The newest changes of keys, with one row for each transaction. */
 export function Changes({ list }: { readonly list: readonly Change[] }) {
   const count = useSignal(INITIAL_ROWS);
+  const transactions = groupByRevision(list);
   const showMore = async () => {
-    const hasMore = list.length >= count.value + ROWS_PER_PAGE || (await loadOlderChanges());
-    const hadMore = list.length > count.value;
+    const hasMore = transactions.length >= count.value + ROWS_PER_PAGE || (await loadOlderChanges());
+    const hadMore = transactions.length > count.value;
     count.value += ROWS_PER_PAGE;
     return hasMore || hadMore;
   };
@@ -34,12 +37,12 @@ export function Changes({ list }: { readonly list: readonly Change[] }) {
         <h2 id="changes">Recent changes</h2>
       </div>
       <ChangeTable
-        list={list.slice(0, count.value)}
+        list={transactions.slice(0, count.value)}
         showsKeys
         // An expired registration can't be undone: its service either registers again or is gone.
-        action={(change) =>
-          newest.get(change.key) === change &&
-          change.kind !== 'lease ended' && <UndoButton change={change} isPlain />
+        action={(changes) =>
+          changes.some((change) => newest.get(change.key) === change) &&
+          changes[0].kind !== 'lease ended' && <UndoButton change={changes[0]} isPlain />
         }
       />
       <LoadOlderButton load={showMore} />
@@ -68,15 +71,21 @@ export function LoadOlderButton({ load }: { readonly load: () => Promise<boolean
 }
 
 interface ChangeTableProps {
-  readonly list: readonly Change[];
+  readonly list: readonly Transaction[];
   /** False if all changes are of the same key. */
   readonly showsKeys?: boolean;
-  /** Renders the controls at the end of a change's row. */
-  readonly action: (change: Change) => ComponentChildren;
+  /** Renders the controls at the end of a transaction's row. */
+  readonly action: (changes: Transaction) => ComponentChildren;
 }
 
 /** Changes with their times and authors. */
 export function ChangeTable({ list, showsKeys = false, action }: ChangeTableProps) {
+  const newest = new Map(
+    list
+      .flat()
+      .toReversed()
+      .map((change) => [change.key, change]),
+  );
   return (
     <table class="changes">
       <thead>
@@ -89,14 +98,14 @@ export function ChangeTable({ list, showsKeys = false, action }: ChangeTableProp
         </tr>
       </thead>
       <tbody>
-        {list.map((change) => (
+        {list.map((changes) => (
           <ChangeRow
-            key={`${change.revision} ${change.key}`}
-            change={change}
-            list={list}
+            key={changes[0].revision}
+            changes={changes}
+            isReplaced={changes.every((change) => newest.get(change.key) !== change)}
             showsKeys={showsKeys}
           >
-            {action(change)}
+            {action(changes)}
           </ChangeRow>
         ))}
       </tbody>
@@ -104,27 +113,46 @@ export function ChangeTable({ list, showsKeys = false, action }: ChangeTableProp
   );
 }
 
-interface ChangeRowProps extends Omit<ChangeTableProps, 'action'> {
-  readonly change: Change;
+interface ChangeRowProps {
+  readonly changes: Transaction;
+  readonly showsKeys: boolean;
+  /** Whether all its keys have changed again. */
+  readonly isReplaced: boolean;
   readonly children: ComponentChildren;
 }
 
-function ChangeRow({ change, list, showsKeys, children }: ChangeRowProps) {
+function ChangeRow({ changes, showsKeys, isReplaced, children }: ChangeRowProps) {
   const isOpen = useSignal(false);
-  const { key, revision, kind, at, author } = change;
-  const isReplaced = list.some((other) => other.key === key && other.revision > revision);
-  const propagation = localStatus.value && changePropagation(change, localStatus.value, hosts.value);
+  const listsKeys = useSignal(false);
+  const [{ revision, kind, at, author }] = changes;
+  const keys = changes.map(({ key }) => key);
+  const isTruncated = keys.length > MAX_TXN_KEYS;
+  // The keys that are missing may be in another directory.
+  const directory = isTruncated ? '' : commonDirectory(keys);
+  const propagation =
+    localStatus.value && changePropagation({ keys, revision }, localStatus.value, hosts.value);
   return (
     <>
       <tr>
         <td>{at === undefined ? '' : <Time at={at} />}</td>
         <td>
-          {showsKeys && (
+          {changes.length > 1 ? (
             <>
-              <KeyLink name={key} />{' '}
+              <Toggle isOpen={listsKeys}>
+                {isTruncated ? `More than ${MAX_TXN_KEYS}` : keys.length} keys
+              </Toggle>
+              {directory.length > 1 && (
+                <span class="muted">
+                  {' '}
+                  in <code>{displayLine(directory)}</code>
+                </span>
+              )}
             </>
+          ) : showsKeys ? (
+            <KeyChange change={changes[0]} />
+          ) : (
+            <ValueChange change={changes[0]} />
           )}
-          <ValueChange change={change} />
         </td>
         <td class="meta">{kind === 'lease ended' ? kind : author && <Author author={author} />}</td>
         {showsKeys ? (
@@ -137,10 +165,26 @@ function ChangeRow({ change, list, showsKeys, children }: ChangeRowProps) {
           {children}
         </td>
       </tr>
+      {listsKeys.value && (
+        <tr class="open">
+          <td colSpan={5}>
+            <ul class="key-list">
+              {changes
+                .toSorted((a, b) => (a.key < b.key ? -1 : 1))
+                .map((change) => (
+                  <li key={change.key}>
+                    <KeyChange change={change} />
+                  </li>
+                ))}
+              {isTruncated && <li class="muted">confetctl history lists all of them.</li>}
+            </ul>
+          </td>
+        </tr>
+      )}
       {isOpen.value && (
         <tr class="open">
           <td colSpan={5}>
-            <HistoricalDiff change={change} />
+            <HistoricalDiff changes={changes} />
           </td>
         </tr>
       )}
@@ -177,19 +221,10 @@ function PropagationSummary({
   );
 }
 
-/** Longer values are truncated; the key's own view shows them in full. */
-const MAX_VALUE_BYTES = 60;
-
-/** Shows the old and the new value. */
-function ValueChange({ change: { key, value, previous } }: { readonly change: Change }) {
-  const oldValue = previous !== undefined && (
-    <ShortValue name={key} value={previous} maxBytes={MAX_VALUE_BYTES} />
-  );
-  if (value === undefined) return <span class="muted">deleted{oldValue && <>, was {oldValue}</>}</span>;
+function KeyChange({ change }: { readonly change: Change }) {
   return (
-    <span class="muted">
-      {oldValue ? <>{oldValue} to </> : 'new, '}
-      <ShortValue name={key} value={value} maxBytes={MAX_VALUE_BYTES} />
-    </span>
+    <>
+      <KeyLink name={change.key} /> <ValueChange change={change} />
+    </>
   );
 }

@@ -10,6 +10,7 @@ import { cluster, connection, hosts, problems, session } from '../state.js';
 import { StatusBadge } from './badge.js';
 import { hasModifier } from './controls.js';
 import { Rollouts } from './hosts/rollouts.js';
+import { ReadOnlyButton } from './read-only.js';
 
 /** The navigation, the current user and the help button. */
 export function Header() {
@@ -49,7 +50,7 @@ function CurrentUser() {
   const { value: currentSession } = session;
   if (currentSession === undefined || (currentSession.isAuthEnabled && currentSession.user === undefined))
     return null;
-  if (!currentSession.isAuthEnabled) return <span class="current-user muted">Read-only</span>;
+  if (!currentSession.isAuthEnabled) return currentSession.access.canWrite ? null : <ReadOnlyButton />;
   return (
     <>
       <span class="current-user muted">{currentSession.user || 'signed in by certificate'}</span>

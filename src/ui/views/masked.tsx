@@ -15,7 +15,7 @@ interface ShortValueProps {
 
 /** A value on a single line or, if the value is masked, a button that reveals it. */
 export function ShortValue({ name, value, maxBytes }: ShortValueProps) {
-  if (!isMasked(name)) return <code>{displayLine(value, maxBytes)}</code>;
+  if (!isMasked(name)) return value === '' ? <i>empty</i> : <code>{displayLine(value, maxBytes)}</code>;
   const label = `Show the value of ${displayLine(name)}`;
   return (
     <button

@@ -53,6 +53,7 @@ describe.skipIf(!hasTerminals)('npm start on an 80 × 24 terminal', () => {
     expect(rows).toBeLessThan(ROWS);
     const [before, hint = ''] = shown.split(HINT);
     expect(before).toContain('out/haproxy.cfg');
+    expect(before).toMatch(new RegExp(`\\n  http://127.0.0.1:${port}/ui#token=[0-9a-f]{32}\\n$`));
     expect(hint).toBe(`--endpoints 127.0.0.1:${port} put --wait /services/web/a 127.0.0.1:8001\n`);
 
     const result = await run(process.execPath, [join(ROOT, 'bin/confetctl.cjs'), ...hint.trim().split(' ')]);

@@ -55,12 +55,12 @@ describe.skipIf(CHROMIUM === undefined)('with authentication', () => {
     await page.getByLabel('Value', { exact: true }).fill('8080');
     await page.getByRole('heading', { name: 'No file changes' }).waitFor();
     await page.getByRole('button', { name: 'Save' }).click();
-    await page.getByRole('row').filter({ hasText: '80 to 8080alice' }).waitFor();
+    await page.getByRole('row').filter({ hasText: '80 → 8080alice' }).waitFor();
     // Still signed in after a reload.
     await page.reload();
     await page.getByRole('button', { name: 'Restore…' }).click();
     await page.getByRole('button', { name: 'Save' }).click();
-    await page.getByRole('row').filter({ hasText: '8080 to 80' }).waitFor();
+    await page.getByRole('row').filter({ hasText: '8080 → 80' }).waitFor();
     await page.getByRole('button', { name: 'Sign out' }).click();
     await page.getByRole('heading', { name: 'Sign in' }).waitFor();
   });
@@ -93,7 +93,7 @@ describe.skipIf(CHROMIUM === undefined)('with authentication', () => {
       'and more',
     ]);
     await page.getByRole('button', { name: 'Save' }).click();
-    await page.getByRole('row').filter({ hasText: 'theirs to mine' }).waitFor();
+    await page.getByRole('row').filter({ hasText: 'theirs → mine' }).waitFor();
     await page.getByRole('button', { name: 'Delete…' }).click();
     await page.getByRole('button', { name: 'Delete the key' }).click();
     await page.getByText('There is no such key.').waitFor();

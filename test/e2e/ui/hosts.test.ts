@@ -45,7 +45,7 @@ describe.skipIf(CHROMIUM === undefined)('the page of a single member', () => {
     );
     // A later change of the same file isn't the cause.
     await put(daemon, '/note', 'harmless');
-    await page.getByRole('row').filter({ hasText: '/note new, harmless' }).waitFor();
+    await page.getByRole('row').filter({ hasText: '/note new → harmless' }).waitFor();
     await expect.poll(() => problem.getByRole('link', { name: '/note' }).count(), POLL_OPTIONS).toBe(0);
     expect(await problem.getByRole('heading').textContent()).toMatch(/after a change of \/web$/);
     await put(daemon, '/web', 'even');
@@ -57,7 +57,7 @@ describe.skipIf(CHROMIUM === undefined)('the page of a single member', () => {
     await put(daemon, '/web', 'new');
     await using opened = await openPage(`${daemon.url}/ui`);
     const { page } = opened;
-    const row = page.getByRole('row').filter({ hasText: '/web even to newanonymousweb.conf' });
+    const row = page.getByRole('row').filter({ hasText: '/web even → newanonymousweb.conf' });
     await row.getByRole('button', { name: 'Diff' }).click();
     const diff = page.getByLabel(`Change of ${directory}/web.conf`);
     // The first preview starts a thread, which takes long on a busy machine.
@@ -244,8 +244,8 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     await put(daemon, '/web/cert', 'undone');
     await using opened = await openPage(`${daemon.url}/ui`);
     const rows = opened.page.locator('.changes tr');
-    await rows.filter({ hasText: /refused to undone.*0 of 49 hosts/ }).waitFor();
-    await rows.filter({ hasText: /new, refused.*superseded/ }).waitFor();
+    await rows.filter({ hasText: /refused → undone.*0 of 49 hosts/ }).waitFor();
+    await rows.filter({ hasText: /new → refused.*superseded/ }).waitFor();
   });
 
   test('show the files that they report as pending, and why', async () => {

@@ -27,17 +27,17 @@ describe.skipIf(CHROMIUM === undefined)('the keys', () => {
       .locator('summary')
       .filter({ hasText: /^shop\/2$/ })
       .waitFor();
-    await page.getByRole('cell', { name: '2025 to 2026' }).waitFor();
+    await page.getByRole('cell', { name: '2025 → 2026' }).waitFor();
     expect(await page.getByRole('row').allTextContents()).toEqual([
       expect.stringContaining('When'),
-      expect.stringMatching(/2025 to 2026anonymous3current$/),
-      expect.stringMatching(/new, 2025anonymous2$/),
+      expect.stringMatching(/2025 → 2026anonymous3current$/),
+      expect.stringMatching(/new → 2025anonymous2$/),
     ]);
     await expect.poll(() => page.getByRole('link', { name: 'no-slash' }).count(), POLL_OPTIONS).toBe(1);
     // Without authentication, nothing can be changed.
     await expect.poll(() => page.getByRole('button', { name: 'Edit' }).count(), POLL_OPTIONS).toBe(0);
     await put(daemon, '/sites/shop/cert', '2027');
-    await page.getByRole('cell', { name: '2026 to 2027' }).waitFor();
+    await page.getByRole('cell', { name: '2026 → 2027' }).waitFor();
     await page.getByRole('link', { name: 'cert 2027' }).waitFor();
     // The search finds values too.
     await page.keyboard.press('/');

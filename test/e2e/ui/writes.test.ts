@@ -58,7 +58,7 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
     // The template requires the key.
     await page.getByRole('button', { name: 'Delete…' }).click();
     await page.getByRole('heading', { name: 'No file can be updated with this change' }).waitFor();
-    await page.getByText('can’t be rendered: ').waitFor();
+    await page.getByText('can’t be rendered').waitFor();
     await page.getByRole('button', { name: 'Cancel' }).click();
   });
 
@@ -78,7 +78,7 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
     await dialog.getByText('although it has been modified since').waitFor();
     await dialog.getByRole('button', { name: 'Undo and change 2 hosts' }).click();
     await dialog.waitFor({ state: 'detached' });
-    await page.getByRole('row').filter({ hasText: 'deleted, was new shop' }).waitFor();
+    await page.getByRole('row').filter({ hasText: 'new shop → deleted' }).waitFor();
   });
 
   test('controls a rollout', async () => {

@@ -4,16 +4,20 @@ import { inKeyRanges } from '../../../render/backends/index.js';
 import { type Change, fetchHistory } from '../../api/history.js';
 import { type KeyValue, readRange } from '../../api/kv.js';
 import { isSensitive, setMasked } from '../../masking.js';
-import { decodeUtf8, displayLine, displayMultiline, isEditable } from '../../model/bytes.js';
+import { decodeUtf8, displayLine, displayMultiline, encodeUtf8, isEditable } from '../../model/bytes.js';
+import { formatJson } from '../../model/json.js';
+import { pendingEditOf, pendingEdits, removePendingEdit } from '../../pending-edits.js';
 import { linkTo } from '../../route.js';
 import { changes, cluster, localStatus, session } from '../../state.js';
 import { ChangeTable, LoadOlderButton } from '../changes.js';
 import { useAsync } from '../hooks.js';
 import { MaskedKey } from '../masked.js';
+import { ReadOnlyHelp } from '../read-only.js';
+import { ValueChange } from '../value-change.js';
 import { KeyEditor } from './editor.js';
 
 /** A change that the user is about to make. */
-interface PendingEdit {
+interface OpenEdit {
   readonly base: KeyValue | undefined;
   /** Undefined to delete the key. */
   readonly text: string | undefined;
@@ -24,18 +28,20 @@ const MAX_BYTES = 20_000;
 
 /** One key: its value, the files that may use it, and its history. */
 export function KeyDetails({ name }: { readonly name: ByteString }) {
-  const pendingEdit = useSignal<PendingEdit | undefined>(undefined);
+  const openEdit = useSignal<OpenEdit | undefined>(undefined);
   // The key is read again after a change of any key, because the list of recent changes can miss some under heavy load.
   const newest = changes.value?.[0]?.revision;
   const saveCount = useSignal(0);
   const { value: result, error } = useAsync(
     () => readRange({ key: name, end: '' }),
-    [newest, saveCount.value],
+    [newest, saveCount.value, pendingEdits.value.length],
   );
   const pair = result?.pairs[0];
   const canWrite = result !== undefined && session.value?.access.allows('write', name) === true;
+  const unsaved = pendingEditOf(name);
   const startEdit = (text: string | undefined) => {
-    pendingEdit.value = { base: pair, text };
+    // An edit that continues an unsaved one is based on the same version.
+    openEdit.value = { base: unsaved === undefined ? pair : unsaved.base, text };
   };
   return (
     <>
@@ -48,17 +54,45 @@ export function KeyDetails({ name }: { readonly name: ByteString }) {
         </h1>
         <UsedIn name={name} />
         {error !== '' && <p class="failed">{error}</p>}
-        {pendingEdit.value !== undefined ? (
+        {openEdit.value !== undefined ? (
           <KeyEditor
             name={name}
-            {...pendingEdit.value}
+            {...openEdit.value}
             close={() => {
-              pendingEdit.value = undefined;
+              openEdit.value = undefined;
               saveCount.value++;
             }}
           />
         ) : (
-          result !== undefined && <KeyValueView pair={pair} startEdit={canWrite ? startEdit : undefined} />
+          result !== undefined && (
+            <>
+              <KeyValueView
+                pair={pair}
+                startEdit={canWrite && unsaved === undefined ? startEdit : undefined}
+              />
+              {!canWrite && (
+                <details class="muted">
+                  <summary>You can’t change this key here</summary>
+                  <ReadOnlyHelp />
+                </details>
+              )}
+              {canWrite && unsaved !== undefined && (
+                <p class="row">
+                  <span>
+                    <b>Unsaved:</b> <ValueChange change={{ ...unsaved, previous: unsaved.base?.value }} />
+                  </span>
+                  {unsaved.value !== undefined && (
+                    <button type="button" onClick={() => startEdit(decodeUtf8(unsaved.value ?? ''))}>
+                      Edit
+                    </button>
+                  )}
+                  <button type="button" onClick={() => removePendingEdit(name)}>
+                    Discard
+                  </button>
+                </p>
+              )}
+            </>
+          )
         )}
       </div>
       <KeyHistory name={name} revision={pair?.modRevision} startEdit={canWrite ? startEdit : undefined} />
@@ -123,7 +157,7 @@ function KeyValueView({
   return (
     <div>
       <MaskedKey name={key}>
-        <pre class="output value">{value === '' ? <i>(empty)</i> : displayMultiline(value, MAX_BYTES)}</pre>
+        <StoredValue value={value} />
         {omittedBytes > 0 && (
           <p class="muted">and {omittedBytes.toLocaleString('en')} more bytes: see confetctl get</p>
         )}
@@ -150,6 +184,39 @@ function KeyValueView({
         </p>
       )}
     </div>
+  );
+}
+
+/** A value. JSON is formatted, until the user asks for the stored text. */
+function StoredValue({ value }: { readonly value: ByteString }) {
+  const isRaw = useSignal(false);
+  const json = value.length <= MAX_BYTES ? formatJson(decodeUtf8(value) ?? '') : undefined;
+  const formatted = json === undefined ? value : encodeUtf8(json);
+  const text =
+    isRaw.value || json === undefined
+      ? displayMultiline(value, MAX_BYTES)
+      : displayMultiline(formatted, formatted.length);
+  return (
+    <>
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: a long value is scrolled with the keyboard. */}
+      <pre class="output value" tabIndex={0}>
+        {value === '' ? <i>(empty)</i> : text}
+      </pre>
+      {formatted !== value && (
+        <p class="value muted">
+          {isRaw.value ? 'As stored. ' : 'Formatted for reading. '}
+          <button
+            type="button"
+            class="text"
+            onClick={() => {
+              isRaw.value = !isRaw.value;
+            }}
+          >
+            {isRaw.value ? 'Show formatted' : 'Show as stored'}
+          </button>
+        </p>
+      )}
+    </>
   );
 }
 
@@ -184,8 +251,8 @@ function KeyHistory({ name, revision, startEdit }: KeyHistoryProps) {
     <div>
       <h2>History</h2>
       <ChangeTable
-        list={[...firstPage.changes, ...older.value]}
-        action={(change) =>
+        list={[...firstPage.changes, ...older.value].map((change) => [change] as const)}
+        action={([change]) =>
           change.revision === revision ? (
             <span>current</span>
           ) : (
@@ -196,7 +263,7 @@ function KeyHistory({ name, revision, startEdit }: KeyHistoryProps) {
       {cursor.value !== undefined ? (
         <LoadOlderButton load={load} />
       ) : (
-        firstPage.isCompacted && <p class="value muted">Older changes were compacted.</p>
+        firstPage.compactRevision > 0 && <p class="value muted">Older changes were compacted.</p>
       )}
     </div>
   );

@@ -8,18 +8,34 @@ import { changes, session } from '../../state.js';
 import { Search } from '../controls.js';
 import { useAsync } from '../hooks.js';
 import { MASK } from '../masked.js';
+import { ReadOnlyHelp } from '../read-only.js';
 import { KeyDetails } from './key.js';
+import { NewKeyDialog } from './new-key.js';
 
 /** All keys, and the selected one. */
 export function KeysPage() {
   const { value: selected } = selectedKey;
   const search = useSignal('');
-  const { readable = [] } = session.value?.access ?? {};
+  const isCreating = useSignal(false);
+  const { readable = [], canWrite = false } = session.value?.access ?? {};
   const ranges = readable.filter((range) => !isInRange(range, RESERVED));
   return (
     <div class={selected === undefined ? 'keys' : 'keys has-selection'}>
       <section aria-label="All keys" id="all-keys">
-        <Search label="Find a key or value" text={search} />
+        {selected === undefined && <h1 class="sr-only">Keys</h1>}
+        <div class="key-tools">
+          <Search label="Find a key or value" text={search} />
+          {canWrite && (
+            <button
+              type="button"
+              onClick={() => {
+                isCreating.value = true;
+              }}
+            >
+              New key
+            </button>
+          )}
+        </div>
         <div class="tree">
           {search.value === '' ? (
             ranges.map((range) => <DirectoryListing key={JSON.stringify(range)} directory="" range={range} />)
@@ -28,7 +44,20 @@ export function KeysPage() {
           )}
           {ranges.length === 0 && <p>You may not read any keys.</p>}
         </div>
+        {!canWrite && selected === undefined && (
+          <div class="value muted">
+            <ReadOnlyHelp />
+          </div>
+        )}
       </section>
+      {/* Outside the sections, because a narrow window hides one of them. */}
+      {isCreating.value && (
+        <NewKeyDialog
+          close={() => {
+            isCreating.value = false;
+          }}
+        />
+      )}
       <section>
         {selected === undefined ? (
           <p class="muted">Select a key to see its value and its history.</p>

@@ -1,12 +1,15 @@
 import type { ByteString } from '../../../lib/index.js';
 import { inKeyRanges } from '../../../render/backends/index.js';
 import { toNumber } from '../../api/gateway.js';
-import type { Change } from '../../api/history.js';
+import type { KeyWrite } from '../../api/kv.js';
 import { fetchPreview, type Preview, type PreviewedFile } from '../../api/render.js';
 import { decodeUtf8, displayOutput } from '../../model/bytes.js';
 import { parseUnifiedDiff } from '../../model/diff.js';
+import { type FileImpact, fileImpact, keptRevision } from '../../model/impact.js';
 import { formatList } from '../../model/text.js';
-import { cluster, hosts } from '../../state.js';
+import { MAX_TXN_KEYS, type Transaction } from '../../model/transactions.js';
+import { fetchChangesSince } from '../../recent-changes.js';
+import { cluster, hosts, localStatus, session } from '../../state.js';
 import { Diff } from '../diff.js';
 import { type AsyncResult, useAsync } from '../hooks.js';
 import { MaskedDiff } from '../masked.js';
@@ -18,36 +21,106 @@ export const PRIVATE_DIFF_NOTICE =
 export const SENSITIVE_DIFF_NOTICE =
   'Not shown: the file is sensitive. On its host, root can see its last change with confetctl render why --reveal.';
 
+/** What pending writes do to the hosts. */
+interface Impact {
+  readonly of: (file: PreviewedFile) => FileImpact;
+  /** The files that change on some host. */
+  readonly files: readonly PreviewedFile[];
+  /** The hosts on which some file changes. */
+  readonly hosts: readonly string[];
+  readonly isLoading: boolean;
+}
+
+export function useImpact(preview: Preview | undefined, writes: readonly KeyWrite[]): Impact {
+  const { files: previewed = [] } = preview ?? {};
+  const kept = hosts.value.flatMap((view) => previewed.flatMap(({ dest }) => keptRevision(view, dest) ?? []));
+  const since = kept.length === 0 ? undefined : kept.reduce((a, b) => Math.min(a, b));
+  const history = useAsync(
+    async () =>
+      since === undefined ? undefined : fetchChangesSince(session.value?.access.readable ?? [], since),
+    [since, preview?.revision],
+  );
+  const known = history.isCurrent && history.error === '' ? history.value : undefined;
+  const impacts = new Map(previewed.map((file) => [file, fileImpact(file, hosts.value, writes, known)]));
+  const of = (file: PreviewedFile) => impacts.get(file) ?? { changing: [], unchanged: [] };
+  const files = previewed.filter(
+    (file) => !isStopped(file) && (of(file).changing.length > 0 || of(file).unchanged.length === 0),
+  );
+  const changing = [...new Set(files.flatMap((file) => of(file).changing))];
+  return { of, files, hosts: changing, isLoading: since !== undefined && !history.isCurrent };
+}
+
+/** Whether the file would stay as it is, because it can't be rendered, is blocked, or fails its check. */
+function isStopped({ effect, check }: PreviewedFile): boolean {
+  return effect === 'FAILED' || effect === 'BLOCKED' || check?.result === 'FAILED';
+}
+
+/** Whether `confetctl apply` would refuse the change. */
+export function hasFailed({ files = [], errors = [] }: Preview): boolean {
+  return (
+    errors.length > 0 || files.some(({ effect, check }) => effect === 'FAILED' || check?.result === 'FAILED')
+  );
+}
+
+/** Sums up the result of the services' checks. */
+export function CheckSummary({ response }: { readonly response: Preview }) {
+  const { files = [], more, more_unchecked: moreUnchecked, hidden } = response;
+  // The response has the machine's name for a member without one, which the page calls "default".
+  const host = localStatus.value?.reportedAs || cluster.value?.name;
+  if (hasFailed(response))
+    return (
+      <p class="alert">
+        <b>The check failed on {host}.</b> Nothing was saved.
+      </p>
+    );
+  const passed =
+    files.filter(({ check }) => check?.result === 'PASSED').length + toNumber(more) - toNumber(moreUnchecked);
+  const unchecked = files.length + toNumber(more) + toNumber(hidden) - passed;
+  if (passed === 0) return <p>Nothing was checked: {host} has run no check for this change.</p>;
+  return (
+    <p>
+      Checked on {host}: {passed} passed{unchecked > 0 && `, ${unchecked} not checked`}.
+      {hosts.value.length > 1 && ' Other hosts were not asked.'}
+    </p>
+  );
+}
+
 interface ChangePreviewProps {
+  readonly impact: Impact;
   readonly result: AsyncResult<Preview>;
   readonly writes: readonly { readonly key: ByteString }[];
 }
 
 /** Shows how pending writes would change the files of all hosts. */
-export function ChangePreview({ result: { value: preview, error, isCurrent }, writes }: ChangePreviewProps) {
+export function ChangePreview({
+  result: { value: preview, error, isCurrent },
+  impact,
+  writes,
+}: ChangePreviewProps) {
   return (
     <section class="preview" aria-label="Effect on files" aria-live="polite">
-      {!isCurrent ? (
+      {!isCurrent || impact.isLoading ? (
         <p class="muted">Rendering the files …</p>
       ) : error !== '' ? (
         <p>The preview failed. {error}</p>
       ) : (
-        preview && <PreviewedFiles preview={preview} writes={writes} />
+        preview && <PreviewedFiles preview={preview} impact={impact} writes={writes} />
       )}
     </section>
   );
 }
 
 /** Shows how an earlier change affected the serving host's files. */
-export function HistoricalDiff({ change: { key, revision } }: { readonly change: Change }) {
-  const { value: preview, error } = useAsync(() => fetchPreview([{ key, value: undefined }], revision), []);
+export function HistoricalDiff({ changes }: { readonly changes: Transaction }) {
+  const keys = changes.slice(0, MAX_TXN_KEYS).map(({ key }) => ({ key, value: undefined }));
+  const { value: preview, error } = useAsync(() => fetchPreview(keys, changes[0].revision), []);
   if (error !== '') return <p class="failed">{error}</p>;
   if (preview === undefined) return <p class="muted">Rendering the files …</p>;
   const { files = [], more } = preview;
   return (
     <div class="preview">
       {files.map((file) => (
-        <FileDiff key={file.dest} file={file} />
+        <FileDiff key={file.dest} file={file} impact={{ changing: hostsWithFiles([file]), unchanged: [] }} />
       ))}
       {files.length === 0 && <p class="muted">This change didn’t affect any file.</p>}
       {toNumber(more) > 0 && <p class="muted">and {more} more files</p>}
@@ -55,27 +128,25 @@ export function HistoricalDiff({ change: { key, revision } }: { readonly change:
   );
 }
 
-interface PreviewedFilesProps extends Pick<ChangePreviewProps, 'writes'> {
+interface PreviewedFilesProps extends Pick<ChangePreviewProps, 'impact' | 'writes'> {
   readonly preview: Preview;
 }
 
-function PreviewedFiles({ preview: { files = [], more, errors = [] }, writes }: PreviewedFilesProps) {
-  const changing = files.filter(({ effect }) => effect !== 'FAILED' && effect !== 'BLOCKED');
-  const blockedCount = files.length - changing.length;
-  const count = changing.length + toNumber(more);
-  const hostNames = hostsWithFiles(changing);
+function PreviewedFiles({ preview: { files = [], more, errors = [] }, impact, writes }: PreviewedFilesProps) {
+  const count = impact.files.length + toNumber(more);
+  const hostNames = impact.hosts;
   const otherHosts = hostsWithOtherFiles(files, writes);
   return (
     <>
       <h2>
         {count > 0
           ? `This changes ${count === 1 ? '1 file' : `${count} files`}${hostNames.length > 0 ? ` on ${hostNames.length === 1 ? hostNames[0] : `${hostNames.length} hosts`}` : ''}`
-          : blockedCount > 0
+          : files.some(isStopped)
             ? 'No file can be updated with this change'
             : 'No file changes'}
       </h2>
       {files.map((file) => (
-        <FileDiff key={file.dest} file={file} />
+        <FileDiff key={file.dest} file={file} impact={impact.of(file)} />
       ))}
       {toNumber(more) > 0 && <p class="muted">and {more} more files</p>}
       {errors.map((error) => (
@@ -99,48 +170,77 @@ function PreviewedFiles({ preview: { files = [], more, errors = [] }, writes }: 
   );
 }
 
-function FileDiff({ file }: { readonly file: PreviewedFile }) {
-  const { dest = '', effect, problem, diff, diff_is_private: diffIsPrivate, sensitive, subtrees } = file;
-  const hostNames = hostsWithFiles([file]);
+function FileDiff({ file, impact }: { readonly file: PreviewedFile; readonly impact: FileImpact }) {
+  const {
+    dest = '',
+    effect,
+    problem,
+    check,
+    diff,
+    diff_is_private: diffIsPrivate,
+    sensitive,
+    subtrees,
+  } = file;
+  const { changing, unchanged } = impact;
   const failingHosts = hosts.value
     .filter(({ badges }) => badges.get(dest) === 'failed')
     .map(({ host }) => host.name);
+  const isUnchanged = changing.length === 0 && unchanged.length > 0;
+  const notice = sensitive
+    ? SENSITIVE_DIFF_NOTICE
+    : diff === undefined
+      ? 'The diff is too long, or the file isn’t text.'
+      : diff === '' && diffIsPrivate
+        ? PRIVATE_DIFF_NOTICE
+        : undefined;
+  const shownDiff = notice === undefined && !isUnchanged ? (diff ?? '') : '';
+  const output = problem?.message ?? (check?.result === 'PASSED' ? '' : (check?.detail ?? ''));
+  // Errors may quote values, as the diff does. Those of a sensitive file arrive redacted.
+  const details = (
+    <>
+      {output !== '' && <pre class="output">{displayOutput(output)}</pre>}
+      {shownDiff !== '' && <Diff label={`Change of ${dest}`} lines={parseUnifiedDiff(shownDiff)} />}
+    </>
+  );
   return (
     <div>
       <p class="row">
         <code>{dest}</code>
-        {effect === 'NEW' && <span>is new</span>}
+        {effect === 'NEW' && !isUnchanged && <span>is new</span>}
         {effect === 'REMOVED' && <span>is removed</span>}
-        <span class="muted">{formatList(hostNames)}</span>
+        <Verdict file={file} />
+        <span class="muted">{formatList(changing)}</span>
       </p>
-      {problem !== undefined && (
-        <p class={effect === 'FAILED' ? 'failed' : 'blocked'}>
-          {effect === 'FAILED' ? 'can’t be rendered: ' : 'is blocked: '}
-          {displayOutput(problem.message ?? '')}
+      {unchanged.length > 0 ? (
+        <p class="muted">
+          {formatList(unchanged)} still {unchanged.length > 1 ? 'have' : 'has'} this version of the file.
         </p>
-      )}
-      {failingHosts.length > 0 && (
-        <p class="muted">This file is currently failing on {formatList(failingHosts)}.</p>
-      )}
-      {sensitive ? (
-        <p class="muted">{SENSITIVE_DIFF_NOTICE}</p>
-      ) : diff === undefined ? (
-        <p class="muted">The diff is too long, or the file isn’t text.</p>
-      ) : diff === '' && diffIsPrivate ? (
-        <p class="muted">{PRIVATE_DIFF_NOTICE}</p>
       ) : (
-        diff !== '' && (
-          <MaskedDiff subtrees={subtrees}>
-            <Diff label={`Change of ${dest}`} lines={parseUnifiedDiff(diff)} />
-          </MaskedDiff>
+        failingHosts.length > 0 && (
+          <p class="muted">This file is currently failing on {formatList(failingHosts)}.</p>
         )
       )}
+      {notice !== undefined && !isUnchanged && <p class="muted">{notice}</p>}
+      {output + shownDiff !== '' &&
+        (sensitive ? details : <MaskedDiff subtrees={subtrees}>{details}</MaskedDiff>)}
     </div>
   );
 }
 
+function Verdict({ file: { effect, check } }: { readonly file: PreviewedFile }) {
+  if (effect === 'FAILED') return <span class="failed">can’t be rendered</span>;
+  if (effect === 'BLOCKED') return <span class="blocked">is blocked</span>;
+  if (check === undefined) return null;
+  if (check.result === 'FAILED') return <span class="failed">fails its check</span>;
+  return check.result === 'PASSED' ? (
+    <span>passes its check</span>
+  ) : (
+    <span class="warning">was not checked</span>
+  );
+}
+
 /** Returns the names of the hosts that have any of the files. */
-export function hostsWithFiles(files: readonly PreviewedFile[]): readonly string[] {
+function hostsWithFiles(files: readonly PreviewedFile[]): readonly string[] {
   const dests = new Set(files.map(({ dest }) => dest));
   return hosts.value
     .filter(({ host }) => host.files.some((file) => dests.has(file)))

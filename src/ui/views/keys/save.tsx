@@ -1,12 +1,15 @@
 import { useSignal } from '@preact/signals';
+import type { ComponentChildren } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
+import { GRPC_CODE, RpcError } from '../../api/gateway.js';
 import { compareAndSwap, type KeyValue, type KeyWrite } from '../../api/kv.js';
-import { fetchPreview } from '../../api/render.js';
+import { fetchCheck, fetchPreview, type Preview } from '../../api/render.js';
 import { displayLine } from '../../model/bytes.js';
 import { connection } from '../../state.js';
 import { ErrorAlert } from '../controls.js';
-import { useAction, useAsync } from '../hooks.js';
+import { errorMessage, useAction, useAsync } from '../hooks.js';
 import { ShortValue } from '../masked.js';
-import { ChangePreview, hostsWithFiles } from './preview.js';
+import { ChangePreview, CheckSummary, hasFailed, useImpact } from './preview.js';
 
 interface SaveFormProps {
   /** The pending writes, each with the version of the key that it is based on. */
@@ -15,78 +18,142 @@ interface SaveFormProps {
   readonly label: string;
   /** Called after a conflicting write by another client, with the current versions of the keys. */
   readonly onConflict: (current: readonly (KeyValue | undefined)[]) => void;
+  readonly onSaved?: (() => void) | undefined;
   readonly close: () => void;
+  /** Further buttons. */
+  readonly children?: ComponentChildren;
 }
+
+type CheckState =
+  | { readonly type: 'not run' | 'running' | 'no renderer' }
+  | { readonly type: 'finished'; readonly response: Preview }
+  | { readonly type: 'error'; readonly message: string };
+
+/** The keys that another client has changed, with their versions at that time. */
+type Conflict = readonly { readonly key: KeyWrite['key']; readonly latest: KeyValue | undefined }[];
 
 const DEBOUNCE_MS = 300;
 
-/** Previews how writes would change the files, and commits them with a compare-and-swap. */
-export function SaveForm({ writes, label, onConflict, close }: SaveFormProps) {
-  const conflict = useSignal<readonly (KeyValue | undefined)[] | undefined>(undefined);
-  // The inputs include each key's base, so the preview is refreshed after a conflict.
-  const result = useAsync(() => fetchPreview(writes), [JSON.stringify(writes)], DEBOUNCE_MS);
-  const { isBusy, error, run } = useAction(async () => {
+/**
+ * Previews how writes would change the files, and commits them with a compare-and-swap. As with `confetctl apply`, the
+ * services' checks run first. Only a second click saves what they have rejected.
+ */
+export function SaveForm({ writes, label, onConflict, onSaved, close, children }: SaveFormProps) {
+  // This includes each key's base, so the preview and the checks are repeated after a conflict.
+  const writesId = JSON.stringify(writes);
+  const shownId = useRef('');
+  shownId.current = writesId;
+  useEffect(
+    () => () => {
+      shownId.current = '';
+    },
+    [],
+  );
+  const conflict = useSignal<Conflict | undefined>(undefined);
+  const lastCheck = useSignal<{ readonly writesId: string; readonly state: CheckState } | undefined>(
+    undefined,
+  );
+  const check: CheckState =
+    lastCheck.value?.writesId === writesId ? lastCheck.value.state : { type: 'not run' };
+  const preview = useAsync(() => fetchPreview(writes), [writesId], DEBOUNCE_MS);
+  const result = check.type === 'finished' ? { value: check.response, error: '', isCurrent: true } : preview;
+  const impact = useImpact(result.isCurrent && result.error === '' ? result.value : undefined, writes);
+  const runChecks = async () => {
+    lastCheck.value = { writesId, state: { type: 'running' } };
+    const state = await checkWrites(writes);
+    lastCheck.value = { writesId, state };
+    return state;
+  };
+  const { isBusy, error, run } = useAction(async (action: 'check' | 'save') => {
+    if (action === 'check') return void (await runChecks());
+    if (check.type === 'not run' && isRejected(await runChecks())) return;
+    // While the checks ran, the user may have cancelled or typed on.
+    if (shownId.current !== writesId) return;
     const current = await compareAndSwap(writes);
-    if (current === undefined) return close();
-    conflict.value = current;
+    if (current === undefined) {
+      onSaved?.();
+      return close();
+    }
+    conflict.value = writes.flatMap(({ key, base }, index) =>
+      current[index]?.modRevision === base?.modRevision ? [] : [{ key, latest: current[index] }],
+    );
     onConflict(current);
   });
-  const { length: hostCount } = hostsWithFiles(
-    (result.isCurrent && result.error === '' && result.value?.files) || [],
-  );
+  const isDisabled = !preview.isCurrent || isBusy || connection.value.state !== 'live';
   return (
     <form
       class="save"
       onSubmit={(event) => {
         event.preventDefault();
-        run();
+        run('save');
       }}
     >
-      {conflict.value !== undefined && <ConflictAlert writes={writes} current={conflict.value} />}
+      {conflict.value !== undefined && (
+        <ConflictAlert conflict={conflict.value} isSingle={writes.length === 1} />
+      )}
       <ErrorAlert text={error} />
-      <ChangePreview result={result} writes={writes} />
+      <ChangePreview result={result} impact={impact} writes={writes} />
+      <div role="status">
+        {check.type === 'running' && <p class="muted">Running the checks …</p>}
+        {check.type === 'finished' && <CheckSummary response={check.response} />}
+        {check.type === 'error' && <p class="alert">Nothing was checked or saved. {check.message}</p>}
+      </div>
       <p class="row">
-        <button
-          type="submit"
-          class="primary"
-          disabled={!result.isCurrent || isBusy || connection.value.state !== 'live'}
-        >
+        <button type="submit" class={isRejected(check) ? undefined : 'primary'} disabled={isDisabled}>
           {label}
-          {hostCount > 1 && ` and change ${hostCount} hosts`}
+          {isRejected(check)
+            ? ' anyway'
+            : impact.hosts.length > 1 && ` and change ${impact.hosts.length} hosts`}
         </button>
+        {(result.value?.files?.length ?? 0) > 0 && (
+          <button type="button" disabled={isDisabled} onClick={() => run('check')}>
+            Run checks
+          </button>
+        )}
+        {children}
         <button type="button" onClick={close}>
           Cancel
         </button>
-        <small>
-          Saves only if no one else has changed the {writes.length > 1 ? 'keys' : 'key'} in the meantime
-        </small>
       </p>
+      {!isRejected(check) && (
+        <small>
+          Saves only if no check fails and no one else has changed the {writes.length > 1 ? 'keys' : 'key'} in
+          the meantime
+        </small>
+      )}
     </form>
   );
 }
 
-function ConflictAlert({
-  writes,
-  current,
-}: { readonly current: readonly (KeyValue | undefined)[] } & Pick<SaveFormProps, 'writes'>) {
+async function checkWrites(writes: readonly KeyWrite[]): Promise<CheckState> {
+  try {
+    return { type: 'finished', response: await fetchCheck(writes) };
+  } catch (error) {
+    if (error instanceof RpcError && error.code === GRPC_CODE.notFound) return { type: 'no renderer' };
+    return { type: 'error', message: errorMessage(error) };
+  }
+}
+
+function isRejected(check: CheckState): boolean {
+  return check.type === 'error' || (check.type === 'finished' && hasFailed(check.response));
+}
+
+function ConflictAlert({ conflict, isSingle }: { readonly conflict: Conflict; readonly isSingle: boolean }) {
   return (
     <div class="alert" role="alert">
-      <b>Not saved: someone else has changed {writes.length > 1 ? 'a key' : 'this key'} in the meantime.</b>{' '}
-      Review the updated preview before saving again.
-      {writes.map(({ key }, index) => {
-        const latest = current[index];
-        return (
-          <p key={key}>
-            <code>{displayLine(key)}</code> {latest === undefined ? 'no longer exists' : 'is now '}
-            {latest !== undefined && (
-              <>
-                <ShortValue name={key} value={latest.value} />, revision{' '}
-                {latest.modRevision.toLocaleString('en')}
-              </>
-            )}
-          </p>
-        );
-      })}
+      <b>Not saved: someone else has changed {isSingle ? 'this key' : 'a key'} in the meantime.</b> Review the
+      updated preview before saving again.
+      {conflict.map(({ key, latest }) => (
+        <p key={key}>
+          <code>{displayLine(key)}</code> {latest === undefined ? 'no longer exists' : 'is now '}
+          {latest !== undefined && (
+            <>
+              <ShortValue name={key} value={latest.value} />, revision{' '}
+              {latest.modRevision.toLocaleString('en')}
+            </>
+          )}
+        </p>
+      ))}
     </div>
   );
 }

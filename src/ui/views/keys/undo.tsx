@@ -1,14 +1,15 @@
 import { signal, useSignal } from '@preact/signals';
-import { useEffect, useRef } from 'preact/hooks';
 import { type ByteString, withoutReserved } from '../../../lib/index.js';
 import { GRPC_CODE, RpcError } from '../../api/gateway.js';
 import { type Change, fetchHistory } from '../../api/history.js';
-import { type KeyValue, readRange } from '../../api/kv.js';
+import { type KeyValue, readRanges } from '../../api/kv.js';
 import { displayLine } from '../../model/bytes.js';
+import { MAX_TXN_KEYS } from '../../model/transactions.js';
 import { connection, hosts, session } from '../../state.js';
 import { useAsync } from '../hooks.js';
 import { ShortValue } from '../masked.js';
 import { Time } from '../time.js';
+import { Modal } from './modal.js';
 import { SaveForm } from './save.js';
 
 /** The revision whose changes the user wants to undo. */
@@ -43,26 +44,28 @@ export function UndoDialog() {
 }
 
 function RevisionDialog({ revision }: { readonly revision: number }) {
-  const dialog = useRef<HTMLDialogElement>(null);
-  useEffect(() => dialog.current?.showModal(), []);
   const { value: undoable, error } = useAsync(() => loadUndoable(revision), []);
   const at = undoable?.changes[0]?.at;
   const close = () => {
     undoRevision.value = undefined;
   };
   return (
-    <dialog ref={dialog} aria-labelledby="undo" onClose={close}>
-      <h2 id="undo">
-        Undo the change{' '}
-        {at === undefined ? (
-          `in revision ${revision.toLocaleString('en')}`
-        ) : (
-          <>
-            of <Time at={at} />
-          </>
-        )}
-        ?
-      </h2>
+    <Modal
+      close={close}
+      title={
+        <>
+          Undo the change{' '}
+          {at === undefined ? (
+            `in revision ${revision.toLocaleString('en')}`
+          ) : (
+            <>
+              of <Time at={at} />
+            </>
+          )}
+          ?
+        </>
+      }
+    >
       {error !== '' && <p class="failed">{error}</p>}
       {undoable !== undefined && <UndoForm {...undoable} revision={revision} close={close} />}
       {undoable === undefined && (
@@ -73,12 +76,9 @@ function RevisionDialog({ revision }: { readonly revision: number }) {
           </button>
         </p>
       )}
-    </dialog>
+    </Modal>
   );
 }
-
-/** etcd's default for the number of operations in a transaction (--max-txn-ops). */
-const MAX_KEYS = 128;
 
 interface Undoable {
   /** The revision's changes that the user may read. */
@@ -92,18 +92,21 @@ async function loadUndoable(revision: number): Promise<Undoable> {
   const access = session.value?.access;
   const ranges = (access?.readable ?? []).flatMap(withoutReserved);
   const pages = await Promise.all(
-    ranges.map((range) => fetchHistory(range, MAX_KEYS + 1, undefined, revision)),
+    ranges.map((range) => fetchHistory(range, MAX_TXN_KEYS + 1, undefined, revision)),
   );
-  const changes = pages.flatMap((page) => page.changes).filter((change) => change.revision === revision);
+  const changes = pages
+    .flatMap((page) => page.changes)
+    .filter((change) => change.revision === revision)
+    .toSorted((a, b) => (a.key < b.key ? -1 : 1));
   const unwritable = changes.find(({ key }) => access?.allows('write', key) !== true);
   const problem =
     changes.length === 0
       ? 'the history of this revision was compacted'
-      : changes.length > MAX_KEYS
-        ? `it has changed more than ${MAX_KEYS} keys: use confetctl rollback`
+      : changes.length > MAX_TXN_KEYS
+        ? `it has changed more than ${MAX_TXN_KEYS} keys: use confetctl rollback`
         : unwritable && `it has also changed ${displayLine(unwritable.key)}, which you may not write`;
   if (problem !== undefined) throw new RpcError(GRPC_CODE.cancelled, problem);
-  const results = await Promise.all(changes.map(({ key }) => readRange({ key, end: '' })));
+  const results = await readRanges(changes.map(({ key }) => ({ key, end: '' })));
   return { changes, current: results.map(({ pairs }) => pairs[0]) };
 }
 
@@ -114,21 +117,29 @@ interface UndoFormProps extends Undoable {
 
 function UndoForm({ changes, current, revision, close }: UndoFormProps) {
   const bases = useSignal(current);
+  const isModified = changes.map(({ value }, index) => {
+    const latest = bases.value[index];
+    return value === undefined ? latest !== undefined : latest?.modRevision !== revision;
+  });
+  const modifiedCount = isModified.filter(Boolean).length;
   return (
     <>
-      <ul>
-        {changes.map(({ key, value, previous }, index) => {
-          const latest = bases.value[index];
-          const isNewer = value === undefined ? latest !== undefined : latest?.modRevision !== revision;
-          return (
-            <li key={key}>
-              <code>{displayLine(key)}</code>{' '}
-              {previous === undefined ? 'will be deleted' : 'will be restored to '}
-              {previous !== undefined && <ShortValue name={key} value={previous} />}
-              {isNewer && <b class="failed"> although it has been modified since</b>}
-            </li>
-          );
-        })}
+      {changes.length > 1 && (
+        <p>
+          The transaction has changed {changes.length} keys.{' '}
+          {modifiedCount > 0 && <b class="failed">{modifiedCount} of them changed again later.</b>}
+        </p>
+      )}
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: a long list is scrolled with the keyboard. */}
+      <ul class="key-list" tabIndex={0}>
+        {changes.map(({ key, previous }, index) => (
+          <li key={key}>
+            <code>{displayLine(key)}</code>{' '}
+            {previous === undefined ? 'will be deleted' : 'will be restored to '}
+            {previous !== undefined && <ShortValue name={key} value={previous} />}
+            {isModified[index] && <b class="failed"> although it has been modified since</b>}
+          </li>
+        ))}
       </ul>
       <SaveForm
         writes={changes.map(({ key, previous }, index) => ({

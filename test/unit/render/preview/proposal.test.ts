@@ -23,7 +23,7 @@ test('shows which files a value would change, and how', async () => {
   const found = await proposal(rig, resources, { key: '/web/a', value: '8' });
   expect(found).toMatchObject({ revision: 7, more: 0, errors: [] });
   expect(found.files).toMatchObject([
-    { dest: '/out/a', effect: Effect.CHANGED, problem: undefined, subtrees: ['/web'] },
+    { dest: '/out/a', effect: Effect.CHANGED, problem: undefined, subtrees: ['/web'], diffIsPrivate: false },
   ]);
   expect(found.files[0]?.diff).toContain('-a 1\n');
   expect(found.files[0]?.diff).toContain('+a 8\n');

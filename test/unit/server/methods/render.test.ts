@@ -220,6 +220,24 @@ describe('in a cluster with users', () => {
     expect(files.map(({ diff }) => diff)).toEqual(['+1', '', '+1', '+1']);
   });
 
+  test('the token of --demo allows a preview without users, and nothing else', async () => {
+    const request = { keys: [{ key: Buffer.from('/db'), value: undefined }], revision: 0 };
+    const preview = async (serving: FakeMember, caller: Caller) => {
+      const authorizer = memberRenderAuthorizer(new MemberGate(serving, new NodeClock(), 1_000), serving);
+      return await renderMethods(render, authorizer, 'right').preview(request, caller);
+    };
+    const open = new FakeMember();
+    const { files } = await preview(open, { ...ANONYMOUS_CALLER, pageToken: 'right' });
+    expect(files.map(({ diff }) => diff)).toEqual(['+1', '', '+1', '+1']);
+    const own = await preview(open, { ...ANONYMOUS_CALLER, pageToken: 'right', account: async () => 0 });
+    expect(own.files.map(({ diff }) => diff)).toEqual(['+1', '+1', '+1', '+1']);
+    for (const pageToken of ['wrong', '', undefined])
+      await expect(preview(open, { ...ANONYMOUS_CALLER, pageToken })).rejects.toThrow('it requires users');
+    await expect(preview(member, { ...as('web'), pageToken: 'right' })).rejects.toThrow(DENIED);
+    const outsider = { ...ANONYMOUS_CALLER, pageToken: 'right', restriction: 'not in the admin group' };
+    await expect(preview(open, outsider)).rejects.toThrow('not in the admin group');
+  });
+
   test('a file is hidden if it may contain a key without a leading slash that the user may not read', async () => {
     await member.put(PutRequest.fromPartial({ key: Buffer.from('web/password') }));
     expect((await methods.status({}, as('web'))).resources).toEqual([]);

@@ -18,7 +18,8 @@ test('a change shows which hosts have applied it, and which have failed', () => 
     cause: undefined,
   };
   const local = { resources: [{ ...resource, subtrees: ['/web'] }] };
-  const propagation = (key: string, revision: number) => changePropagation({ key, revision }, local, views);
+  const propagation = (key: string, revision: number) =>
+    changePropagation({ keys: [key], revision }, local, views);
   expect(propagation('/web/a', 4)).toEqual({ files: ['/x'], hosts: 3, done: 1, failed: ['b'] });
   expect(propagation('/web/a', 3)).toEqual({ files: ['/x'], hosts: 3, done: 3, failed: [] });
   expect(propagation('/other', 4).files).toEqual([]);
@@ -28,7 +29,7 @@ test('a change hasn’t failed if the file began to fail with a later one', () =
   const cause = { key: '/web/bad', revision: 6, deleted: false, at: 0 };
   const views = [host('a', ['/x'], [{ ...failed('/x'), subtrees: ['/web'], cause }])];
   const failedOn = (key: string, revision: number) =>
-    changePropagation({ key, revision }, { resources: [] }, views).failed;
+    changePropagation({ keys: [key], revision }, { resources: [] }, views).failed;
   expect([failedOn('/web/unused', 5), failedOn('/web/bad', 6)]).toEqual([[], ['a']]);
 });
 
@@ -41,7 +42,8 @@ test('a host that waits for a rollout slot hasn’t applied the change, nor has 
   };
   const local = { resources: [{ ...file, subtrees: ['/web'] }] };
   const done = (revision: number) =>
-    changePropagation({ key: '/web/a', revision }, local, [waitingHost('a'), host('b', ['/web.conf'])]).done;
+    changePropagation({ keys: ['/web/a'], revision }, local, [waitingHost('a'), host('b', ['/web.conf'])])
+      .done;
   expect([done(3), done(5), done(8)]).toEqual([2, 1, 0]);
 });
 
@@ -50,7 +52,7 @@ test('a file has applied a change although another file of its host waits for a 
     resources: [{ dest: '/db.conf', name: '', status: undefined, cause: undefined, subtrees: ['/db'] }],
   };
   const done = (view: ReturnType<typeof host>) =>
-    changePropagation({ key: '/db/a', revision: 8 }, local, [view]).done;
+    changePropagation({ keys: ['/db/a'], revision: 8 }, local, [view]).done;
   expect(done(waitingHost('a'))).toBe(1);
   // The file may be among the pending ones that the report leaves out.
   expect(done(waitingHost('a', 2))).toBe(0);

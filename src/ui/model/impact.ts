@@ -1,0 +1,75 @@
+import type { ByteString } from '../../lib/index.js';
+import { inKeyRanges } from '../../render/backends/index.js';
+import type { Change } from '../api/history.js';
+import type { KeyWrite } from '../api/kv.js';
+import type { PreviewedFile } from '../api/render.js';
+import { decodeUtf8 } from './bytes.js';
+import type { HostView } from './host.js';
+
+type File = Pick<PreviewedFile, 'dest' | 'subtrees'>;
+type Write = Pick<KeyWrite, 'key' | 'value'>;
+
+/** All changes after the revision `since`, newest first. */
+export interface ChangesSince {
+  readonly since: number;
+  readonly changes: readonly Pick<Change, 'key' | 'revision' | 'value' | 'previous'>[];
+}
+
+/** What pending writes do to one file on the hosts that have it. */
+export interface FileImpact {
+  readonly changing: readonly string[];
+  /** Hosts that have kept an earlier version of the file, which is the one that the writes lead to. */
+  readonly unchanged: readonly string[];
+}
+
+/**
+ * Returns the revision of a file that a host has kept although its keys have changed; undefined if it isn't certain that
+ * the host has kept one. After a failed reload, for example, the new file may be in place.
+ */
+export function keptRevision({ host: { report } }: HostView, dest: string | undefined): number | undefined {
+  const { files = [], waiting = [] } = report ?? {};
+  const problems = files.filter(
+    ({ state, reason: { code, rolledBack } }) =>
+      state !== 'failed' || rolledBack || ['CheckFailed', 'TemplateFailed', 'GroupRolledBack'].includes(code),
+  );
+  const kept = [...problems, ...waiting.filter(({ reason }) => reason.code === 'RolloutWait')].find(
+    (file) => file.dest === dest && file.reason.code !== 'Modified',
+  );
+  return kept?.revision || undefined;
+}
+
+/** A preview compares with the current keys, but a host whose check or rollout has failed never got those. */
+export function fileImpact(
+  { dest = '', subtrees = [] }: File,
+  views: readonly HostView[],
+  writes: readonly Write[],
+  history: ChangesSince | undefined,
+): FileImpact {
+  const changing: string[] = [];
+  const unchanged: string[] = [];
+  for (const view of views.filter(({ host }) => host.files.includes(dest))) {
+    const kept = keptRevision(view, dest);
+    const isUnchanged =
+      kept !== undefined && history !== undefined && restores(kept, subtrees, writes, history);
+    (isUnchanged ? unchanged : changing).push(view.host.name);
+  }
+  return { changing, unchanged };
+}
+
+/** Whether after the writes all keys of the subtrees have the values that they had at a revision. */
+function restores(
+  revision: number,
+  subtrees: readonly string[],
+  writes: readonly Write[],
+  { since, changes }: ChangesSince,
+): boolean {
+  if (revision < since) return false;
+  const isUsed = ({ key }: Pick<Write, 'key'>) => inKeyRanges(subtrees, decodeUtf8(key) ?? key);
+  const later = changes.filter((change) => change.revision > revision && isUsed(change));
+  // In a map, the last entry of each key counts.
+  const before = new Map(later.map(({ key, previous }) => [key, previous]));
+  const after = new Map<ByteString, ByteString | undefined>(
+    [...later.toReversed(), ...writes.filter(isUsed)].map(({ key, value }) => [key, value]),
+  );
+  return after.size > 0 && [...after].every(([key, value]) => before.has(key) && before.get(key) === value);
+}

@@ -1,0 +1,28 @@
+import type { ByteString } from '../../lib/index.js';
+import type { Change } from '../api/history.js';
+
+/** etcd's default for the number of operations in a transaction (--max-txn-ops). */
+export const MAX_TXN_KEYS = 128;
+
+/** The changes of one revision. If there are more than {@link MAX_TXN_KEYS}, some may be missing. */
+export type Transaction = readonly [Change, ...Change[]];
+
+/** Groups changes by their revision, and keeps the order of the revisions. */
+export function groupByRevision(changes: readonly Change[]): readonly Transaction[] {
+  const groups = new Map<number, [Change, ...Change[]]>();
+  for (const change of changes) {
+    const group = groups.get(change.revision);
+    if (group === undefined) groups.set(change.revision, [change]);
+    else group.push(change);
+  }
+  return [...groups.values()];
+}
+
+/** Returns the deepest directory that contains all keys, with its final slash; '' if there is none. */
+export function commonDirectory(keys: readonly ByteString[]): ByteString {
+  const sorted = keys.toSorted();
+  const [first = '', last = ''] = [sorted[0], sorted.at(-1)];
+  let length = 0;
+  while (length < first.length && first[length] === last[length]) length++;
+  return first.slice(0, first.slice(0, length).lastIndexOf('/') + 1);
+}

@@ -1,0 +1,40 @@
+import { expect, test } from 'vitest';
+import { type ChangesSince, fileImpact } from '../../../../src/ui/model/impact.js';
+import { reportedFile } from '../../../support/file-status.js';
+import { failed, host, waitingHost } from './support.js';
+
+const dest = '/web.conf';
+// Those that have kept an earlier file are at revision 3.
+const views = [
+  host('current', [dest]),
+  host('checked', [dest], [failed(dest)]),
+  host('halted', [dest], [reportedFile(dest, 'blocked', 'RolloutHalted', '')]),
+  waitingHost('waiting'),
+  host('not rolled back', [dest], [reportedFile(dest, 'failed', 'ReloadFailed', '')]),
+  host('other', ['/other.conf']),
+];
+const bad = { key: '/web/a', revision: 5, previous: 'good', value: 'bad' };
+const impact = (value: string, history: ChangesSince | undefined) =>
+  fileImpact({ dest, subtrees: ['/web'] }, views, [{ key: '/web/a', value }], history);
+
+test('an undo changes no file that never got the change', () => {
+  const unrelated = { ...bad, key: '/db', revision: 6 };
+  expect(impact('good', { since: 3, changes: [unrelated, bad] })).toEqual({
+    changing: ['current', 'not rolled back'],
+    unchanged: ['checked', 'halted', 'waiting'],
+  });
+});
+
+test.each([
+  ['gets a third value', 'better', { since: 3, changes: [bad] }],
+  ['lacks another change too', 'good', { since: 3, changes: [{ ...bad, key: '/web/b', revision: 6 }, bad] }],
+  [
+    'is older than the restored value',
+    'good',
+    { since: 3, changes: [bad, { ...bad, revision: 4, previous: 'old', value: 'good' }] },
+  ],
+  ['is older than the known changes', 'good', { since: 4, changes: [bad] }],
+  ['has an unknown history', 'good', undefined],
+])('a kept file changes if it %s', (_, value, history) => {
+  expect(impact(value, history).unchanged).toEqual([]);
+});
