@@ -49,13 +49,17 @@ export function redactFile(file: PreviewedFile): PreviewedFile {
 }
 
 /** An unknown caller sees neither the diff nor the text of a file that may contain variables or files of this host. */
-export function redactExplanation(explanation: RenderWhyResponse): RenderWhyResponse {
-  const { diff, diffIsPrivate, content } = explanation;
+export function redactExplanation(
+  explanation: RenderWhyResponse,
+  { withholdsTexts }: { readonly withholdsTexts: boolean },
+): RenderWhyResponse {
+  const { status, diff, diffIsPrivate, content } = explanation;
   return {
     ...explanation,
     diff: diffIsPrivate ? '' : diff,
-    content: content?.isPrivate
-      ? FileText.fromPartial({ path: content.path, omitted: FileText_Omission.PRIVATE })
-      : content,
+    content:
+      withholdsTexts || content?.isPrivate
+        ? FileText.fromPartial({ path: status?.dest ?? '', omitted: FileText_Omission.PRIVATE })
+        : content,
   };
 }

@@ -139,12 +139,17 @@ export function renderMethods(
             throw new ConfetdError('permission_denied', REVEAL_DENIED);
           return await render.why(dest, resource, limit, true, texts);
         }
-        const explanation = await render.why(dest, resource, limit, false, texts).catch((error: unknown) => {
-          // A user who can't read all files must not learn which ones exist.
-          throw canReadAll(principal) ? error : etcdError('permissionDenied');
-        });
+        // A template may have a password in its text, which reading the keys doesn't show.
+        const isKnown = authorizer.authenticatesCallers() || isPageToken(pageToken, caller.pageToken);
+        const explanation = await render
+          .why(dest, resource, limit, false, texts && isKnown)
+          .catch((error: unknown) => {
+            // A user who can't read all files must not learn which ones exist.
+            throw canReadAll(principal) ? error : etcdError('permissionDenied');
+          });
         if (!canRead(principal, explanation)) throw etcdError('permissionDenied');
-        return authorizer.authenticatesCallers() ? explanation : redactExplanation(explanation);
+        if (authorizer.authenticatesCallers()) return explanation;
+        return redactExplanation(explanation, { withholdsTexts: texts && !isKnown });
       },
     }),
     pause: authorizer.method({

@@ -4,6 +4,7 @@ import type { Change } from '../api/history.js';
 import type { KeyWrite } from '../api/kv.js';
 import type { PreviewedFile } from '../api/render.js';
 import { decodeUtf8 } from './bytes.js';
+import { copiesOf } from './grid.js';
 import type { HostView } from './host.js';
 
 type File = Pick<PreviewedFile, 'dest' | 'subtrees'>;
@@ -47,8 +48,11 @@ export function fileImpact(
 ): FileImpact {
   const changing: string[] = [];
   const unchanged: string[] = [];
-  for (const view of views.filter(({ host }) => host.files.includes(dest))) {
-    const kept = keptRevision(view, dest);
+  const paths = copiesOf([dest], views);
+  for (const view of views) {
+    const path = view.host.files.find((file) => paths.has(file));
+    if (path === undefined) continue;
+    const kept = keptRevision(view, path);
     const isUnchanged =
       kept !== undefined && history !== undefined && restores(kept, subtrees, writes, history);
     (isUnchanged ? unchanged : changing).push(view.host.name);

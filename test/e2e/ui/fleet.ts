@@ -75,13 +75,14 @@ export async function callGateway(
   path: string,
   request: Readonly<Record<string, unknown>>,
   token = '',
+  otherHeaders: Readonly<Record<string, string>> = {},
 ): Promise<GatewayResponse> {
-  const headers = token === '' ? undefined : { authorization: token };
+  const headers = { ...otherHeaders, ...(token !== '' && { authorization: token }) };
   const body = JSON.stringify(request);
   const response = await fetch(`${daemon.url}/v3/${path}`, {
     method: 'POST',
     body,
-    ...(headers && { headers }),
+    headers,
   });
   if (!response.ok) throw new Error(await response.text());
   return (await response.json()) as GatewayResponse;

@@ -46,7 +46,7 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined)('after a 
         await page.goto(await linkOf(name));
         await page.getByText(/^Rollout of .* halted at/).waitFor();
         await page.getByRole('button', { name: 'Undo…' }).click();
-        await page.getByText(`${name} still has this version of the file`).waitFor();
+        await page.getByText(/m1.*m2.*m3 still have this version of the file/).waitFor();
         await page.getByRole('heading', { name: 'No file changes' }).waitFor();
       }
       await page.getByRole('button', { name: 'Undo', exact: true }).click();

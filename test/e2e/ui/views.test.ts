@@ -21,6 +21,14 @@ describe.skipIf(CHROMIUM === undefined)('files, hooks, members and leases', () =
   let daemon: Daemon;
   let directory: string;
   const fileView = (name: string) => `#file=m1${directory}/${name}.conf`;
+  /** From the link of --demo. Without it or a user, the daemon sends no texts. */
+  let pageToken: string;
+  const openFile = async (name: string) => {
+    const opened = await openPage(`${daemon.url}/ui#token=${pageToken}`);
+    await opened.page.waitForURL(`${daemon.url}/ui`);
+    await opened.page.goto(`${daemon.url}/ui${fileView(name)}`);
+    return opened;
+  };
   /** The whole response, with its texts decoded, because the page might merely hide what it has received. */
   const explain = async (name: string, token = '') => {
     const response = await callGateway(
@@ -28,6 +36,7 @@ describe.skipIf(CHROMIUM === undefined)('files, hooks, members and leases', () =
       'render/why',
       { dest: `${directory}/${name}.conf`, texts: true },
       token,
+      { 'confetd-page-token': pageToken },
     );
     return JSON.stringify(response, (key, value) =>
       key === 'text' ? Buffer.from(value, 'base64').toString() : value,
@@ -60,7 +69,8 @@ describe.skipIf(CHROMIUM === undefined)('files, hooks, members and leases', () =
       'conf.d/notify.toml':
         '[[hook]]\nkeys = ["/web"]\ncommand = "true"\n[[hook]]\nkeys = ["/jobs"]\ncommand = "false"\n',
     });
-    daemon = await Daemon.start({ args: ['--name', 'm1', '--confdir', directory] });
+    daemon = await Daemon.start({ args: ['--demo', '--name', 'm1', '--confdir', directory] });
+    pageToken = (await daemon.process.printed(/#token=\w{32}/)).slice(-32);
     expect(await daemon.confetctl('put', '--wait', '/web/port', '8080')).toMatchObject({ code: 0 });
     for (const ID of [0xa1, 0xb2]) await callGateway(daemon, 'lease/grant', { ID, TTL: 3_600 });
     await putLeased(0xa1, ['/web/servers/1', '/team/a']);
@@ -69,7 +79,7 @@ describe.skipIf(CHROMIUM === undefined)('files, hooks, members and leases', () =
   afterAll(() => daemon.stop());
 
   test('the page of a file shows the file in place and its template, and follows both', async () => {
-    await using opened = await openPage(`${daemon.url}/ui${fileView('web')}`);
+    await using opened = await openFile('web');
     const { page } = opened;
     const file = () => page.getByRole('region', { name: 'File on disk' }).textContent();
     expect(await file()).toBe('# <b>Grüße</b>\n1\n2\n3\n4\nport 8080\n');
@@ -86,8 +96,17 @@ describe.skipIf(CHROMIUM === undefined)('files, hooks, members and leases', () =
     expect(await template.textContent()).toContain('listen');
   });
 
+  test('without the link of --demo, neither the file nor its template is shown', async () => {
+    await using opened = await openPage(`${daemon.url}/ui${fileView('web')}`);
+    await opened.page
+      .locator('section:has(> h2:text-is("File on disk"))')
+      .getByText('Sign in to see it')
+      .waitFor();
+    expect(await opened.page.getByRole('region', { name: /^Template/ }).count()).toBe(0);
+  });
+
   test('a large file is truncated', async () => {
-    await using opened = await openPage(`${daemon.url}/ui${fileView('big')}`);
+    await using opened = await openFile('big');
     await opened.page.getByText('Only the first 262,144 of 400,001 bytes are shown.').first().waitFor();
     expect(await opened.page.getByRole('region', { name: 'File on disk' }).textContent()).toMatch(/^xü+$/);
   });
@@ -99,7 +118,7 @@ describe.skipIf(CHROMIUM === undefined)('files, hooks, members and leases', () =
     chmodSync(`${directory}/edited.conf`, 0o600);
     expect(await explain('edited')).toContain('"omitted":"SENSITIVE"');
     chmodSync(`${directory}/edited.conf`, 0o644);
-    await using opened = await openPage(`${daemon.url}/ui`);
+    await using opened = await openFile('web');
     for (const [name, notice] of [
       ['db', 'Neither the file nor its template is shown'],
       ['env', 'may contain secrets of its host'],

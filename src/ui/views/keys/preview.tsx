@@ -5,6 +5,7 @@ import type { KeyWrite } from '../../api/kv.js';
 import { fetchPreview, type Preview, type PreviewedFile } from '../../api/render.js';
 import { decodeUtf8, displayOutput } from '../../model/bytes.js';
 import { parseUnifiedDiff } from '../../model/diff.js';
+import { copiesOf } from '../../model/grid.js';
 import { type FileImpact, fileImpact, keptRevision } from '../../model/impact.js';
 import { formatList } from '../../model/text.js';
 import { MAX_TXN_KEYS, type Transaction } from '../../model/transactions.js';
@@ -16,7 +17,7 @@ import { MaskedDiff } from '../masked.js';
 
 /** Explanations for a diff that is withheld. */
 export const PRIVATE_DIFF_NOTICE =
-  'Not shown: the file may contain secrets of its host, such as variables. Sign in to see it.';
+  'Not shown: the file may contain secrets of its host, such as passwords or variables. Sign in to see it.';
 
 export const SENSITIVE_DIFF_NOTICE =
   'Not shown: the file is sensitive. On its host, root can see its last change with confetctl render why --reveal.';
@@ -33,7 +34,13 @@ interface Impact {
 
 export function useImpact(preview: Preview | undefined, writes: readonly KeyWrite[]): Impact {
   const { files: previewed = [] } = preview ?? {};
-  const kept = hosts.value.flatMap((view) => previewed.flatMap(({ dest }) => keptRevision(view, dest) ?? []));
+  const paths = [
+    ...copiesOf(
+      previewed.flatMap(({ dest }) => dest ?? []),
+      hosts.value,
+    ),
+  ];
+  const kept = hosts.value.flatMap((view) => paths.flatMap((path) => keptRevision(view, path) ?? []));
   const since = kept.length === 0 ? undefined : kept.reduce((a, b) => Math.min(a, b));
   const history = useAsync(
     async () =>
@@ -241,7 +248,10 @@ function Verdict({ file: { effect, check } }: { readonly file: PreviewedFile }) 
 
 /** Returns the names of the hosts that have any of the files. */
 function hostsWithFiles(files: readonly PreviewedFile[]): readonly string[] {
-  const dests = new Set(files.map(({ dest }) => dest));
+  const dests = copiesOf(
+    files.flatMap(({ dest }) => dest ?? []),
+    hosts.value,
+  );
   return hosts.value
     .filter(({ host }) => host.files.some((file) => dests.has(file)))
     .map(({ host }) => host.name);

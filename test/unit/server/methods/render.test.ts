@@ -238,6 +238,23 @@ describe('in a cluster with users', () => {
     await expect(preview(open, outsider)).rejects.toThrow('not in the admin group');
   });
 
+  test('without users, only the token of --demo gets whole files and their templates', async () => {
+    const open = new FakeMember();
+    const authorizer = memberRenderAuthorizer(new MemberGate(open, new NodeClock(), 1_000), open);
+    const text = { text: Buffer.from('stats auth admin:secret') };
+    const why: typeof render.why = async (_dest, _resource, _limit, _reveal, texts) =>
+      RenderWhyResponse.fromPartial(texts ? { content: text, templates: [text] } : {});
+    const request = { dest: '/etc/web', resource: '', limit: 1, reveal: false, texts: true };
+    const sizes = async (caller: Partial<Caller>) => {
+      const methods = renderMethods({ ...render, why }, authorizer, 'right');
+      const { content, templates } = await methods.why(request, { ...ANONYMOUS_CALLER, ...caller });
+      return [content, ...templates].map((file) => file?.text.length);
+    };
+    for (const stranger of [{}, { pageToken: 'wrong' }, { account: async () => 54_321 }])
+      expect(await sizes(stranger)).toEqual([0]);
+    expect(await sizes({ pageToken: 'right' })).toEqual([23, 23]);
+  });
+
   test('a file is hidden if it may contain a key without a leading slash that the user may not read', async () => {
     await member.put(PutRequest.fromPartial({ key: Buffer.from('web/password') }));
     expect((await methods.status({}, as('web'))).resources).toEqual([]);
