@@ -76,7 +76,7 @@ export class Quarantine {
 
   #guarded(path: string, template: Template): Template {
     return {
-      files: template.files,
+      ...template,
       render: (context) => {
         if (this.#templates.has(path)) {
           throw new ConfetdError(

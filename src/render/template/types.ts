@@ -80,6 +80,8 @@ export interface RenderResult {
 export interface Template {
   /** The files to watch: the template itself first, then those it includes. */
   readonly files: readonly string[];
+  /** The template and the files that it includes by a literal name. A computed name adds a whole directory to `files`. */
+  readonly namedFiles?: readonly string[] | undefined;
   /**
    * @throws {ConfetdError} `template`, with a message that names the file and the position.
    * @throws {MissingLookups} If the result of a lookup isn't in the context's cache.

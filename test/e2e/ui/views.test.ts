@@ -58,12 +58,15 @@ describe.skipIf(CHROMIUM === undefined)('files, hooks, members and leases', () =
       'templates/db.tmpl': `password ${MARKER}\n`,
       'templates/env.tmpl': `{{fileExists "/"}} {{getenv "UNSET" (print "hunter" 2)}}\n`,
       'templates/big.tmpl': `x${'ü'.repeat(200_000)}`,
+      'templates/chosen.tmpl': '{{include "header.inc"}}{{include (getv "/chosen/name" "header.inc")}}',
+      'templates/header.inc': '# header\n',
       'templates/edited.tmpl': 'original\n',
       'conf.d/files.toml': [
         resource('web', 'check_cmd = "! grep odd {{.src}}"'),
         resource('db', 'mode = "0600"'),
         resource('env'),
         resource('big'),
+        resource('chosen'),
         resource('edited', 'on_drift = "report"'),
       ].join(''),
       'conf.d/notify.toml':
@@ -103,6 +106,15 @@ describe.skipIf(CHROMIUM === undefined)('files, hooks, members and leases', () =
       .getByText('Sign in to see it')
       .waitFor();
     expect(await opened.page.getByRole('region', { name: /^Template/ }).count()).toBe(0);
+  });
+
+  test('an include with a computed name doesn’t reveal the templates of other files', async () => {
+    const response = await explain('chosen');
+    expect(response).not.toContain(MARKER);
+    expect(JSON.parse(response).templates).toMatchObject([
+      { path: `${directory}/templates/chosen.tmpl` },
+      { text: '# header\n' },
+    ]);
   });
 
   test('a large file is truncated', async () => {

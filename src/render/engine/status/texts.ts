@@ -18,15 +18,17 @@ type Disk = Pick<RenderFiles, 'resolve' | 'read'>;
 /** Reads a file and its templates for a caller who may read the file's keys. */
 export async function readFileTexts(
   file: ManagedFile,
-  { sensitive, templateFiles }: Pick<RenderWhyResponse, 'sensitive' | 'templateFiles'>,
+  { sensitive }: Pick<RenderWhyResponse, 'sensitive'>,
   disk: Disk,
 ): Promise<Pick<RenderWhyResponse, 'content' | 'templates'>> {
   const content = sensitive ? omit(file.dest, Omission.SENSITIVE) : await readContent(file, disk);
   // The secret of a sensitive file may be written in its template.
   if (content.omitted === Omission.SENSITIVE) return { content, templates: [] };
+  // Not all of the template's `files`: those may be the templates of other users' files, and of sensitive ones.
+  const paths = file.definition.template?.namedFiles ?? [file.resource.srcPath];
   const templates: FileText[] = [];
   let remainingBytes = MAX_BYTES;
-  for (const path of templateFiles.slice(0, MAX_TEMPLATES)) {
+  for (const path of paths.slice(0, MAX_TEMPLATES)) {
     const found = await read(path, disk);
     const template = found ? truncate(path, found.content, remainingBytes) : omit(path, Omission.UNREADABLE);
     remainingBytes -= template.text.length;

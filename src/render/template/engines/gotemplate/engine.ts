@@ -57,10 +57,11 @@ export class GoTemplateEngine implements TemplateEngine {
       library.add(relativePath, program);
       queue.push(...findIncludeCalls(program));
     }
+    const namedFiles = [...files];
     if (computed !== undefined) {
       for (const file of await this.#readDirectory(library, directory, computed)) files.add(file);
     }
-    return goTemplate([...files], main, library, mainPath);
+    return { ...goTemplate([...files], main, library, mainPath), namedFiles };
   }
 
   /** Reads all files that a computed name could refer to. */

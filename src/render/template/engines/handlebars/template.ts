@@ -87,7 +87,7 @@ export function handlebarsTemplate(
     }
   }
 
-  return { files, render };
+  return { files, namedFiles: files, render };
 }
 
 function asPartial(code: CompiledProgram, currentRun: () => HandlebarsRun): CompiledProgram {
