@@ -43,6 +43,7 @@ export {
   type ReportedReason,
   type ReportedStatus,
 } from './report.js';
+export { isObsoleteHalt } from './rollout/obsolete-halt.js';
 export {
   controlRollout,
   parseRollouts,

@@ -1,4 +1,4 @@
-import type { PendingFile, Rollout } from '../../fleet/index.js';
+import { isObsoleteHalt, type PendingFile, type Rollout } from '../../fleet/index.js';
 import type { HostView } from './host.js';
 
 /** A rollout and its progress. */
@@ -10,14 +10,16 @@ export interface RolloutProgress {
 }
 
 /**
- * Returns the rollouts to display: paused and halted ones, and running ones until all hosts have reached their
- * revision.
+ * Returns the rollouts to display: paused ones, halted ones while they affect a host, and running ones until all hosts
+ * have reached their revision.
  */
 export function activeRollouts(
   rollouts: readonly Rollout[],
   views: readonly HostView[],
 ): readonly RolloutProgress[] {
+  const hosts = views.map(({ host }) => host);
   return rollouts.flatMap((rollout) => {
+    if (isObsoleteHalt(rollout, hosts)) return [];
     const { name, state, revision, slotHolders } = rollout;
     const alive = views.filter(({ host }) => host.isAlive);
     // A host reports the rollout's revision even while the rollout blocks its files, so the files are checked too.

@@ -51,6 +51,7 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined)('after a 
       }
       await page.getByRole('button', { name: 'Undo', exact: true }).click();
       await page.getByRole('heading', { name: 'All 3 files are up to date on 3 hosts' }).waitFor();
+      await page.getByText(/^Rollout of .* halted at/).waitFor({ state: 'detached' });
     },
     CLUSTER_TEST_TIMEOUT_MS,
   );

@@ -1,5 +1,8 @@
 import {
   controlRollout,
+  type FleetHost,
+  isObsoleteHalt,
+  parseHosts,
   parseRollouts,
   type Rollout,
   type RolloutAction,
@@ -24,7 +27,7 @@ export const rolloutStatus = command({
     const format = textOrJson(invocation.globals['write-out'], formatText, formatJson);
     const { kvs } = await (await invocation.client()).range(RESERVED_RANGE);
     const values = new Map(kvs.map(({ key, value }) => [key.toString('utf8'), value.toString('utf8')]));
-    await invocation.print(format(parseRollouts(values)));
+    await invocation.print(format({ rollouts: parseRollouts(values), hosts: parseHosts(values) }));
   },
 });
 
@@ -35,12 +38,22 @@ const STATES: Readonly<Record<RolloutRecord['state'], string>> = {
   open: 'all hosts at once',
 };
 
-function formatText(rollouts: readonly Rollout[]): string {
+interface Fleet {
+  readonly rollouts: readonly Rollout[];
+  readonly hosts: readonly FleetHost[];
+}
+
+function formatText({ rollouts, hosts }: Fleet): string {
   if (rollouts.length === 0) return 'there has been no rollout: see `rollout` in docs/reference/conf.d.md\n';
-  const lines = rollouts.flatMap(({ name, revision, state, reason, failed, slotHolders }) => [
-    ...labeled(`${name}  rev ${revision}`, describeActivity(state, slotHolders)),
-    ...wrap(failed === '' ? reason : `${failed}: ${reason}`, INDENT),
-  ]);
+  const lines = rollouts.flatMap((rollout) => {
+    const { name, revision, state, reason, failed, slotHolders } = rollout;
+    const label = `${name}  rev ${revision}`;
+    if (isObsoleteHalt(rollout, hosts)) return labeled(label, 'was halted, but no longer affects any host');
+    return [
+      ...labeled(label, describeActivity(state, slotHolders)),
+      ...wrap(failed === '' ? reason : `${failed}: ${reason}`, INDENT),
+    ];
+  });
   return lines.map((line) => `${printableLine(line)}\n`).join('');
 }
 
@@ -50,7 +63,7 @@ function describeActivity(state: RolloutRecord['state'], slotHolders: readonly s
   return state === 'running' ? 'no host is changing' : STATES[state];
 }
 
-function formatJson(rollouts: readonly Rollout[]): string {
+function formatJson({ rollouts }: Fleet): string {
   return jsonLine({
     rollouts: rollouts.map((rollout) => ({
       ...snakeCase(rollout, 'name', 'revision', 'state', 'reason', 'failed'),

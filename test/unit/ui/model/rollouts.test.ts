@@ -63,3 +63,10 @@ test('a rollout that an operator has to release stays on the page', () => {
   const views = [host('a', 10)];
   expect(activeRollouts([rollout('halted'), rollout('paused'), rollout('open')], views)).toHaveLength(2);
 });
+
+test('a halted rollout is no longer shown after its change was undone', () => {
+  const halted = [{ ...rollout('halted'), failed: 'a' }];
+  expect(activeRollouts(halted, [host('a', 12), host('b', 12), host('unrelated', 1)])).toEqual([]);
+  // The host hasn't reported its failure yet.
+  expect(activeRollouts(halted, [host('a', 9), host('b', 12)])).toHaveLength(1);
+});
