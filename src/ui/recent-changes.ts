@@ -54,6 +54,15 @@ export async function fetchChangesSince(
   return isComplete ? { since, changes: newestRevisions(changes, Number.POSITIVE_INFINITY) } : undefined;
 }
 
+/** Fetches the changes of one revision. If there are more than {@link MAX_TXN_KEYS}, some may be missing. */
+export async function fetchTransaction(
+  readable: readonly KeyRange[],
+  revision: number,
+): Promise<readonly Change[]> {
+  const query = { since: revision - 1, upTo: revision, count: 1, expected: 1 };
+  return (await fetchRevisions(readable.flatMap(withoutReserved), query)).changes;
+}
+
 function newestRevisions(changes: readonly Change[], count: number): readonly Change[] {
   return groupByRevision(changes.toSorted((a, b) => b.revision - a.revision))
     .slice(0, count)

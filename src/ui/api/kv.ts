@@ -42,6 +42,20 @@ export async function readRanges(
   return (await txn({ success })).ranges;
 }
 
+/** Returns those of the keys that were attached to a lease at a revision. */
+export async function findLeasedKeys(
+  keys: readonly ByteString[],
+  revision: number,
+): Promise<readonly ByteString[]> {
+  const success = keys.map((key) => ({ request_range: { ...rangeRequest({ key, end: '' }), revision } }));
+  const { responses = [] } = await call<{ responses: { responseRange: RangeResponse }[] }>('/kv/txn', {
+    success,
+  });
+  return responses
+    .flatMap(({ response_range }) => response_range?.kvs ?? [])
+    .flatMap(({ key, lease }) => (lease === undefined ? [] : [fromBase64(key)]));
+}
+
 /** Runs a transaction. `ranges` has one result for each operation of the branch that ran; those of writes are empty. */
 export async function txn(
   request: object,

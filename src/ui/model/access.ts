@@ -12,7 +12,7 @@ export interface Access {
   allows(mode: 'read' | 'write', key: ByteString): boolean;
   /** Whether there is any key that may be written. */
   readonly canWrite: boolean;
-  /** The readable ranges, except those that another one contains. */
+  /** The readable ranges, which don't overlap. */
   readonly readable: readonly KeyRange[];
 }
 
@@ -35,8 +35,14 @@ export function accessFromPermissions(permissions: readonly Permission[]): Acces
     allows: (mode, key) =>
       permissions.some((permission) => permission[mode] && isInRange({ key, end: '' }, permission)),
     canWrite: permissions.some(({ write }) => write),
-    readable: readable
-      .filter((range, index) => !isCovered(range, index))
-      .map(({ key, end }) => ({ key, end })),
+    readable: withoutOverlaps(readable.filter((range, index) => !isCovered(range, index))),
   };
+}
+
+/** Starts each range after the end of those that begin before it. No range may contain another. */
+function withoutOverlaps(ranges: readonly KeyRange[]): readonly KeyRange[] {
+  return ranges.map(({ key, end }) => ({
+    key: ranges.reduce((start, other) => (other.key < key && other.end > start ? other.end : start), key),
+    end,
+  }));
 }

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ROLLOUTS_PREFIX, type RolloutRecord, slotKey } from '../../../src/fleet/rollout/record.js';
 import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
 import { CHROMIUM, LONG_TIMEOUT_FLAGS, openSignedIn, POLL_OPTIONS, useBrowser } from './browser.js';
-import { put, writeReports } from './fleet.js';
+import { callGateway, put, writeReports } from './fleet.js';
 
 useBrowser();
 
@@ -79,6 +79,48 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
     await dialog.getByRole('button', { name: 'Undo and change 2 hosts' }).click();
     await dialog.waitFor({ state: 'detached' });
     await page.getByRole('row').filter({ hasText: 'new shop → deleted' }).waitFor();
+  });
+
+  const callAsRoot = async (method: string, request: object) => {
+    const login = await callGateway(daemon, 'auth/authenticate', { name: 'root', password: 'secret' });
+    return callGateway(daemon, method, request, (login as { token: string }).token);
+  };
+
+  test('undoes a whole transaction whose history takes several responses', async () => {
+    const keys = ['a', 'b', 'c', 'd'].map((name) => `/large/${name}`);
+    for (const key of keys) await callAsRoot('kv/put', { key: btoa(key), value: btoa('x'.repeat(600_000)) });
+    await asRoot('del', '--prefix', '/large/');
+    await using opened = await open();
+    const { page } = opened;
+    await page.getByRole('row').filter({ hasText: '4 keys' }).getByRole('button', { name: 'Undo…' }).click();
+    const listed = page.getByRole('dialog').locator('.key-list li > code:first-child');
+    await listed.first().waitFor();
+    expect(await listed.allTextContents()).toEqual(keys);
+  });
+
+  test('can’t undo the deletion of a leased key, which would then exist forever', async () => {
+    await callAsRoot('lease/grant', { ID: 7, TTL: 3_600 });
+    await callAsRoot('kv/put', { key: btoa('/servers/1'), value: btoa('up'), lease: 7 });
+    await asRoot('del', '/servers/1');
+    await using opened = await open();
+    const { page } = opened;
+    const row = page.getByRole('row').filter({ hasText: 'up → deleted' });
+    await row.getByRole('button', { name: 'Undo…' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByText('/servers/1').waitFor();
+    expect(await dialog.textContent()).toContain('/servers/1 had a lease');
+    expect(await dialog.getByRole('button').allTextContents()).toEqual(['Cancel']);
+  });
+
+  test('can’t restore an old value while editing, which would hide a concurrent change', async () => {
+    for (const value of ['1', '2']) await asRoot('put', '/counter', value);
+    await using opened = await open('#keys=/counter');
+    const { page } = opened;
+    const restore = page.getByRole('button', { name: 'Restore…' });
+    await restore.waitFor();
+    await page.getByRole('button', { name: 'Edit' }).click();
+    await page.getByLabel('Value', { exact: true }).fill('3');
+    expect(await restore.count()).toBe(0);
   });
 
   test('controls a rollout', async () => {

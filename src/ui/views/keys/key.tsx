@@ -95,7 +95,12 @@ export function KeyDetails({ name }: { readonly name: ByteString }) {
           )
         )}
       </div>
-      <KeyHistory name={name} revision={pair?.modRevision} startEdit={canWrite ? startEdit : undefined} />
+      {/* An open editor would keep its text but get the newest base, and so overwrite another client's change. */}
+      <KeyHistory
+        name={name}
+        revision={pair?.modRevision}
+        startEdit={canWrite && openEdit.value === undefined ? startEdit : undefined}
+      />
     </>
   );
 }

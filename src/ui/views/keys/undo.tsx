@@ -1,10 +1,11 @@
 import { signal, useSignal } from '@preact/signals';
-import { type ByteString, withoutReserved } from '../../../lib/index.js';
+import type { ByteString } from '../../../lib/index.js';
 import { GRPC_CODE, RpcError } from '../../api/gateway.js';
-import { type Change, fetchHistory } from '../../api/history.js';
-import { type KeyValue, readRanges } from '../../api/kv.js';
+import type { Change } from '../../api/history.js';
+import { findLeasedKeys, type KeyValue, readRanges } from '../../api/kv.js';
 import { displayLine } from '../../model/bytes.js';
 import { MAX_TXN_KEYS } from '../../model/transactions.js';
+import { fetchTransaction } from '../../recent-changes.js';
 import { connection, hosts, session } from '../../state.js';
 import { useAsync } from '../hooks.js';
 import { ShortValue } from '../masked.js';
@@ -85,19 +86,16 @@ interface Undoable {
   readonly changes: readonly Change[];
   /** The current versions of the changed keys, in the same order. */
   readonly current: readonly (KeyValue | undefined)[];
+  /** The keys that had a lease before the revision. */
+  readonly leased: readonly ByteString[];
 }
 
 /** @throws {RpcError} If the revision was compacted, or changed too many keys or one that the user may not write. */
 async function loadUndoable(revision: number): Promise<Undoable> {
   const access = session.value?.access;
-  const ranges = (access?.readable ?? []).flatMap(withoutReserved);
-  const pages = await Promise.all(
-    ranges.map((range) => fetchHistory(range, MAX_TXN_KEYS + 1, undefined, revision)),
+  const changes = (await fetchTransaction(access?.readable ?? [], revision)).toSorted((a, b) =>
+    a.key < b.key ? -1 : 1,
   );
-  const changes = pages
-    .flatMap((page) => page.changes)
-    .filter((change) => change.revision === revision)
-    .toSorted((a, b) => (a.key < b.key ? -1 : 1));
   const unwritable = changes.find(({ key }) => access?.allows('write', key) !== true);
   const problem =
     changes.length === 0
@@ -107,7 +105,11 @@ async function loadUndoable(revision: number): Promise<Undoable> {
         : unwritable && `it has also changed ${displayLine(unwritable.key)}, which you may not write`;
   if (problem !== undefined) throw new RpcError(GRPC_CODE.cancelled, problem);
   const results = await readRanges(changes.map(({ key }) => ({ key, end: '' })));
-  return { changes, current: results.map(({ pairs }) => pairs[0]) };
+  const leased = await findLeasedKeys(
+    changes.map(({ key }) => key),
+    revision - 1,
+  );
+  return { changes, current: results.map(({ pairs }) => pairs[0]), leased };
 }
 
 interface UndoFormProps extends Undoable {
@@ -115,8 +117,23 @@ interface UndoFormProps extends Undoable {
   readonly close: () => void;
 }
 
-function UndoForm({ changes, current, revision, close }: UndoFormProps) {
+function UndoForm({ changes, current, leased, revision, close }: UndoFormProps) {
   const bases = useSignal(current);
+  const expired = changes.find(({ key }, index) => bases.value[index] === undefined && leased.includes(key));
+  if (expired !== undefined)
+    return (
+      <>
+        <p class="failed">
+          <code>{displayLine(expired.key)}</code> had a lease, and would exist forever if it were restored.
+          Let its service register again, or use confetctl rollback, which skips such keys.
+        </p>
+        <p class="row">
+          <button type="button" onClick={close}>
+            Cancel
+          </button>
+        </p>
+      </>
+    );
   const isModified = changes.map(({ value }, index) => {
     const latest = bases.value[index];
     return value === undefined ? latest !== undefined : latest?.modRevision !== revision;

@@ -33,6 +33,19 @@ test('a readable range that another one contains is omitted', () => {
   ]);
 });
 
+test('readable ranges don’t overlap, so that no key or change is listed twice', () => {
+  const { readable } = accessFromPermissions([
+    permission('a', 'd'),
+    permission('c', '\0'),
+    permission('b', 'e'),
+  ]);
+  expect(readable).toEqual([
+    { key: 'a', end: 'd' },
+    { key: 'e', end: '\0' },
+    { key: 'd', end: 'e' },
+  ]);
+});
+
 test('confetd’s own keys are left out of every range', () => {
   expect(withoutReserved(ALL_KEYS)).toEqual([
     { key: '\0', end: '/_confetd/' },
