@@ -81,7 +81,7 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
     await page.getByRole('row').filter({ hasText: 'new shop → deleted' }).waitFor();
   });
 
-  const callAsRoot = async (method: string, request: object) => {
+  const callAsRoot = async (method: string, request: Record<string, unknown>) => {
     const login = await callGateway(daemon, 'auth/authenticate', { name: 'root', password: 'secret' });
     return callGateway(daemon, method, request, (login as { token: string }).token);
   };
