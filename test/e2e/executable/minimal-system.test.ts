@@ -73,7 +73,9 @@ describe.skipIf(!canRunContainers())(
 
       test('starts from the environment', async () => {
         const container = await loadBalancer();
-        const command = inPage(/^SERVICES_WEB_A=.*/m).replace('10.0.0.7:80', '127.0.0.1:8001');
+        const command = new Page('how-to/nginx.md')
+          .block('container')
+          .replace('10.0.0.7:80', '127.0.0.1:8001');
         const nginx = container.start(['sh', '-c', command]);
         await eventually(async () => expect(await get(container)).toBe('hello'), {
           what: () => nginx.output,
