@@ -50,7 +50,8 @@ async function calibrate(daemon: Daemon): Promise<number> {
   for (let attempt = 0; attempt < 8; attempt++) {
     const ms = await renderOnce(daemon, loops, `calibration-${attempt}`);
     const next = Math.max(1, Math.round((loops * RENDER_MS) / ms));
-    if (ms > 400) return next;
+    // A short render is no sample: V8 is still optimizing the template.
+    if (ms > RENDER_MS * 0.6) return next;
     loops = Math.min(next, loops * 8);
   }
   throw new Error('no number of loops takes two seconds');
