@@ -65,5 +65,5 @@ test('the text around the table names the right winners', () => {
     return number(confetd) < number(confd);
   });
   expect(isBetter).toEqual([true, true, true, true, false, false]);
-  expect(benchmarks).toContain('100 changes of 10,000 lines, 20 renewals');
+  expect(benchmarks).toContain('40 changes of 10,000 lines and 8 renewals a round');
 });
