@@ -53,8 +53,11 @@ function rootPids(processes: readonly Process[]): number[] {
 /** Kills a daemon with all its processes, as systemd does. */
 export function killDaemon(directory: string): void {
   // Repeat, because the daemon may have forked in the meantime.
-  for (let pids = daemonPids(directory); pids.length > 0; pids = daemonPids(directory))
-    for (const pid of pids) signal(pid, 'SIGKILL');
+  for (let pids = daemonPids(directory); pids.length > 0; pids = daemonPids(directory)) {
+    // No process may react to the death of another: NSD would shut down cleanly, and remove its PID file.
+    for (const pid of pids) signal(pid, 'SIGSTOP');
+    for (const pid of pids.toReversed()) signal(pid, 'SIGKILL');
+  }
 }
 
 /** Sends a signal to a process, unless it has already exited. */

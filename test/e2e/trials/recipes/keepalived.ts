@@ -58,8 +58,9 @@ export default (): Trials => ({
     {
       kind: 'remove',
       name: 'an address that a killed keepalived has left behind',
-      before:
-        'systemctl kill --signal KILL keepalived; while systemctl -q is-active keepalived; do sleep 0.1; done',
+      // Unless it is stopped first, the VRRP process may outlive its parent for long enough to remove the address.
+      before: `systemctl kill --signal STOP keepalived; systemctl kill --signal KILL keepalived
+        while systemctl -q is-active keepalived; do sleep 0.1; done`,
       change: { main: main(instance(1, [5])) },
       suites: ['bookworm'],
       outcome: 'unverified',
