@@ -125,7 +125,7 @@ export class V2Model {
         if ([...nodes.keys()].some((other) => other.startsWith(`${path}/`)))
           throw new ModelError(`108 ${path}`);
       }
-      this.#remove(path, recursive);
+      this.#remove(path, recursive && node.dir);
       const name = node.dir ? `${path}/` : path;
       const action = compares ? 'compareAndDelete' : 'delete';
       return `${action} ${name} ${node.created}/${this.revision}${was(path, node)}`;
