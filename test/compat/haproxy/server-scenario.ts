@@ -70,9 +70,9 @@ export function serverScenario(backends: readonly string[], upstreams: Upstreams
       };
       const names = await runningNames(haproxy, old);
       await start([...names, ...names]);
-      // With `maxconn 2`, this one waits in the backend's queue.
-      await start([undefined]);
       const arrived = gate.waiting.length;
+      // With `maxconn 2`, this one waits in the backend's queue. With `balance random`, that is a matter of chance.
+      await start([undefined]);
       return async () => {
         const isFull = /conn 2\b/.test(`${old['haproxy.cfg']}${next['haproxy.cfg']}`);
         const meanwhile = isFull ? [] : await requestEach(haproxy, await runningNames(haproxy, next));
@@ -153,6 +153,8 @@ async function describeServers(haproxy: Instance, files: Files): Promise<unknown
       const pool = pools.find((one) => one['bkname/svname'] === `web/${row.svname}`);
       const description = {
         ...pick(row, [...STAT_COLUMNS, 'check_rise', 'check_fall']),
+        // The effective weight is only updated when maintenance ends. Until then, srv_uweight counts.
+        ...(row.status === 'MAINT' && { weight: undefined }),
         ...pick(state, STATE_COLUMNS),
         ...pick(pool, POOL_COLUMNS),
         admin: Number(state?.srv_admin_state) & ~CONFIGURED_MAINTENANCE,

@@ -30,6 +30,15 @@ const KNOWN_TRAPS: Readonly<Record<string, readonly string[]>> = {
     'default-server slowstart 1h weight 9\nserver a @0',
     'default-server slowstart 1h weight 9\nserver a @0\nserver b @1',
   ],
+  'an added server that is disabled and has a health check': [
+    'server a @0',
+    'server a @0\nserver b @1 check disabled',
+  ],
+  'the weight of a server in maintenance': [
+    'server a @0 weight 2 disabled',
+    'server a @0 weight 3 disabled\nserver b @1 weight 2 disabled',
+    'server a @0 weight 3\nserver b @1 weight 2',
+  ],
   'connection limits of an added server': [
     '',
     'server a @0 maxconn 9',

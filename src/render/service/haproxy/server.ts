@@ -103,6 +103,9 @@ export function parseServer(inherited: readonly string[], words: readonly string
     operations = operations.filter((operation) => permitted.includes(operation));
     index = next;
   }
+  // HAProxy 2.6 sends health checks to an added server even in maintenance. After a reload, it would get none.
+  if (disabled && options.includes('check'))
+    operations = operations.filter((operation) => operation !== 'add');
   return {
     name,
     address: family === 4 ? address : new SocketAddress({ address, family: 'ipv6' }).address,

@@ -21,6 +21,7 @@ const closes = 'on-marked-down shutdown-sessions';
 
 test.each([
   ['an added server', serverA, `${serverA}\n server b 10.0.0.2:80 check`, '+b'],
+  ['an added server that is disabled', serverA, `${serverA}\n server b 10.0.0.2:80 disabled`, '+b'],
   ['an IPv6 address', serverA, `${serverA}\n server b [2001:db8::1]:80`, '+b'],
   ['a removed server', `${serverA}\n server b 10.0.0.2:80`, serverA, '-b'],
   ['another address, port and weight', serverA, 'server a 10.0.0.9:81 check weight 7', '~a'],
@@ -116,6 +117,11 @@ test.each([
     'another order of backup servers',
     `${serverA} backup\n ${serverB} backup`,
     `${serverB} backup weight 2\n ${serverA} backup`,
+  ],
+  [
+    'an added server that is disabled and has a health check',
+    serverA,
+    `${serverA}\n server b 10.0.0.2:80 check disabled`,
   ],
   ['an added HTTP/2 server', serverA, `${serverA}\n ${serverB} proto h2`],
   ['an added server that may negotiate HTTP/2', serverA, `${serverA}\n ${serverB} ssl alpn h2`],
