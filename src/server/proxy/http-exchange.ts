@@ -92,7 +92,9 @@ export class HttpExchange {
       this.#wasSent = true;
       this.#sentMs = this.#clock.monotonicMs();
       this.#setTimeout(this.#timeouts.readMs, 'no response');
-      const body = hasBody(request) ? yieldingBody(request, this.#clock) : request;
+      // If the member has rejected the request and closed the connection, its response is read between two chunks;
+      // writing first would fail and lose the response.
+      const body = hasBody(request) ? request.pipe(onePerTick(this.#clock)) : request;
       pump(body, this.#upstream, { readMs: 0, writeMs: this.#timeouts.writeMs }, this.#clock, () =>
         this.#fail(`the member read nothing for ${this.#timeouts.writeMs / 1000} s`),
       );
@@ -120,7 +122,10 @@ export class HttpExchange {
     });
     const { readMs } = this.#timeouts;
     const isStream = STREAM_PATHS.has(parseTarget(request.url ?? '')?.path ?? '');
-    const body = isStream ? upstreamResponse.pipe(wholeLines()) : upstreamResponse;
+    // Node.js 24 and newer join the writes of one tick into one HTTP chunk.
+    const body = isStream
+      ? upstreamResponse.pipe(wholeLines()).pipe(onePerTick(this.#clock))
+      : upstreamResponse;
     pump(body, response, { readMs, writeMs: 0 }, this.#clock, () =>
       this.#fail(`the member sent nothing for ${readMs / 1000} s`),
     );
@@ -137,19 +142,16 @@ export class HttpExchange {
   }
 }
 
-/**
- * Returns the request's body, yielding to the event loop before each chunk. If the member has rejected the request and
- * closed the connection, its response is read meanwhile; writing first would fail and lose the response.
- */
-function yieldingBody(request: IncomingRequest, clock: Clock): Readable {
-  return request.pipe(
-    new Transform({
-      transform: callbackify(async (chunk: Buffer, _encoding: BufferEncoding) => {
-        await clock.yield();
-        return chunk;
-      }),
+/** Passes chunks on unchanged, and yields to the event loop before each. */
+function onePerTick(clock: Clock): Transform {
+  return new Transform({
+    objectMode: true,
+    highWaterMark: 1,
+    transform: callbackify(async (chunk: Buffer, _encoding: BufferEncoding) => {
+      await clock.yield();
+      return chunk;
     }),
-  );
+  });
 }
 
 interface PumpLimits {
