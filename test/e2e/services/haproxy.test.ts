@@ -296,16 +296,19 @@ service = { name = "haproxy", config = "${file}", pid_file = "${directory}/hapro
     const prng = new Prng(SEED);
     const load = new Load(port, 500);
     const start = performance.now();
+    let previous: readonly string[] = [];
     for (let round = 0; round < changes; round++) {
       const names = ['a', 'b', 'c', 'd', 'e'].filter(() => prng.chance(0.5));
       // At least one server has to be there for the requests. Addresses stay, because HAProxy 2.6 needs a reload for them.
       await put(
         ['always', 0, `weight ${round + 2}`],
         ...names.map((name): ServerLine => {
-          const options = ['', 'weight 5', 'disabled'][prng.below(3)] ?? '';
+          // Adding a disabled server with a health check needs a reload too.
+          const options = ['', 'weight 5', previous.includes(name) ? 'disabled' : ''][prng.below(3)] ?? '';
           return [name, name.charCodeAt(0) % ports.length, options];
         }),
       );
+      previous = names;
       if (NIGHTLY) await sleep(Math.max(0, start + (round + 1) * 600 - performance.now()));
     }
     const { requests, failures } = await load.stop();

@@ -128,6 +128,11 @@ test.each([
   ['an added server with slowstart', serverA, `${serverA}\n ${serverB} slowstart 9s`],
   ['an enabled server with slowstart', `${serverA} slowstart 9s disabled`, `${serverA} slowstart 9s`],
   ['a removed server with an unknown keyword', `${serverA}\n ${serverB} agent-check`, serverA],
+  [
+    'a removed server that may have a queue of its own',
+    `balance random\n ${serverA}\n ${serverB} maxconn 9`,
+    `balance random\n ${serverA}`,
+  ],
   ['the last server for a queue', `${serverA} maxconn 9`, `${serverA} maxconn 9 weight 0`],
   ['a keyword that is a property of every object', serverA, `${serverA}\n ${serverB} constructor`],
 ])('%s needs a reload', (_what, before, after) => {
