@@ -19,7 +19,7 @@ import { parseMembers } from '../../../src/store/cluster/initial-cluster.js';
 import { dial } from '../../../src/store/transport/calls/dial.js';
 import { DEFAULT_PEER_LIMITS } from '../../../src/store/transport/limits.js';
 import { killChildren } from '../../support/child.js';
-import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
+import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
 import { claimPort, confetctl, Daemon, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
 
@@ -76,56 +76,61 @@ async function enableAuth({ endpoint }: ClusterMember): Promise<void> {
   }
 }
 
-describe('a single-member cluster', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
-  let cluster: Cluster;
-  let single: ClusterMember;
-  beforeAll(async () => {
-    cluster = await Cluster.start({ size: 1, args: () => ['--bcrypt-cost', '4'] });
-    single = cluster.member('m1');
-  });
-  afterAll(() => cluster?.close());
-
-  test('rejects all requests on its peer port', async () => {
-    const { described, rejections } = await callPeerPort(single, {
-      clusterId: await getClusterId(single),
-      memberId: 7n,
+// etcd's members speak another protocol.
+describe.skipIf(CLUSTER_KIND === 'etcd')(
+  'a single-member cluster',
+  { timeout: CLUSTER_TEST_TIMEOUT_MS },
+  () => {
+    let cluster: Cluster;
+    let single: ClusterMember;
+    beforeAll(async () => {
+      cluster = await Cluster.start({ size: 1, args: () => ['--bcrypt-cost', '4'] });
+      single = cluster.member('m1');
     });
-    expect(described).toMatchObject({ handshake: HandshakeResult.ALONE, kind: undefined });
-    expect(rejections).toEqual(new Set(['ALONE']));
-    for (const path of ['/members', '/version', '/'])
-      expect((await fetch(single.peerUrl + path)).status, path).toBe(403);
-    expect(await listMembers(single)).toHaveLength(1);
-  });
+    afterAll(() => cluster?.close());
 
-  test('can be discovered by a proxy', async () => {
-    const proxy = await Daemon.start({
-      args: ['--proxy', 'on', '--initial-cluster', cluster.initialCluster, '--no-render'],
+    test('rejects all requests on its peer port', async () => {
+      const { described, rejections } = await callPeerPort(single, {
+        clusterId: await getClusterId(single),
+        memberId: 7n,
+      });
+      expect(described).toMatchObject({ handshake: HandshakeResult.ALONE, kind: undefined });
+      expect(rejections).toEqual(new Set(['ALONE']));
+      for (const path of ['/members', '/version', '/'])
+        expect((await fetch(single.peerUrl + path)).status, path).toBe(403);
+      expect(await listMembers(single)).toHaveLength(1);
     });
-    expect((await proxy.confetctl('put', 'k', 'v')).stdout).toBe('OK\n');
-    await proxy.stop();
-  });
 
-  test('warns about authentication without peer certificates only once it has a peer, and logs who added the peer', async () => {
-    await enableAuth(single);
-    expect(logged(single, WARNING)).toEqual([]);
-    const second = await cluster.createMember('m2');
-    const add = ['member', 'add', 'm2', '--peer-urls', second.peerUrl];
-    expect(await confetctl(['--endpoints', single.endpoint, '--user', 'root:pw', ...add])).toMatchObject({
-      code: 0,
+    test('can be discovered by a proxy', async () => {
+      const proxy = await Daemon.start({
+        args: ['--proxy', 'on', '--initial-cluster', cluster.initialCluster, '--no-render'],
+      });
+      expect((await proxy.confetctl('put', 'k', 'v')).stdout).toBe('OK\n');
+      await proxy.stop();
     });
-    second.start('existing');
-    for (const member of [single, second]) {
-      await member.process?.printed(WARNING, 30_000);
-      expect(logged(member, 'a member was added')).toContainEqual(
-        expect.objectContaining({ peerUrls: second.peerUrl, user: 'root', through: 'm1' }),
-      );
-    }
-    await second.stop();
-    await second.start('existing').printed(WARNING, 30_000);
-  });
-});
 
-describe('a cluster', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
+    test('warns about authentication without peer certificates only once it has a peer, and logs who added the peer', async () => {
+      await enableAuth(single);
+      expect(logged(single, WARNING)).toEqual([]);
+      const second = await cluster.createMember('m2');
+      const add = ['member', 'add', 'm2', '--peer-urls', second.peerUrl];
+      expect(await confetctl(['--endpoints', single.endpoint, '--user', 'root:pw', ...add])).toMatchObject({
+        code: 0,
+      });
+      second.start('existing');
+      for (const member of [single, second]) {
+        await member.process?.printed(WARNING, 30_000);
+        expect(logged(member, 'a member was added')).toContainEqual(
+          expect.objectContaining({ peerUrls: second.peerUrl, user: 'root', through: 'm1' }),
+        );
+      }
+      await second.stop();
+      await second.start('existing').printed(WARNING, 30_000);
+    });
+  },
+);
+
+describe.skipIf(CLUSTER_KIND === 'etcd')('a cluster', { timeout: CLUSTER_TEST_TIMEOUT_MS }, () => {
   let cluster: Cluster;
   beforeAll(async () => {
     cluster = await Cluster.start({ token: 'known', args: () => ['--strict-reconfig-check=false'] });
