@@ -35,14 +35,14 @@ async function compile(): Promise<void> {
 }
 
 /**
- * Runs the simulator like `npm run sim`. The output contains the lines of failing seeds. One thread at the lowest
- * priority leaves the CPU to the tests of real clusters, which run at the same time.
+ * Runs the simulator like `npm run sim`. The output contains the lines of failing seeds. The lowest priority leaves
+ * the CPU to the tests of real clusters, which run at the same time. At night it outlasts them, and then uses both cores.
  */
 async function simulate(...args: readonly string[]): Promise<{ output: string; failed: boolean }> {
   try {
     const { stdout } = await run(
       'nice',
-      ['-n', '19', process.execPath, 'dist/.sim/main.js', '--workers', '1', ...args],
+      ['-n', '19', process.execPath, 'dist/.sim/main.js', '--workers', NIGHTLY ? '2' : '1', ...args],
       {
         cwd: ROOT,
         maxBuffer: MAX_OUTPUT_BYTES,
