@@ -67,7 +67,11 @@ function compareFiles(oldFile: Buffer, newFile: Buffer): readonly BackendChange[
     const old = before.backends[index]?.servers ?? [];
     if (isDeepStrictEqual(old, backend.servers)) continue;
     const change = compareBackend(old, backend);
-    if (change === undefined || !keepsOrder(change, backend) || strandsQueue(change, backend))
+    if (
+      change === undefined ||
+      !keepsOrder(change, backend) ||
+      strandsQueue(change, backend.settings.balance)
+    )
       return undefined;
     if (countChanges(change) > 0) changes.push(change);
   }
@@ -145,7 +149,7 @@ function keepsOrder(
  * Whether requests that wait for a free server could be left without one, and time out. After a reload, the old worker
  * would serve them. Only a server that keeps running is certain to take them over.
  */
-function strandsQueue({ before, after }: BackendChange, { settings }: Backend): boolean {
+function strandsQueue({ before, after }: BackendChange, balance: string): boolean {
   const hasLimit = ({ text, settings }: ServerLine): boolean =>
     /\s(?:max|min)conn\s/.test(` ${settings.defaultServer} ${text}`);
   if (!before.some(hasLimit)) return false;
@@ -159,7 +163,7 @@ function strandsQueue({ before, after }: BackendChange, { settings }: Backend): 
   const active = old.filter(({ options }) => !options.includes('backup'));
   const serving = active.length > 0 ? active : old.slice(0, 1);
   // With `balance random`, a request that draws a full server is queued even while others are idle, and they don't take it.
-  if (/^random\b/.test(settings.balance)) return serving.some(({ name }) => !remaining.has(name));
+  if (/^random\b/.test(balance)) return serving.some(({ name }) => !remaining.has(name));
   return serving.length > 0 && !serving.some(({ name }) => remaining.has(name));
 }
 

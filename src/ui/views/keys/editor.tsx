@@ -47,7 +47,7 @@ export function KeyEditor(props: KeyEditorProps) {
   const isHidden = isMasked(name) && initialText !== undefined && initialText !== '';
   const { length: pendingCount } = pendingEdits.value;
   const isFull = pendingCount >= MAX_TXN_KEYS && pendingEditOf(name) === undefined;
-  const obstacle =
+  const validationError =
     problem ??
     (value === base?.value
       ? 'Nothing has changed yet'
@@ -94,17 +94,17 @@ export function KeyEditor(props: KeyEditorProps) {
         </>
       )}
       {/* A single-line value needs no diff of its own: the preview of the files shows the change. */}
-      {obstacle === undefined && !isMasked(name) && `${base?.value}${value}`.includes('\n') && (
+      {validationError === undefined && !isMasked(name) && `${base?.value}${value}`.includes('\n') && (
         <Diff label="The change" lines={diffTexts(displayValue(base?.value), displayValue(value))} />
       )}
-      {obstacle !== undefined || pendingCount > 0 ? (
+      {validationError !== undefined || pendingCount > 0 ? (
         <p class="row value">
-          {obstacle === undefined && addButton}
+          {validationError === undefined && addButton}
           <button type="button" onClick={close}>
             Cancel
           </button>
           <small role="status">
-            {obstacle ?? 'It is previewed and saved with the other unsaved changes'}
+            {validationError ?? 'It is previewed and saved with the other unsaved changes'}
           </small>
         </p>
       ) : (
