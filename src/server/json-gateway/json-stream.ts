@@ -72,7 +72,7 @@ export class JsonStream implements StreamCall<unknown> {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
     this.#failure = failure;
-    if (this.#queue.length === 0) this.#finish();
+    if (this.#queue.length === 0) this.#schedule();
   }
 
   pause(): void {
@@ -102,13 +102,17 @@ export class JsonStream implements StreamCall<unknown> {
     }
   }
 
+  /**
+   * Schedules the next message, or else the end. Each needs an iteration of the event loop to itself: Node.js 24 joins
+   * the writes of one tick into one HTTP chunk.
+   */
   #schedule(): void {
     this.#options.batcher.add({ flush: () => void this.#sendNext() });
   }
 
   async #sendNext(): Promise<void> {
     const [message] = this.#queue;
-    if (message === undefined) return;
+    if (message === undefined) return this.#finish();
     const { log } = this.#options;
     try {
       await this.#write(message);
@@ -117,8 +121,7 @@ export class JsonStream implements StreamCall<unknown> {
     }
     this.#queue.shift();
     this.unsentBytes -= message.length;
-    if (this.#queue.length > 0) this.#schedule();
-    else if (this.#hasEnded) this.#finish();
+    if (this.#queue.length > 0 || this.#hasEnded) this.#schedule();
     if (this.#hasEnded) return;
     this.#handler.onReady?.();
     this.#read();
