@@ -54,4 +54,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'rollouts',
     bug: 'a host that had not received a key joined the rollout of that key, because it was deleted again',
   },
+  {
+    seed: 17_983_000_000_557,
+    profile: 'renderer',
+    bug: 'the model expected a reload for an unchanged file that had left the service that ignored it',
+  },
 ];

@@ -31,6 +31,8 @@ export class ManagedFile implements Destination {
   readonly everLoaded = new Set<Text>();
   /** The last reload was skipped or has no proof, and confetd was told so. */
   isUnproven = false;
+  /** Its service has ignored the last reload, and confetd was told so. */
+  isNotInForce = false;
   /** Undefined if conf.d doesn't declare it. */
   treatment: Treatment | undefined;
   /** Whether the renderer may still be using an earlier treatment. */
@@ -53,6 +55,7 @@ export class ManagedFile implements Destination {
 
   load(text: Text): void {
     this.loaded = text;
+    this.isNotInForce = false;
     this.everLoaded.add(text);
   }
 
@@ -95,7 +98,9 @@ export class ManagedFile implements Destination {
       this.isForeign = true;
     this.movedAtMs = this.#world.clock.monotonicMs();
     this.mayLackReloads = !hasReloads(this.treatment);
-    if (this.isUnproven) this.load(this.text);
+    // Only a service can be asked what it runs with, so the report ends when the file leaves its service.
+    const isReportDropped = this.isNotInForce && this.treatment?.program.kind !== 'service';
+    if (this.isUnproven || isReportDropped) this.load(this.text);
   }
 }
 

@@ -81,7 +81,10 @@ export class SimulatedService implements Service {
       if (notInForce.size > 0) this.#world.count('activations that are not in force');
       if (status !== 'active') checks.files.onFailure();
       const isFinal = status !== 'rejected' && !signal.aborted;
-      if (isFinal) for (const file of this.#filesOf(change)) file.isUnproven = status !== 'active';
+      for (const file of isFinal ? this.#filesOf(change) : []) {
+        file.isUnproven = status !== 'active';
+        file.isNotInForce = notInForce.has(file.dest);
+      }
       end(status === 'active' && notInForce.size === 0);
       if (status === 'rejected' && notified && change.purpose === 'change')
         checks.reloads.onRejected(this.#program);
