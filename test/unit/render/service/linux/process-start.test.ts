@@ -7,6 +7,13 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { readProcessStart } from '../../../../../src/render/service/linux/process-start.js';
 
 const NOBODY = { uid: 65_534, gid: 65_534 };
+const CAP_SYS_PTRACE = 19n;
+
+/** Root in a container lacks the capability to read the environment of other accounts' processes. */
+function canInspectOtherAccounts(): boolean {
+  const [, effective = '0'] = /^CapEff:\s*(\w+)$/m.exec(readFileSync('/proc/self/status', 'utf8')) ?? [];
+  return process.getuid?.() === 0 && ((BigInt(`0x${effective}`) >> CAP_SYS_PTRACE) & 1n) === 1n;
+}
 
 /** Starts a program that copies its input, as cat does. */
 async function startOf([program = '', ...args]: readonly string[], options: SpawnOptions = {}) {
@@ -39,7 +46,7 @@ it('takes nothing from a process that becomes root while it is examined', () => 
   expect(startIfUidBecomes(0)).toBeUndefined();
 });
 
-describe.skipIf(process.getuid?.() !== 0)('processes of other accounts', () => {
+describe.runIf(canInspectOtherAccounts())('processes of other accounts', () => {
   it('tells one that was started by its user from one that has dropped its privileges', async () => {
     expect(await startOf(['/bin/cat'], NOBODY)).toMatchObject({ ...NOBODY, hasChangedUser: false });
     const script = 'process.setuid(65534); process.stdin.pipe(process.stdout)';
