@@ -59,4 +59,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'renderer',
     bug: 'the model expected a reload for an unchanged file that had left the service that ignored it',
   },
+  {
+    seed: 17_983_000_002_196,
+    profile: 'renderer',
+    bug: 'the model saw no cause for a reload when the key of a file that had been removed by hand was deleted',
+  },
 ];

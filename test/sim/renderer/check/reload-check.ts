@@ -52,7 +52,9 @@ export class ReloadCheck {
     }
     if (destinations.some(({ isMoving }) => isMoving)) return;
     const isInDoubt = this.#mayHavePauses || this.#excused.has(program) || this.#makingUp.has(program);
-    if (!isInDoubt && files.every(({ text, loaded }) => text === loaded))
+    // Keys may come to match an edit by hand, and confetd can't know whether the program has loaded that edit.
+    const hasMatchingEdit = files.some((file) => file.isForeign && file.revisionsOf(file.text).length > 0);
+    if (!isInDoubt && !hasMatchingEdit && files.every(({ text, loaded }) => text === loaded))
       violations.add('a reload has a cause', `${program.name} already has all of its files`);
     this.#checkGroup(program, files);
   }
