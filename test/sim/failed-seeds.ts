@@ -64,4 +64,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'renderer',
     bug: 'the model saw no cause for a reload when the key of a file that had been removed by hand was deleted',
   },
+  {
+    seed: 17_983_000_002_497,
+    profile: 'renderer',
+    bug: 'the model expected a group to remove the file of an item whose record was unreadable',
+  },
 ];

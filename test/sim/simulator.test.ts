@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process';
+import { delimiter } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { NIGHTLY } from '../support/nightly.js';
@@ -29,6 +30,12 @@ const TIMEOUT_MS = NIGHTLY ? 3_600_000 : 900_000;
 const run = promisify(execFile);
 const ROOT = new URL('../../', import.meta.url).pathname;
 const MAX_OUTPUT_BYTES = 64 * 1024 * 1024;
+/** The newest Node.js with a larger young generation needs 40% less time than Node.js 20, for the same traces. */
+const NODE = [
+  process.env.TEST_NODES?.split(delimiter).at(-1) || process.execPath,
+  '--min-semi-space-size=32',
+  '--max-semi-space-size=32',
+];
 
 async function compile(): Promise<void> {
   await run(process.execPath, ['test/sim/build.mjs'], { cwd: ROOT });
@@ -42,7 +49,7 @@ async function simulate(...args: readonly string[]): Promise<{ output: string; f
   try {
     const { stdout } = await run(
       'nice',
-      ['-n', '19', process.execPath, 'dist/.sim/main.js', '--workers', NIGHTLY ? '2' : '1', ...args],
+      ['-n', '19', ...NODE, 'dist/.sim/main.js', '--workers', NIGHTLY ? '2' : '1', ...args],
       {
         cwd: ROOT,
         maxBuffer: MAX_OUTPUT_BYTES,

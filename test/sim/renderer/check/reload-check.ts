@@ -1,3 +1,4 @@
+import { STATE_DIRECTORY } from '../host.js';
 import type { ManagedFile } from '../managed-file.js';
 import type { Program } from '../program.js';
 import type { World } from '../world.js';
@@ -62,7 +63,12 @@ export class ReloadCheck {
   #checkGroup({ name }: Program, files: readonly ManagedFile[]): void {
     const grouped = files.filter(({ treatment }) => treatment?.file.isGrouped);
     if (grouped.length === 0 || grouped.some(({ isForeign }) => isForeign)) return;
-    const [first = [], ...others] = grouped.map((file) => file.revisionsOf(file.text));
+    // If the record of a deleted item was unreadable, its file stays until the next start.
+    const mayKeepItems = this.#world.diskFaults.unreadable.has(STATE_DIRECTORY);
+    const [first = [], ...others] = grouped.map((file) => [
+      ...file.revisionsOf(file.text),
+      ...(mayKeepItems ? file.revisionsOf(undefined) : []),
+    ]);
     if (first.some((revision) => others.every((revisions) => revisions.includes(revision))))
       this.#reunited.add(name);
     else if (!this.#disturbed.has(name) && grouped.some(({ text }) => text !== undefined)) {
