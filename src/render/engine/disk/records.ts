@@ -144,7 +144,7 @@ export class Records {
     const found: StoredRecord[] = [];
     for (const [index, name] of (await directory.list(EXTENSION)).entries()) {
       if (index % SLICE === SLICE - 1) await clock.yield();
-      const json = parseJson((await directory.note(name).catch(() => undefined)) ?? '');
+      const json = parseJson((await this.#readOrWarn(name)) ?? '');
       // No file is removed on the basis of a damaged record.
       if (!isRecord(json) || json.version !== FORMAT || !isRecord(json.item) || typeof json.dest !== 'string')
         continue;
@@ -153,5 +153,18 @@ export class Records {
       found.push(record);
     }
     return found;
+  }
+
+  /** One unreadable record must not keep all other items from being rendered. */
+  async #readOrWarn(name: string): Promise<string | undefined> {
+    const { directory, log } = this.#deps;
+    return directory.note(name).catch((error: unknown) => {
+      const path = directory.pathOf(name);
+      log.warn(
+        { path },
+        `can't read ${path}: ${messageOf(error)}: if it belongs to a deleted item of a for_each, that item's file stays until confetd is restarted`,
+      );
+      return undefined;
+    });
   }
 }

@@ -90,6 +90,18 @@ describe('for_each', () => {
     expect(again.commands).toEqual(['reload']);
   });
 
+  it('keeps the file of a deleted item whose record is unreadable, and says so', async () => {
+    const rig = await rigOf({ '/sites/a': '1', '/sites/b': '1', '/port': '80' });
+    await rig.renderer.shutdown();
+    rig.source.put({ '/sites/b': null });
+    const again = new Rig({ source: rig.source, files: rig.files.reboot('all') });
+    const record = again.files.paths('/state').find((path) => again.files.text(path)?.includes('/out/b.conf'));
+    again.files.fail = (step, path) => (step === 'read' && path === record ? new Error('EIO') : undefined);
+    await again.start(sites());
+    expect(files(again)).toEqual(['a.conf', 'b.conf']);
+    expect(again.log).toContainEqual(expect.stringContaining(`can't read ${record}: EIO`));
+  });
+
   it('never removes a file that was there before, nor one edited since', async () => {
     const rig = new Rig({ source: sourceOf({ '/sites/a': '1', '/sites/b': '1', '/port': '80' }) });
     rig.template('web', '#ITEM $/port').files.put('/out/a.conf', 'theirs');
