@@ -112,6 +112,18 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
     expect(await dialog.getByRole('button').allTextContents()).toEqual(['Cancel']);
   });
 
+  test('is told that saving a key that has expired meanwhile creates it without a lease', async () => {
+    await callAsRoot('lease/grant', { ID: 8, TTL: 3_600 });
+    await callAsRoot('kv/put', { key: btoa('/servers/2'), value: btoa('up'), lease: 8 });
+    await using opened = await open('#keys=/servers/2');
+    const { page } = opened;
+    await page.getByRole('button', { name: 'Edit' }).click();
+    await page.getByLabel('Value', { exact: true }).fill('down');
+    await callAsRoot('lease/revoke', { ID: 8 });
+    await page.getByRole('button', { name: 'Save' }).click();
+    await page.getByText('no longer exists. Saving again creates it without a lease.').waitFor();
+  });
+
   test('can’t restore an old value while editing, which would hide a concurrent change', async () => {
     for (const value of ['1', '2']) await asRoot('put', '/counter', value);
     await using opened = await open('#keys=/counter');

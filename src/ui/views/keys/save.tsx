@@ -30,7 +30,7 @@ type CheckState =
   | { readonly type: 'error'; readonly message: string };
 
 /** The keys that another client has changed, with their versions at that time. */
-type Conflict = readonly { readonly key: KeyWrite['key']; readonly latest: KeyValue | undefined }[];
+type Conflict = readonly { readonly write: KeyWrite; readonly latest: KeyValue | undefined }[];
 
 const DEBOUNCE_MS = 300;
 
@@ -74,8 +74,8 @@ export function SaveForm({ writes, label, onConflict, onSaved, close, children }
       onSaved?.();
       return close();
     }
-    conflict.value = writes.flatMap(({ key, base }, index) =>
-      current[index]?.modRevision === base?.modRevision ? [] : [{ key, latest: current[index] }],
+    conflict.value = writes.flatMap((write, index) =>
+      current[index]?.modRevision === write.base?.modRevision ? [] : [{ write, latest: current[index] }],
     );
     onConflict(current);
   });
@@ -143,9 +143,10 @@ function ConflictAlert({ conflict, isSingle }: { readonly conflict: Conflict; re
     <div class="alert" role="alert">
       <b>Not saved: someone else has changed {isSingle ? 'this key' : 'a key'} in the meantime.</b> Review the
       updated preview before saving again.
-      {conflict.map(({ key, latest }) => (
+      {conflict.map(({ write: { key, value }, latest }) => (
         <p key={key}>
           <code>{displayLine(key)}</code> {latest === undefined ? 'no longer exists' : 'is now '}
+          {latest === undefined && value !== undefined && '. Saving again creates it without a lease.'}
           {latest !== undefined && (
             <>
               <ShortValue name={key} value={latest.value} />, revision{' '}

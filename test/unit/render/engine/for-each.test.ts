@@ -95,7 +95,9 @@ describe('for_each', () => {
     await rig.renderer.shutdown();
     rig.source.put({ '/sites/b': null });
     const again = new Rig({ source: rig.source, files: rig.files.reboot('all') });
-    const record = again.files.paths('/state').find((path) => again.files.text(path)?.includes('/out/b.conf'));
+    const record = again.files
+      .paths('/state')
+      .find((path) => again.files.text(path)?.includes('/out/b.conf'));
     again.files.fail = (step, path) => (step === 'read' && path === record ? new Error('EIO') : undefined);
     await again.start(sites());
     expect(files(again)).toEqual(['a.conf', 'b.conf']);
