@@ -10,6 +10,8 @@ import type { Dirty, Trigger } from '../file/dirty.js';
 import { FileSet } from '../file/file-set.js';
 import type { ManagedFile } from '../file/managed-file.js';
 import type { KeysChanged, Range } from '../keys/changes.js';
+import { KeyIndex } from '../keys/key-index.js';
+import { selectorOf } from '../keys/selector.js';
 import { missedChange } from '../status/missed-change.js';
 import type { FileOutcome, FileReport, GroupReport, Schedule } from '../status/reports.js';
 import { PRIORITIES, type Priority, SLICE } from './backlog.js';
@@ -45,6 +47,8 @@ export class Controller {
   readonly #groupOf = new Map<ManagedFile, ReloadGroup>();
   /** New definitions, or undefined for a removal, that wait until the group of their file is idle. */
   readonly #redefinitions = new Map<ReloadGroup, Map<ManagedFile, Definition | undefined>>();
+  /** Those files, by the keys that their new definitions can see. Callers that wait for such a key wait for them. */
+  readonly #awaitingRedefinition = new KeyIndex<ManagedFile>();
   readonly #running = new Map<ReloadGroup, Promise<void>>();
   /** Groups between the start of a reconcile and the conclusion of its results. */
   readonly #busy = new Set<ReloadGroup>();
@@ -92,6 +96,8 @@ export class Controller {
       const group = this.#groupOf.get(file) as ReloadGroup;
       this.#redefinitions.set(group, (this.#redefinitions.get(group) ?? new Map()).set(file, definition));
       touched.add(group);
+      if (definition === undefined) this.#awaitingRedefinition.delete(file);
+      else this.#awaitingRedefinition.set(file, selectorOf(definition.resource, undefined));
     };
     for (const dest of removed) {
       const file = this.files.get(dest);
@@ -146,6 +152,7 @@ export class Controller {
       } else if (isAffected || file.awaitsRevision) now.push(file);
     }
     this.markDirty(now, {});
+    this.markDirty([...this.#awaitingRedefinition.lookup(names).keys()], { range });
   }
 
   /** If there are many files, those for which `isRoutine` is true don't delay the others. */
@@ -209,6 +216,7 @@ export class Controller {
     this.#redefinitions.delete(group);
     for (const [file, definition] of redefinitions) {
       group.delete(file);
+      this.#awaitingRedefinition.delete(file);
       if (definition === undefined) {
         this.#groupOf.delete(file);
         this.#timers.delete(file);

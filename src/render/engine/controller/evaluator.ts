@@ -57,7 +57,10 @@ export class Evaluator {
     this.#deps = deps;
   }
 
-  /** Never rejects. `isNewItem`: the file has no record, although others of its `for_each` have. */
+  /**
+   * Never rejects. `isNewItem`: the file has no record, although others of its `for_each` have. The file counts as up to
+   * date until this returns, so `drift.version` changes last: until then, a scan must still find an edit.
+   */
   async evaluate(
     file: ManagedFile,
     dirty: Dirty,
@@ -67,6 +70,7 @@ export class Evaluator {
     const { files, writer, pauses } = this.#deps;
     const { resource, dest } = file;
     const keys = keysOf(dest, snapshot);
+    let observed: Observed | undefined;
     try {
       if (!this.#visited.has(file)) await writer.removeStale(resource);
       this.#visited.add(file);
@@ -74,28 +78,24 @@ export class Evaluator {
       enforce(pauses.reason(dest));
       const desired = await this.#renderWithWarnings(file, keys, dirty);
       await this.validate(resource, desired);
-      const observed = await this.observe(file);
+      observed = await this.observe(file);
       const lookups = { resource, keys, dependencies: file.renderer.dependencies };
       this.#checkRetention(file, lookups, snapshot);
       const draft = await this.#compare(file, dirty, lookups, desired, observed);
-      if (draft !== undefined) {
-        file.drift.version = undefined;
-        return { draft };
-      }
+      file.drift.version = draft === undefined ? observed.version : undefined;
+      if (draft !== undefined) return { draft };
       if (observed.file === undefined || !resource.absent)
         this.#recordUnchanged(file, desired.version, isNewItem);
       return { result: { dest, type: 'unchanged' }, isUsable: true };
     } catch (error) {
       const reason = reasonOf(error);
-      if (reason.code !== 'Modified') file.drift.version = undefined;
       const type = stateOf(reason) === 'Failed' ? 'failed' : 'skipped';
       const isKept =
         type === 'skipped' ||
         file.guard.isStoreSuspect({ resource, keys, dependencies: file.renderer.dependencies });
-      return {
-        result: { dest, type, reason },
-        isUsable: isKept && (await readDestination(dest, files)) !== undefined,
-      };
+      const isUsable = isKept && (await readDestination(dest, files)) !== undefined;
+      file.drift.version = reason.code === 'Modified' ? observed?.version : undefined;
+      return { result: { dest, type, reason }, isUsable };
     }
   }
 
@@ -207,7 +207,6 @@ export class Evaluator {
   ): Promise<Draft | undefined> {
     const { clock, log, sensitivity, reporter, mode } = this.#deps;
     const { resource, record, guard, drift, dest } = file;
-    drift.version = observed.version;
     this.#checkBackups(file);
     const kept =
       resource.absent && observed.file !== undefined ? reasonToKeep(record.value, observed.file) : undefined;

@@ -29,7 +29,7 @@ export class StoredRecord {
   readonly #writing = new Mutex();
   #value = EMPTY_RECORD;
   /** Undefined until the file has been read. */
-  #saved: { readonly value: FileRecord; readonly atMs: number } | undefined;
+  #saved: FileRecord | undefined;
 
   constructor(dest: string, deps: RecordDeps) {
     this.dest = dest;
@@ -59,7 +59,7 @@ export class StoredRecord {
         cause,
       });
     });
-    if (text === undefined) this.#saved ??= { value: this.#value, atMs: 0 };
+    if (text === undefined) this.#saved ??= this.#value;
     else this.restore(parseJson(text));
   }
 
@@ -67,7 +67,7 @@ export class StoredRecord {
   restore(json: unknown): void {
     if (this.#saved !== undefined) return;
     const path = this.#deps.directory.pathOf(this.#name);
-    const { version, savedAtMs } = isRecord(json) ? json : {};
+    const { version } = isRecord(json) ? json : {};
     if (typeof version === 'number' && version > FORMAT) {
       throw new ConfetdError(
         'data_dir',
@@ -76,11 +76,11 @@ export class StoredRecord {
     }
     if (isRecord(json) && version === FORMAT) {
       this.#value = parseRecord(json);
-      this.#saved = { value: this.#value, atMs: Number(savedAtMs) };
+      this.#saved = this.#value;
       return;
     }
     this.#deps.log.warn({ path, dest: this.dest }, 'render state is damaged: reloading once more');
-    this.#saved = { value: EMPTY_RECORD, atMs: 0 };
+    this.#saved = EMPTY_RECORD;
     this.#value = { ...EMPTY_RECORD, dueReload: DUE };
   }
 
@@ -88,28 +88,31 @@ export class StoredRecord {
   save(): Promise<void> {
     return this.#writing.run(async () => {
       const value = this.#value;
-      if (this.#saved === undefined || this.#saved.value === value) return;
+      if (this.#saved === undefined || this.#saved === value) return;
       const { dest } = this;
-      const atMs = this.#deps.clock.wallMs();
-      const json = JSON.stringify({ version: FORMAT, dest, savedAtMs: atMs, ...value });
+      const savedAtMs = this.#deps.clock.wallMs();
+      const json = JSON.stringify({ version: FORMAT, dest, savedAtMs, ...value });
       await this.#deps.directory.saveNote(this.#name, `${json}\n`).catch((cause: unknown) => {
         throw new ConfetdError('data_dir', `can't save the state of ${dest}: ${messageOf(cause)}`, { cause });
       });
-      this.#saved = { value, atMs };
+      this.#saved = value;
     });
   }
 
   delete(): Promise<void> {
     this.#value = EMPTY_RECORD;
-    this.#saved = { value: EMPTY_RECORD, atMs: 0 };
+    this.#saved = EMPTY_RECORD;
     return this.#writing.run(() => this.#deps.directory.remove(this.#name));
   }
 
   /** Whether a copy of the record was put back that had been saved before the last change of the destination. */
   async isOldCopy({ changedAtMs }: FileNow): Promise<boolean> {
     const file = await this.#deps.directory.read(this.#name);
-    const savedAtMs = this.#saved?.atMs ?? 0;
-    const isCopy = file !== undefined && file.changedAtMs > savedAtMs + SAVE_MS;
+    if (file === undefined) return false;
+    // The time comes from the file, because a save that has failed may have replaced it all the same.
+    const json = parseJson(file.content.toString());
+    const savedAtMs = isRecord(json) && json.version === FORMAT ? Number(json.savedAtMs) : 0;
+    const isCopy = file.changedAtMs > savedAtMs + SAVE_MS;
     return isCopy && savedAtMs < changedAtMs && changedAtMs < file.changedAtMs;
   }
 

@@ -181,7 +181,9 @@ export class Progress {
   #crashOf(file: ManagedFile): readonly Problem[] {
     const { dest, service } = file.resource;
     const { health } = this.#deps.controller.scheduleOf(file);
-    const reason = health && service && crashOf(service.name, health);
+    // A reload clears the health, but if it has failed, it says as much.
+    const failure = file.reloadFailure?.code === 'ServiceFailed' ? file.reloadFailure : undefined;
+    const reason = (health && service && crashOf(service.name, health)) ?? failure;
     return reason === undefined ? [] : [{ dest, reason }];
   }
 

@@ -160,3 +160,63 @@ describe('what is said about a file', () => {
     expect(states).toEqual(['pending']);
   });
 });
+
+it('an edited file is not up to date while it is being paused', async () => {
+  const rig = new Rig({ source: sourceOf({ '/key': '1' }) }).template('a', '$/key');
+  await rig.start(resource('a'));
+  const { opened, open } = gate();
+  const read = rig.files.read.bind(rig.files);
+  rig.files.read = (path) => (path === '/out/a' ? opened.then(() => read(path)) : read(path));
+  rig.files.put('/out/a', 'by hand');
+  await rig.renderer.pause('/out/a', 0);
+  await runTasks(rig);
+  await rig.renderer.checkDrift();
+  expect(rig.status('a').state).toBe('pending');
+  open();
+  await rig.renderer.idle();
+  expect(rig.status('a').state).toBe('paused');
+});
+
+it('a wait fails for a key that only the new definition of a stalled file reads', async () => {
+  const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) }).template('x', '$/a');
+  await rig.start(resource('x', { subtrees: ['/a'], reloadCmd: 'reload' }));
+  rig.files.fail = (_step, path) => (path.endsWith('.json.tmp') ? systemError('ENOSPC', path) : undefined);
+  await rig.put({ '/a': '2' });
+  await rig.template('x', '$/b').configure(resource('x', { subtrees: ['/b'], reloadCmd: 'reload' }));
+  await rig.renderer.idle();
+  const { errors } = await rig.wait(await rig.put({ '/b': '3' }), 1);
+  expect(errors).toEqual([expect.stringContaining('ENOSPC')]);
+});
+
+it('a wait fails for a change that a stopped service has skipped, and has failed to start with later', async () => {
+  const rig = new Rig({ source: sourceOf({ '/key': '1' }) }).template('a', '$/key');
+  await rig.start(resource('a', { service: SPEC }));
+  rig.service.status = 'is stopped';
+  const revision = await rig.put({ '/key': 'bad' });
+  rig.service.status = 'runs';
+  rig.service.running = undefined;
+  await rig.put({ '/key': 'still bad' });
+  expect((await rig.wait(revision, 1)).errors).toEqual([expect.stringContaining('/out/a')]);
+});
+
+it('a record whose save has failed after the rename is not taken for an old copy', async () => {
+  const source = sourceOf({ '/key': '1' });
+  const first = await new Rig({ source }).template('a', '$/key').start(resource('a'));
+  await first.renderer.shutdown();
+  source.put({ '/key': '2' });
+  const rig = new Rig({ source, files: first.files });
+  rig.clock.advance(10_000);
+  rig.files.put('/out/a', 'by hand');
+  rig.clock.advance(10_000);
+  rig.onRun = () => 1;
+  rig.files.fail = (step, path) =>
+    step === 'sync directory' && path === '/state' ? systemError('EIO', path) : undefined;
+  await rig.start(resource('a', { checkCmd: 'check' }));
+  source.confirm();
+  await rig.renderer.idle();
+  rig.onRun = () => 0;
+  rig.files.fail = () => undefined;
+  await rig.put({ '/key': '3' });
+  await rig.advance(60_000);
+  expect(rig.out('a')).toBe('3');
+});
