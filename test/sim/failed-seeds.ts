@@ -69,4 +69,39 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'renderer',
     bug: 'the model expected a group to remove the file of an item whose record was unreadable',
   },
+  {
+    seed: 2_014_871,
+    profile: 'renderer',
+    bug: 'an edited file was up to date while it was being paused',
+  },
+  {
+    seed: 2_002_030,
+    profile: 'renderer',
+    bug: 'a wait succeeded although the service had failed to start with the file',
+  },
+  {
+    seed: 1_026_616,
+    profile: 'renderer',
+    bug: 'a wait succeeded although a stalled file had not got its new definition',
+  },
+  {
+    seed: 1_022_128,
+    profile: 'renderer',
+    bug: 'a record whose save had failed after the rename was taken for an old copy',
+  },
+  {
+    seed: 1_016_266,
+    profile: 'renderer',
+    bug: 'the model expected an edit to be found in a file that was being reconciled',
+  },
+  {
+    seed: 1_002_227,
+    profile: 'renderer',
+    bug: 'the model saw no cause for the reload of a retry that came during a reconcile',
+  },
+  {
+    seed: 1_004_193,
+    profile: 'renderer',
+    bug: 'the model took a file for unverified that an edit had hidden from its verification',
+  },
 ];

@@ -274,6 +274,7 @@ export class Nemesis {
   #retryOrAccept(): void {
     const dest = this.#dice.chance(0.5) ? '' : this.#anyFile().dest;
     const verb = this.#dice.pick(['retry', 'accept'] as const);
+    if (verb === 'retry') this.#world.checks.reloads.onRetry();
     this.#operate(`${verb} ${dest}`, async (renderer) => renderer[verb](dest));
   }
 

@@ -40,6 +40,9 @@ export class AnswerCheck {
     const askedAtMs = clock.monotonicMs();
     const failures = diskFaults.count;
     const texts = new Map(destinations.map(({ dest, text }) => [dest, text]));
+    // The scan for edits skips a file that is being reconciled, and that may end before the answer.
+    const earlier = destinations.some(({ isForeign }) => isForeign) ? renderer.status().resources : [];
+    const pending = earlier.filter(({ status }) => stateName(status) === 'pending').map(({ dest }) => dest);
     await process.request('status', async () => {
       await renderer.checkDrift();
       await renderer.checkHealth();
@@ -49,7 +52,8 @@ export class AnswerCheck {
     this.#world.count('statuses');
     for (const status of resources) {
       const file = this.#world.file(status.dest);
-      const mayHaveMissedEdit = file.text !== texts.get(file.dest) || diskFaults.count > failures;
+      const mayHaveMissedEdit =
+        file.text !== texts.get(file.dest) || diskFaults.count > failures || pending.includes(file.dest);
       if (stateName(status.status) !== 'up_to_date' || (file.isForeign && mayHaveMissedEdit)) continue;
       // The file of a deleted item stays if it isn't confetd's own.
       if (file.isForeign && file.revisionsOf(undefined).includes(sourceRevision)) continue;

@@ -39,6 +39,8 @@ export class FileCheck {
       file.editedAtMs = this.#world.clock.monotonicMs();
       // If confetd is about to replace the file, it may have read either.
       history.previous.add(before).add(text);
+      // The verification of the replaced content may have read the edit instead.
+      if (writer === 'hand') history.verified.add(before);
     }
     // The file of an item that confetd has only taken over isn't removed with the item.
     file.isForeign = history.foreign.has(text) || (file.isItem && file.isForeign && text !== undefined);

@@ -62,6 +62,7 @@ export class LivenessCheck {
     this.#world.count('recoveries with an operator');
     for (const { dest } of left.filter((file) => ['Modified', 'KeysMissing'].includes(codeOf(file))))
       await host.operate(`accept ${dest}`, () => renderer.accept(dest));
+    this.#world.checks.reloads.onRetry();
     await host.operate('retry', async () => renderer.retry(''));
     for (const program of programs) program.startByHand();
     await this.#converge('an operator can get everything applied', RECOVERY_MS);

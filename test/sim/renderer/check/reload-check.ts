@@ -11,6 +11,8 @@ export class ReloadCheck {
   readonly #excused = new Set<Program>();
   /** Programs whose reload in progress makes up for such a doubt. */
   readonly #makingUp = new Set<Program>();
+  /** Programs whose next reload may have been planned before an operator's retry, which then gets another one. */
+  readonly #retried = new Set<Program>();
   /** Files that a program has loaded without confetd since the last reload. */
   readonly #seen = new Set<ManagedFile>();
   /** Programs whose `[[group]]` has got new files, and that haven't loaded it in one revision since. */
@@ -33,6 +35,7 @@ export class ReloadCheck {
     this.#reloading.add(program);
     this.#rejections.delete(program.name);
     if (this.#excused.delete(program)) this.#makingUp.add(program);
+    if (this.#retried.delete(program)) this.#excused.add(program);
     return (ok) => {
       this.#reloading.delete(program);
       this.#makingUp.delete(program);
@@ -115,6 +118,10 @@ export class ReloadCheck {
     this.#reunited.clear();
     this.#rejections.clear();
     this.excuseAll();
+  }
+
+  onRetry(): void {
+    for (const program of this.#world.programs) this.#retried.add(program);
   }
 
   onPause(): void {
