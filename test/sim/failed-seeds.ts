@@ -104,4 +104,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'renderer',
     bug: 'the model took a file for unverified that an edit had hidden from its verification',
   },
+  {
+    seed: 3_003_727,
+    profile: 'renderer',
+    bug: 'the file of an item that had come back was removed while the items were being updated',
+  },
 ];

@@ -424,7 +424,10 @@ export class Renderer {
     this.#progress.update();
   }
 
-  /** No file is rendered from an old template, for an item that is gone, or without the new items of its group. */
+  /**
+   * No file is rendered from an old template, for an item that is gone, or without the new items of its group, and none
+   * is removed for an item that is back.
+   */
   async #refreshDefinitions(group: ReloadGroup): Promise<void> {
     // File system events miss some changes, such as a link on the way to a template that is switched.
     const ids = new Set(group.candidates.map(({ resource }) => templateId(resource)));
@@ -433,10 +436,10 @@ export class Renderer {
         ? undefined
         : await this.#templates.changedFiles(ids).catch(() => undefined);
     if (changed !== undefined && changed.size > 0) await this.#loadChangedTemplates();
-    const hasLostItem = ({ resource: { absent, prefix, item } }: ManagedFile): boolean =>
-      !absent && item !== undefined && !this.#mirror.hasSubtree(prefix + item.key);
+    const hasItemChanged = ({ resource: { absent, prefix, item } }: ManagedFile): boolean =>
+      item !== undefined && absent === this.#mirror.hasSubtree(prefix + item.key);
     const dependsOnItems = (): boolean =>
-      group.candidates.some(hasLostItem) ||
+      group.candidates.some(hasItemChanged) ||
       this.#parts.expansion.parents.some((resource) => groupKeyOf(resource) === group.key);
     while (this.#loader.pendingRevision !== undefined && dependsOnItems()) await this.#loader.idle();
   }

@@ -57,6 +57,8 @@ export class AnswerCheck {
       if (stateName(status.status) !== 'up_to_date' || (file.isForeign && mayHaveMissedEdit)) continue;
       // The file of a deleted item stays if it isn't confetd's own.
       if (file.isForeign && file.revisionsOf(undefined).includes(sourceRevision)) continue;
+      // A removed file may have got its item back, and the answer says that it doesn't know all items yet.
+      if (file.isItem && file.text === undefined && !response.filesKnown) continue;
       if (!file.isMoving && file.movedAtMs < askedAtMs)
         this.#checkUpToDate(file, status, response, askedAtMs);
     }

@@ -220,3 +220,26 @@ it('a record whose save has failed after the rename is not taken for an old copy
   await rig.advance(60_000);
   expect(rig.out('a')).toBe('3');
 });
+
+it('the file of an item that has come back is not removed while the items are being updated', async () => {
+  const rig = new Rig({ source: sourceOf({ '/sites/a': '1', '/sites/b': '1' }) }).template('site', '#ITEM');
+  await rig.start(sites({ reloadCmd: undefined }));
+  rig.files.fail = (step, path) =>
+    step === 'remove' && path === '/out/a.conf' ? systemError('EIO', path) : undefined;
+  await rig.put({ '/sites/a': null });
+  rig.files.fail = () => undefined;
+  const { opened, open } = gate();
+  const resolve = rig.files.resolve.bind(rig.files);
+  rig.files.resolve = (path) => {
+    rig.files.resolve = resolve;
+    return opened.then(() => resolve(path));
+  };
+  rig.source.put({ '/sites/a': '1' });
+  await runTasks(rig);
+  rig.clock.advance(10_000);
+  await runTasks(rig);
+  expect(rig.out('a.conf')).toBeDefined();
+  open();
+  await rig.renderer.idle();
+  expect(rig.statuses().map(({ state }) => state)).toEqual(['up_to_date', 'up_to_date']);
+});
