@@ -109,4 +109,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'renderer',
     bug: 'the file of an item that had come back was removed while the items were being updated',
   },
+  {
+    seed: 3_015_999,
+    profile: 'renderer',
+    bug: 'the model saw no cause for the reload of a file that went back to what its service had kept',
+  },
 ];

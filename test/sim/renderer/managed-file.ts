@@ -31,7 +31,7 @@ export class ManagedFile implements Destination {
   readonly everLoaded = new Set<Text>();
   /** The last reload was skipped or has no proof, and confetd was told so. */
   isUnproven = false;
-  /** Its service has ignored the last reload, and confetd was told so. */
+  /** Its service has ignored a reload of it since the last one that it took, and confetd was told so. */
   isNotInForce = false;
   /** Undefined if conf.d doesn't declare it. */
   treatment: Treatment | undefined;

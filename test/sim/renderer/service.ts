@@ -83,7 +83,7 @@ export class SimulatedService implements Service {
       const isFinal = status !== 'rejected' && !signal.aborted;
       for (const file of isFinal ? this.#filesOf(change) : []) {
         file.isUnproven = status !== 'active';
-        file.isNotInForce = notInForce.has(file.dest);
+        file.isNotInForce ||= notInForce.has(file.dest);
       }
       end(status === 'active' && notInForce.size === 0);
       if (status === 'rejected' && notified && change.purpose === 'change')

@@ -58,7 +58,11 @@ export class ReloadCheck {
     const isInDoubt = this.#mayHavePauses || this.#excused.has(program) || this.#makingUp.has(program);
     // Keys may come to match an edit by hand, and confetd can't know whether the program has loaded that edit.
     const hasMatchingEdit = files.some((file) => file.isForeign && file.revisionsOf(file.text).length > 0);
-    if (!isInDoubt && !hasMatchingEdit && files.every(({ text, loaded }) => text === loaded))
+    if (
+      !isInDoubt &&
+      !hasMatchingEdit &&
+      files.every(({ text, loaded, isNotInForce }) => text === loaded && !isNotInForce)
+    )
       violations.add('a reload has a cause', `${program.name} already has all of its files`);
     this.#checkGroup(program, files);
   }
