@@ -114,4 +114,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'renderer',
     bug: 'the model saw no cause for the reload of a file that went back to what its service had kept',
   },
+  {
+    seed: 3_017_343,
+    profile: 'renderer',
+    bug: 'the record of a file that was only reloaded was not saved again, so a restart reloaded once more',
+  },
 ];

@@ -360,6 +360,13 @@ export class ReloadGroup {
       if (file !== undefined)
         byFile.set(file, this.#finalResult(file, result, reconcile.unsaved.get(result.dest)));
     }
+    // A file that was only reloaded has no result, so nothing else would try to save its record again.
+    for (const [dest, reason] of reconcile.unsaved) {
+      const file = this.members.get(dest);
+      if (file === undefined || byFile.has(file) || file.reason !== undefined) continue;
+      byFile.set(file, { dest, type: 'failed', reason });
+      taken.usable.add(file);
+    }
     if (stalledBy !== undefined) this.#blockDirtyFiles(byFile, taken, stalledBy);
     else {
       for (const file of this.#stalled) this.enqueue(file);

@@ -243,3 +243,25 @@ it('the file of an item that has come back is not removed while the items are be
   await rig.renderer.idle();
   expect(rig.statuses().map(({ state }) => state)).toEqual(['up_to_date', 'up_to_date']);
 });
+
+it('the record of a file that was only reloaded is saved again if that has failed', async () => {
+  const declared = ['a', 'b'].map((name) => resource(name, { reloadCmd: 'reload' }));
+  const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
+    .template('a', '$/a')
+    .template('b', '$/b');
+  await rig.start(...declared);
+  rig.onRun = () => 1;
+  await rig.put({ '/a': '2' });
+  const record = rig.files.paths('/state').find((path) => rig.files.text(path)?.includes('"/out/a"'));
+  rig.onRun = () => {
+    rig.files.fail = (_step, path) => (path === `${record}.tmp` ? systemError('EIO', path) : undefined);
+    return 0;
+  };
+  await rig.put({ '/b': '2' });
+  await rig.advance(1_000);
+  rig.files.fail = () => undefined;
+  await rig.advance(60_000);
+  await rig.renderer.shutdown();
+  const again = await new Rig({ source: rig.source, files: rig.files }).start(...declared);
+  expect(again.commands).toEqual([]);
+});
