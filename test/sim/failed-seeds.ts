@@ -119,4 +119,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'renderer',
     bug: 'the record of a file that was only reloaded was not saved again, so a restart reloaded once more',
   },
+  {
+    seed: 3_017_661,
+    profile: 'renderer',
+    bug: 'a wait succeeded too early if a load of conf.d had found its item',
+  },
 ];

@@ -192,7 +192,8 @@ export class Loader {
     this.#confdErrors = errorsOf(generation);
     const messages = [...this.#confdErrors, ...this.#templateErrors].map(({ message }) => message);
     emit({ type: 'configuration', resources: resources.length, problems: messages });
-    onUpdate(update, { from: mirror.revision, to: mirror.revision });
+    // This may have found the items that a queued update was meant for, so their callers wait for it instead.
+    onUpdate(update, { from: this.#queued?.from ?? mirror.revision, to: mirror.revision });
     // Rendering needn't wait for the copy.
     onLoaded();
     if (files !== undefined) await saved?.save({ files, templates: await templates.copies(clock) });

@@ -265,3 +265,16 @@ it('the record of a file that was only reloaded is saved again if that has faile
   const again = await new Rig({ source: rig.source, files: rig.files }).start(...declared);
   expect(again.commands).toEqual([]);
 });
+
+it('a wait includes a new item that a load of conf.d finds before the update of the items', async () => {
+  const rig = new Rig({ source: sourceOf({ '/sites/a': '1' }) }).template('site', '#ITEM');
+  const declared = sites({ checkCmd: 'check' });
+  await rig.start(declared);
+  rig.onRun = () => 1;
+  const loaded = rig.configure(declared);
+  const revision = rig.source.put({ '/sites/b': '1' });
+  rig.source.put({ '/other': '1' });
+  await loaded;
+  await rig.renderer.idle();
+  expect((await rig.wait(revision, 1)).errors).toEqual([expect.stringContaining('/out/b.conf')]);
+});
