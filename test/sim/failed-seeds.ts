@@ -124,4 +124,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'renderer',
     bug: 'a wait succeeded too early if a load of conf.d had found its item',
   },
+  {
+    seed: 3_028_054,
+    profile: 'renderer',
+    bug: 'a failed verification replaced an edit that the service had loaded, and no reload followed',
+  },
 ];

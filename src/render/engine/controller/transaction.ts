@@ -8,6 +8,7 @@ import type { FileWriter, Staged } from '../disk/file-writer.js';
 import type { FileNow, RenderFiles } from '../disk/files.js';
 import type { Journal, JournalEntry, Journals } from '../disk/journal.js';
 import { fingerprintOf, sha256 } from '../disk/observe.js';
+import { DUE } from '../disk/record.js';
 import type { Records } from '../disk/records.js';
 import type { Draft } from '../file/draft.js';
 import { type ManagedFile, reloaderOf } from '../file/managed-file.js';
@@ -135,9 +136,12 @@ export class Transaction {
   async rollBack(dests: readonly string[], isPaused: (dest: string) => boolean): Promise<void> {
     const { writer, records, log } = this.#deps;
     const restore = async (entry: JournalEntry): Promise<void> => {
-      const { dest } = entry;
+      const { dest, previous, found } = entry;
+      const record = records.of(dest);
       // After a crash, the record may have been saved although the journal is still there.
-      records.of(dest).update({ applied: entry.before });
+      record.update({ applied: entry.before });
+      // The rollback drops an edit, which the service may have read at the reload of another file.
+      if (fingerprintOf(previous) !== found) record.update({ dueReload: record.value.dueReload ?? DUE });
       await writer.restore(entry, isPaused(dest)).catch((error: unknown) => {
         log.error({ dest, error: messageOf(error) }, `the previous ${dest} can't be restored`);
         throw error;

@@ -278,3 +278,19 @@ it('a wait includes a new item that a load of conf.d finds before the update of 
   await rig.renderer.idle();
   expect((await rig.wait(revision, 1)).errors).toEqual([expect.stringContaining('/out/b.conf')]);
 });
+
+it('a service is reloaded if a failed verification replaces an edit that it has loaded', async () => {
+  const declared = ['a', 'b'].map((name) => resource(name, { service: SPEC, verifyCmd: 'verify' }));
+  const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
+    .template('a', '$/a')
+    .template('b', '$/b');
+  await rig.start(...declared);
+  rig.files.put('/out/a', 'by hand');
+  await rig.put({ '/b': '2' });
+  expect(rig.service.running).toEqual({ a: 'by hand', b: '2' });
+  rig.onRun = () => (rig.out('b') === 'broken' ? 1 : 0);
+  rig.source.put({ '/b': 'broken' });
+  await rig.renderer.resync();
+  await rig.advance(60_000);
+  expect(rig.service.running).toEqual({ a: '1', b: '2' });
+});
