@@ -129,4 +129,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'renderer',
     bug: 'a failed verification replaced an edit that the service had loaded, and no reload followed',
   },
+  {
+    seed: 4_008_017,
+    profile: 'renderer',
+    bug: 'the model expected a reload to succeed while an edit by hand blocked the correction of its group',
+  },
 ];

@@ -22,8 +22,8 @@ const NEED_OPERATOR: readonly ReasonName[] = [
   'Modified',
   'KeysMissing',
 ];
-/** The reasons that last as long as that of another file. */
-const OF_GROUP: readonly ReasonName[] = ['GroupBlocked', 'GroupRolledBack'];
+/** The reasons that may last as long as that of another file. A reload fails until a blocked group gets its correction. */
+const OF_GROUP: readonly ReasonName[] = ['GroupBlocked', 'GroupRolledBack', 'ReloadFailed'];
 
 /** Ends a run, once all faults have ended: the renderer must recover, and then handle what is hard even without faults. */
 export class LivenessCheck {
