@@ -69,7 +69,8 @@ The idle programs have rendered one file. A member is a cluster of one, and is c
   },
   million: {
     title: 'A million keys',
-    about: 'Loading them, the memory that they need, and how long the server needs to start with them.',
+    about:
+      'Loading them, the memory that they need, and how long the server needs to start with them. The start of etcd includes a random wait of up to a second for its election.',
   },
   render: {
     title: 'Rendering',

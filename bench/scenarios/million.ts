@@ -11,6 +11,12 @@ import { sleep, withTimeout } from '../timeout.js';
 const VALUE = Buffer.alloc(256, 'm');
 const COUNT_TIMEOUT_MS = 60_000;
 const MiB = 2 ** 20;
+const STARTS = 3;
+/**
+ * After a restart, a single member of etcd 3.6 waits for a random part of its election timeout, by default up to a
+ * second. With few keys, that is most of its start, and the ratio would be random too.
+ */
+const SHORT_ELECTION_FLAGS = ['--heartbeat-interval=2', '--election-timeout=10'];
 
 function key(sequence: number): string {
   return String(sequence).padStart(8, '0');
@@ -57,7 +63,7 @@ type Figures = Readonly<
 
 async function run(bench: Bench, kind: Server['kind'], keys: number, figures: Figures): Promise<void> {
   const { report } = bench;
-  const server = await Server.start(kind);
+  const server = await Server.start(kind, bench.quick && kind === 'etcd' ? SHORT_ELECTION_FLAGS : undefined);
   try {
     reportRate(report, figures.loading, kind, await fill(server, keys));
     await expectKeys(server, keys);
@@ -67,7 +73,7 @@ async function run(bench: Bench, kind: Server['kind'], keys: number, figures: Fi
     report.add(figures.memoryAfterLoad, kind, server.anonymousBytes() / MiB);
 
     const starts: number[] = [];
-    while (starts.length < (bench.quick ? 1 : 3)) {
+    while (starts.length < STARTS) {
       await server.stop('SIGTERM');
       starts.push(await server.run());
     }
