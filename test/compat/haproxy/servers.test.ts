@@ -11,6 +11,7 @@ const BACKENDS = Number(process.env.TEST_BACKENDS ?? (NIGHTLY ? 150 : 6));
 const CHANGES_PER_BACKEND = 8;
 
 const reuse = (...lines: readonly string[]): string => ['http-reuse always', ...lines].join('\n');
+const random = (...lines: readonly string[]): string => ['balance random', ...lines].join('\n');
 
 /** Changes at which the runtime API differs from a reload unless confetd takes care. */
 const KNOWN_TRAPS: Readonly<Record<string, readonly string[]>> = {
@@ -46,6 +47,16 @@ const KNOWN_TRAPS: Readonly<Record<string, readonly string[]>> = {
     'server c @2',
   ],
   'queued requests that no server is left for': ['server a @0 maxconn 2', 'server a @0 maxconn 2 disabled'],
+  'queued requests of a backup server that an active one replaces': [
+    random('server a @0 maxconn 2 backup', 'server b @1 weight 0'),
+    random('server a @0 maxconn 2 backup', 'server b @1'),
+    random('server a @0 maxconn 2 backup'),
+    random('server a @0 maxconn 2 backup', 'server c @2'),
+  ],
+  'queued requests of a second backup server': [
+    random('option allbackups', 'server a @0 backup', 'server b @1 maxconn 2 weight 200 backup'),
+    random('option allbackups', 'server a @0 backup'),
+  ],
   'busy connections to a previous address': [
     reuse('server a @0'),
     reuse('server a @2'),

@@ -158,12 +158,16 @@ function strandsQueue({ before, after }: BackendChange, balance: string): boolea
       .flatMap((line) => parseServerLine(line) ?? [])
       .filter((server) => !server.disabled && server.weight > 0);
   const old = usable(before);
+  // A server that comes into service can displace the backup servers. Without a limit, it doesn't take over their queue
+  // when it gets its first weight (HAProxy 2.6.12 and 3.0.11), or when it is added or enabled (3.0.11).
+  const oldNames = new Set(old.map(({ name }) => name));
+  if (usable(after.filter((line) => !hasLimit(line))).some(({ name }) => !oldNames.has(name))) return true;
   const remaining = new Set(usable(after).map(({ name }) => name));
+  // With `balance random`, a request that draws a full server is queued even while others are idle, and they don't take it.
+  if (/^random\b/.test(balance)) return old.some(({ name }) => !remaining.has(name));
   // Backup servers serve the queue only while there is no other.
   const active = old.filter(({ options }) => !options.includes('backup'));
   const serving = active.length > 0 ? active : old.slice(0, 1);
-  // With `balance random`, a request that draws a full server is queued even while others are idle, and they don't take it.
-  if (/^random\b/.test(balance)) return serving.some(({ name }) => !remaining.has(name));
   return serving.length > 0 && !serving.some(({ name }) => remaining.has(name));
 }
 

@@ -17,6 +17,7 @@ const file = (backend: string, defaults = 'mode http'): string =>
   `global\n maxconn 100\ndefaults\n ${defaults}\nfrontend f\n bind :80\nbackend web\n ${backend}\n`;
 const serverA = 'server a 10.0.0.1:80 check';
 const serverB = 'server b 10.0.0.2:80';
+const limitedBackup = `${serverA} maxconn 9 backup`;
 const closes = 'on-marked-down shutdown-sessions';
 
 test.each([
@@ -33,6 +34,12 @@ test.each([
   ['an active server before a backup server', `${serverA} backup`, `${serverB}\n ${serverA} backup`, '+b'],
   ['a removed server with slowstart', `${serverA}\n ${serverB} slowstart 9s`, serverA, '-b'],
   ['a removed server whose queue another takes over', `${serverA}\n ${serverB} maxconn 9`, serverA, '-b'],
+  [
+    'an added server with a limit beside a queue',
+    limitedBackup,
+    `${limitedBackup}\n ${serverB} maxconn 9`,
+    '+b',
+  ],
   [
     'an added server that closes its connections when it goes down',
     serverA,
@@ -134,6 +141,22 @@ test.each([
     `balance random\n ${serverA}`,
   ],
   ['the last server for a queue', `${serverA} maxconn 9`, `${serverA} maxconn 9 weight 0`],
+  [
+    'a removed backup server that may have a queue of its own',
+    `balance random\n option allbackups\n ${serverA} backup\n ${serverB} maxconn 9 backup`,
+    `balance random\n option allbackups\n ${serverA} backup`,
+  ],
+  ['an added server without a limit beside a queue', limitedBackup, `${limitedBackup}\n ${serverB}`],
+  [
+    'an enabled server without a limit beside a queue',
+    `${limitedBackup}\n ${serverB} disabled`,
+    `${limitedBackup}\n ${serverB}`,
+  ],
+  [
+    'a first weight for a server without a limit beside a queue',
+    `${limitedBackup}\n ${serverB} weight 0`,
+    `${limitedBackup}\n ${serverB}`,
+  ],
   ['a keyword that is a property of every object', serverA, `${serverA}\n ${serverB} constructor`],
 ])('%s needs a reload', (_what, before, after) => {
   expect(changes(file(before), file(after))).toBeUndefined();
