@@ -149,26 +149,41 @@ function keepsOrder(
  * Whether requests that wait for a free server could be left without one, and time out. After a reload, the old worker
  * would serve them. Only a server that keeps running is certain to take them over.
  */
-function strandsQueue({ before, after }: BackendChange, balance: string): boolean {
-  const hasLimit = ({ text, settings }: ServerLine): boolean =>
-    /\s(?:max|min)conn\s/.test(` ${settings.defaultServer} ${text}`);
+function strandsQueue(change: BackendChange, balance: string): boolean {
+  const { before, after } = change;
   if (!before.some(hasLimit)) return false;
-  const usable = (lines: readonly ServerLine[]): readonly Server[] =>
-    lines
-      .flatMap((line) => parseServerLine(line) ?? [])
-      .filter((server) => !server.disabled && server.weight > 0);
-  const old = usable(before);
-  // A server that comes into service can displace the backup servers. Without a limit, it doesn't take over their queue
-  // when it gets its first weight (HAProxy 2.6.12 and 3.0.11), or when it is added or enabled (3.0.11).
-  const oldNames = new Set(old.map(({ name }) => name));
-  if (usable(after.filter((line) => !hasLimit(line))).some(({ name }) => !oldNames.has(name))) return true;
-  const remaining = new Set(usable(after).map(({ name }) => name));
+  // Any server that comes into service can displace a backup server, because the active ones may be down.
+  if (backupNames(before).length > 0 && entersWithoutDequeuing(change)) return true;
+  const old = usableServers(before);
+  const remaining = new Set(usableServers(after).map(({ name }) => name));
   // With `balance random`, a request that draws a full server is queued even while others are idle, and they don't take it.
   if (/^random\b/.test(balance)) return old.some(({ name }) => !remaining.has(name));
   // Backup servers serve the queue only while there is no other.
   const active = old.filter(({ options }) => !options.includes('backup'));
   const serving = active.length > 0 ? active : old.slice(0, 1);
   return serving.length > 0 && !serving.some(({ name }) => remaining.has(name));
+}
+
+/**
+ * Whether a server comes into service without taking requests from the backend's queue. That happens if its weight is
+ * raised from 0 (seen in HAProxy 2.6.12), and if it has no connection limit (3.0.11).
+ */
+function entersWithoutDequeuing({ before, after, modified }: BackendChange): boolean {
+  const old = new Set(usableServers(before).map(({ name }) => name));
+  return (
+    modified.some((server) => server.before.weight === 0 && server.after.weight > 0) ||
+    usableServers(after.filter((line) => !hasLimit(line))).some(({ name }) => !old.has(name))
+  );
+}
+
+function hasLimit({ text, settings }: ServerLine): boolean {
+  return /\s(?:max|min)conn\s/.test(` ${settings.defaultServer} ${text}`);
+}
+
+function usableServers(lines: readonly ServerLine[]): readonly Server[] {
+  return lines
+    .flatMap((line) => parseServerLine(line) ?? [])
+    .filter((server) => !server.disabled && server.weight > 0);
 }
 
 function countChanges({ added, modified, removed }: BackendChange): number {

@@ -35,6 +35,12 @@ test.each([
   ['a removed server with slowstart', `${serverA}\n ${serverB} slowstart 9s`, serverA, '-b'],
   ['a removed server whose queue another takes over', `${serverA}\n ${serverB} maxconn 9`, serverA, '-b'],
   [
+    'a weight raised from 0 beside the queue of an active server',
+    `${serverA} maxconn 9\n ${serverB} weight 0`,
+    `${serverA} maxconn 9\n ${serverB}`,
+    '~b',
+  ],
+  [
     'an added server with a limit beside a queue',
     limitedBackup,
     `${limitedBackup}\n ${serverB} maxconn 9`,
@@ -153,9 +159,9 @@ test.each([
     `${limitedBackup}\n ${serverB}`,
   ],
   [
-    'a first weight for a server without a limit beside a queue',
-    `${limitedBackup}\n ${serverB} weight 0`,
-    `${limitedBackup}\n ${serverB}`,
+    'a weight raised from 0 beside a queue',
+    `${limitedBackup}\n ${serverB} maxconn 9 weight 0`,
+    `${limitedBackup}\n ${serverB} maxconn 9`,
   ],
   ['a keyword that is a property of every object', serverA, `${serverA}\n ${serverB} constructor`],
 ])('%s needs a reload', (_what, before, after) => {
