@@ -17,7 +17,8 @@ const OWN = 7001n;
 const FOREIGN = 7002n;
 const EMPTY = 7003n;
 const UNKNOWN = 7999n;
-const DEADLINE_MS = 2_000;
+/** Bounds a call that hangs. On a busy machine, a snapshot can take seconds to begin. */
+const DEADLINE_MS = 30_000;
 
 /** Sends one request with a caller's metadata. Returns `ok`, or the gRPC status. */
 type Call = (client: Client, metadata: Metadata) => Promise<string>;
