@@ -152,8 +152,7 @@ function keepsOrder(
 function strandsQueue(change: BackendChange, balance: string): boolean {
   const { before, after } = change;
   if (!before.some(hasLimit)) return false;
-  // Any server that comes into service can displace a backup server, because the active ones may be down.
-  if (backupNames(before).length > 0 && entersWithoutDequeuing(change)) return true;
+  if (mayQueueForBackup(before) && entersWithoutDequeuing(change)) return true;
   const old = usableServers(before);
   const remaining = new Set(usableServers(after).map(({ name }) => name));
   // With `balance random`, a request that draws a full server is queued even while others are idle, and they don't take it.
@@ -162,6 +161,14 @@ function strandsQueue(change: BackendChange, balance: string): boolean {
   const active = old.filter(({ options }) => !options.includes('backup'));
   const serving = active.length > 0 ? active : old.slice(0, 1);
   return serving.length > 0 && !serving.some(({ name }) => remaining.has(name));
+}
+
+/**
+ * Whether requests may be waiting for a backup server, which stops serving the queue when another server comes into
+ * service. The active servers of the file don't rule that out, because they may be down.
+ */
+export function mayQueueForBackup(lines: readonly ServerLine[]): boolean {
+  return lines.some(hasLimit) && backupNames(lines).length > 0;
 }
 
 /**
@@ -180,7 +187,8 @@ function hasLimit({ text, settings }: ServerLine): boolean {
   return /\s(?:max|min)conn\s/.test(` ${settings.defaultServer} ${text}`);
 }
 
-function usableServers(lines: readonly ServerLine[]): readonly Server[] {
+/** The servers that get requests if they are healthy and nobody has changed them by hand. */
+export function usableServers(lines: readonly ServerLine[]): readonly Server[] {
   return lines
     .flatMap((line) => parseServerLine(line) ?? [])
     .filter((server) => !server.disabled && server.weight > 0);

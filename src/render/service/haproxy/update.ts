@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../../lib/index.js';
 import type { LiveUpdateResult } from '../proof/strategy.js';
-import type { BackendChange } from './changes.js';
+import { type BackendChange, mayQueueForBackup, usableServers } from './changes.js';
 import type { CommandSocket, RunningServer } from './command-socket.js';
 import { parseServerLine, type ServerLine } from './configuration.js';
 import type { DrainingServers } from './draining-servers.js';
@@ -81,6 +81,8 @@ export class ServerUpdate {
       if (running === undefined) throw new Error(`it has no server ${name}`);
       if (!hasState(running, server) && !server.operations.includes(server.disabled ? 'disable' : 'enable'))
         throw new Error(`the state of ${name} was set by hand, and its keywords let only a reload reset it`);
+      if (mayQueueForBackup(change.before) && isOutOfServiceByHand(server.name, running, change.before))
+        throw new Error(`${name} was taken out of service by hand, and might not take over queued requests`);
       if (change.reusesConnections && formatEndpoint(running) !== formatEndpoint(server))
         await this.#assertCanMove(name);
       modified.push({ server, running });
@@ -197,6 +199,11 @@ function checkOptions({ options }: Server): readonly string[] {
 
 function hasState(running: RunningServer, { disabled }: Server): boolean {
   return running.disabled === disabled && !running.isDrained;
+}
+
+function isOutOfServiceByHand(name: string, running: RunningServer, lines: readonly ServerLine[]): boolean {
+  const isOutOfService = running.disabled || running.isDrained || running.weight === 0;
+  return isOutOfService && usableServers(lines).some((server) => server.name === name);
 }
 
 /**

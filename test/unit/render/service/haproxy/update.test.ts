@@ -175,6 +175,17 @@ test('a server that would start slowly is reset by a reload', async () => {
   expect((await rig.change({ a: { ...slow, weight: 2 } }))?.text).toContain('web/a was set by hand');
 });
 
+test.each([{ weight: 0 }, { isDrained: true }, { maintenance: true }])(
+  'a server with %o by hand is reset by a reload if a backup server may have a queue',
+  async (state) => {
+    const b = { ...a, options: 'maxconn 9 backup' };
+    const rig = new Rig({ a, b });
+    Object.assign(rig.haproxy.servers.get('a') ?? {}, state);
+    expect(await rig.change({ a: { ...a, weight: 2 }, b })).toMatchObject({ complete: false });
+    expect(await rig.change({ a: { ...a, weight: 3 }, b })).toMatchObject({ complete: true });
+  },
+);
+
 test.each([
   ['2.6.12-1+deb12u4', false],
   ['3.0.9', false],
