@@ -564,7 +564,9 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
       expect(await host.processes.untrustedUid(pid)).toBe(NOBODY);
       expect(await host.processes.untrustedUid(process.pid)).toBeUndefined();
       expect(await host.files.read(at('app/pid'))).toMatchObject({ untrustedUid: NOBODY });
-      const server = createServer((client) => client.end('answer')).listen(at('socket'));
+      const server = createServer((client) => client.on('error', () => {}).end('answer')).listen(
+        at('socket'),
+      );
       await once(server, 'listening');
       const send = () => host.sockets.request(`/proc/${pid}/cwd/socket`, '', forever, NOBODY);
       await expect(send()).rejects.toThrow("doesn't belong to user nobody");

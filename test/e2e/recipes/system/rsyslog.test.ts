@@ -29,8 +29,10 @@ ${include === undefined ? '' : `include(file="${include}")`}
     query: async (port) => {
       const marker = `message-${++messages}-`;
       const socket = connect(port, '127.0.0.1');
-      await once(socket, 'connect');
+      socket.setTimeout(5_000, () => socket.destroy(new Error('rsyslog does not close the connection')));
       socket.end(`<14>Jan  1 00:00:00 test test: ${marker}\n`);
+      // An rsyslog that stops before it has read the message resets the connection, which must fail the query.
+      await once(socket.resume(), 'close');
       const line = await eventually(
         () => {
           const written = readFileSync(`${directory}/answers`, 'utf8');
