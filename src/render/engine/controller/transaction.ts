@@ -140,12 +140,13 @@ export class Transaction {
       const record = records.of(dest);
       // After a crash, the record may have been saved although the journal is still there.
       record.update({ applied: entry.before });
-      // The rollback drops an edit, which the service may have read at the reload of another file.
-      if (fingerprintOf(previous) !== found) record.update({ dueReload: record.value.dueReload ?? DUE });
-      await writer.restore(entry, isPaused(dest)).catch((error: unknown) => {
+      const wasReplaced = await writer.restore(entry, isPaused(dest)).catch((error: unknown) => {
         log.error({ dest, error: messageOf(error) }, `the previous ${dest} can't be restored`);
         throw error;
       });
+      // The rollback has dropped an edit, which the service may have read at the reload of another file.
+      if (wasReplaced && fingerprintOf(previous) !== found)
+        record.update({ dueReload: record.value.dueReload ?? DUE });
     };
     await allEnded(dests.flatMap((dest) => this.#entries.get(dest) ?? []).map(restore));
   }

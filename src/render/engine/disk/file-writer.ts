@@ -114,15 +114,16 @@ export class FileWriter {
 
   /**
    * Durably undoes a swap. Can be repeated. If somebody has edited the file since, the edit stays if `keepsEdit` is set,
-   * and is backed up otherwise, even if the resource wants no backups.
+   * and is backed up otherwise, even if the resource wants no backups. Resolves with false if there was nothing to undo:
+   * the file is still the one that was found before the swap.
    */
-  async restore(entry: Restorable, keepsEdit: boolean): Promise<void> {
+  async restore(entry: Restorable, keepsEdit: boolean): Promise<boolean> {
     const { backups, log } = this.#deps;
     const { dest, path, found, previous, after } = entry;
     const file = await this.#read(path);
     if (![found, fingerprintOf(previous)].includes(fingerprintOf(file))) {
       if (file !== undefined && ![after.sha256, sha256(previous?.content)].includes(sha256(file.content))) {
-        if (keepsEdit) return;
+        if (keepsEdit) return true;
         const copy = await backups.rotate(dest, file, Math.max(1, entry.backup));
         if (copy !== undefined)
           log.warn({ dest, path: copy }, `${dest} was edited meanwhile: the edit is kept as ${copy}`);
@@ -132,6 +133,7 @@ export class FileWriter {
       log.warn({ dest }, `Target config ${dest} has been restored`);
     }
     await this.sync(path).catch(unlessMissing);
+    return fingerprintOf(file) !== found;
   }
 
   /** Removes the temporary files that interrupted processes have left for a destination. Never fails. */

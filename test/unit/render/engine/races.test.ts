@@ -294,3 +294,15 @@ it('a service is reloaded if a failed verification replaces an edit that it has 
   await rig.advance(60_000);
   expect(rig.service.running).toEqual({ a: '1', b: '2' });
 });
+
+it('a service is not reloaded if a swap fails and leaves an edit in place', async () => {
+  const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('a', '$/a');
+  await rig.start(resource('a', { service: SPEC }));
+  rig.files.put('/out/a', 'by hand');
+  rig.files.fail = (step, path) =>
+    step === 'rename' && path.startsWith('/out/') ? systemError('EIO', path) : undefined;
+  await rig.put({ '/a': '2' });
+  expect(rig.status('a').state).toBe('failed');
+  expect(rig.out('a')).toBe('by hand');
+  expect(rig.service.running).toEqual({ a: '1' });
+});
