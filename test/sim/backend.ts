@@ -47,7 +47,11 @@ export class SimBackends {
       await file.close();
       throw new ConfetdError('data_dir', `${name} isn't a state of this machine`);
     }
-    if (batches > database.batches) await database.memory.write(database.pending);
+    if (batches > database.batches) {
+      // With `safeRestore`, LMDB opens only a state that is durable. The last process may have died before its sync.
+      await file.sync();
+      await database.memory.write(database.pending);
+    }
     database.batches = batches;
     database.pending = [];
     return new SimBackend(file, database, record.slice(0, ID_DIGITS));

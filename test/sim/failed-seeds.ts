@@ -134,4 +134,14 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'renderer',
     bug: 'the model expected a reload to succeed while an edit by hand blocked the correction of its group',
   },
+  {
+    seed: 17_983_797_720_329,
+    profile: 'renderer',
+    bug: 'a swap that had failed left an edit in place, and the service was reloaded with it',
+  },
+  {
+    seed: 359_675_954_412,
+    profile: 'crashes',
+    bug: 'the simulated database opened with an unsynced batch, which a power loss then undid; LMDB never does',
+  },
 ];
