@@ -12,9 +12,11 @@ export interface KeyPair {
 
 let lastSerial = 0;
 
-/** Each pair has a new key, and a higher serial number than those before it. */
-export async function issueKeyPair(): Promise<KeyPair> {
-  const serial = ++lastSerial;
+/**
+ * Each pair has a new key. The default serial number is higher than the defaults before it, so it depends on the test
+ * files that this process has run.
+ */
+export async function issueKeyPair(serial = ++lastSerial): Promise<KeyPair> {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
   const crt = await createCertificate({
     subject: 'site',

@@ -3,8 +3,8 @@ import { generateKeyPairSync } from 'node:crypto';
 import { issueKeyPair, type KeyPair } from '../services/tls.js';
 import type { Script } from './types.js';
 
-/** Three certificates, each with a key of its own. */
-export const PAIRS = [await issueKeyPair(), await issueKeyPair(), await issueKeyPair()] as const;
+/** Three certificates, each with a key of its own. Serial numbers of one digit are the same in decimal and in hex. */
+export const PAIRS = [await issueKeyPair(1), await issueKeyPair(2), await issueKeyPair(3)] as const;
 
 /** A key of another type than those of the certificates. */
 export const RSA_KEY = generateKeyPairSync('rsa', { modulusLength: 2048 })

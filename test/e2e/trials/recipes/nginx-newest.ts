@@ -5,7 +5,7 @@ import type { Trials } from '../types.js';
 import nginx from './nginx.js';
 
 // No other server presents these.
-const [first, second, third] = [await issueKeyPair(), await issueKeyPair(), await issueKeyPair()];
+const [first, second, third] = [await issueKeyPair(4), await issueKeyPair(5), await issueKeyPair(6)];
 
 const debian = nginx();
 const last = debian.trials.findLast(({ serves }) => serves !== undefined)?.serves;
