@@ -11,6 +11,8 @@ export interface RealEtcd {
   /** `127.0.0.1:PORT` */
   readonly endpoint: string;
   readonly dataDir: string;
+  /** Whether it has exited by itself, or does so within `timeoutMs`. */
+  exitsWithin(timeoutMs: number): Promise<boolean>;
   /** Kills it (SIGKILL), keeping its data and port. */
   kill(): Promise<void>;
   /** Starts it again after {@link kill}; with `token`, as a new cluster; with `endpoint`, for clients at that address. */
@@ -74,6 +76,12 @@ export async function startEtcdProgram(program: string, ...extra: readonly strin
   return {
     endpoint,
     dataDir,
+    async exitsWithin(timeoutMs) {
+      if (child === undefined) return false;
+      if (child.exitCode === null)
+        await once(child, 'exit', { signal: AbortSignal.timeout(timeoutMs) }).catch(() => undefined);
+      return child.exitCode !== null;
+    },
     kill,
     async restart({ token, endpoint: address } = {}) {
       await kill();

@@ -1,15 +1,18 @@
 import { readFileSync } from 'node:fs';
+import { status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { Prng } from '../../../src/lib/prng.js';
+import type { RealEtcd } from '../../support/etcd.js';
 import { NIGHTLY } from '../../support/nightly.js';
 import { etcdVersion, peer } from '../../support/peers.js';
 import { avoidExceptions, EXCEPTIONS, ROWS } from './exceptions.js';
 import { format, History } from './history.js';
 import { RequestGenerator, type Revisions, type Step } from './request-generator.js';
-import { type Server, startServer } from './servers.js';
+import { type Server, startReference, startServer } from './servers.js';
 
+const FIXED_SEEDS = [1, 2];
 /** Set TEST_SEEDS=7 to repeat one seed, or TEST_SEEDS=1,2,3 for several. Even seeds enable authentication. */
-const SEEDS = process.env.TEST_SEEDS?.split(',').map(Number) ?? (NIGHTLY ? newSeeds(12) : [1, 2]);
+const SEEDS = process.env.TEST_SEEDS?.split(',').map(Number) ?? (NIGHTLY ? newSeeds(12) : FIXED_SEEDS);
 const STEPS = Number(process.env.TEST_STEPS ?? (NIGHTLY ? '1500' : '600'));
 
 function newSeeds(count: number): number[] {
@@ -27,11 +30,14 @@ test('each exception is a row of the table of differences', () => {
  * member ID, so whole responses can be compared, headers included. Older versions of etcd answer differently.
  */
 describe.skipIf(peer('etcd') === undefined || !etcdVersion()?.startsWith('3.6.'))('confetd and etcd', () => {
+  let etcd: RealEtcd;
   let servers: readonly (Server & { stop(): Promise<void> })[] = [];
   let histories: readonly History[] = [];
   // Each test gets new servers, so that the seed alone reproduces a failure.
   beforeEach(async () => {
-    servers = await Promise.all([startServer('etcd'), startServer('confetd')]);
+    const started = await Promise.all([startReference(), startServer('confetd')]);
+    [etcd] = started;
+    servers = started;
   });
   afterEach(async () => {
     for (const history of histories) history.end();
@@ -43,10 +49,10 @@ describe.skipIf(peer('etcd') === undefined || !etcdVersion()?.startsWith('3.6.')
     return histories as [History, History];
   }
 
-  test.each(SEEDS)(
+  test.for(SEEDS)(
     'give the same responses and events: seed %i',
     { timeout: 60_000 + 200 * STEPS },
-    async (seed) => {
+    async (seed, { skip }) => {
       const hasUsers = seed % 2 === 0;
       const requests = new RequestGenerator(new Prng(seed), hasUsers);
       const [theirs, ours] = await begin(hasUsers);
@@ -62,6 +68,9 @@ describe.skipIf(peer('etcd') === undefined || !etcdVersion()?.startsWith('3.6.')
         ]).catch((error) => {
           throw new Error(context, { cause: error });
         });
+        // etcd 3.6.17 exits with a fatal error in rare histories, and leaves nothing to compare the rest with.
+        if (isUnavailable(expected) && !isUnavailable(actual) && !FIXED_SEEDS.includes(seed))
+          skip(await etcd.exitsWithin(5_000), `etcd has exited in step ${number}`);
         expect(actual, context).toEqual(expected);
         const name = `${step.caller} ${step.kind} ${isRejected(expected) ? 'rejected' : 'ok'}`;
         tally.set(name, (tally.get(name) ?? 0) + 1);
@@ -117,6 +126,10 @@ function advance(before: Revisions, step: Step, outcome: unknown): Revisions {
   return { revision, compacted, compactions: [...before.compactions, compacted] };
 }
 
-function isRejected(outcome: unknown): boolean {
+function isRejected(outcome: unknown): outcome is { readonly code: unknown } {
   return typeof outcome === 'object' && outcome !== null && 'code' in outcome;
+}
+
+function isUnavailable(outcome: unknown): boolean {
+  return isRejected(outcome) && outcome.code === status.UNAVAILABLE;
 }

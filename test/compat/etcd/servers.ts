@@ -1,6 +1,6 @@
 import { Child, type ChildOptions, type Result, run } from '../../support/child.js';
 import { Daemon } from '../../support/daemon.js';
-import { startEtcd } from '../../support/etcd.js';
+import { type RealEtcd, startEtcd } from '../../support/etcd.js';
 import { NIGHTLY } from '../../support/nightly.js';
 import { peer } from '../../support/peers.js';
 
@@ -37,13 +37,18 @@ export async function startServer(
     });
     return { kind, endpoint: daemon.endpoint, stop: async () => void (await daemon.stop()) };
   }
+  return startReference();
+}
+
+/** Starts a real etcd, like `startServer('etcd')`. */
+export async function startReference(): Promise<Server & RealEtcd> {
   const etcd = await startEtcd(
     '--initial-cluster-token=etcd-cluster',
     `--advertise-client-urls=${CLIENT_URL}`,
     `--initial-advertise-peer-urls=${PEER_URL}`,
     `--initial-cluster=default=${PEER_URL}`,
   );
-  return { kind, endpoint: etcd.endpoint, stop: () => etcd.stop() };
+  return { ...etcd, kind: 'etcd' };
 }
 
 /** Runs stock etcdctl until it exits. */
