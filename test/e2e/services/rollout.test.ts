@@ -1,19 +1,11 @@
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Child, run } from '../../support/child.js';
 import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import { confetctl } from '../../support/confetctl.js';
-import {
-  claimPort,
-  eventually,
-  scratch,
-  spawnConfetd,
-  waitForFile,
-  writeFiles,
-} from '../../support/daemon.js';
+import { claimPort, eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 
 const HEALTHY_FOR_MS = 500;
@@ -74,13 +66,17 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
           ...args(name),
         ]),
       );
-    for (const { directory } of hosts.values()) {
-      await waitForFile(join(directory, 'nginx.conf'), (text) => text.includes('none'), {
-        timeoutMs: 60_000,
-        what: output,
-      });
+    // A host that has applied no file yet needs no slot. That the file exists doesn't show that it has been applied.
+    await eventually(
+      async () => {
+        const { stdout } = await ctl('fleet', 'status');
+        for (const name of hosts.keys()) expect(stdout).toContain(name);
+        expect(await ctl('fleet', 'wait')).toMatchObject({ exitCode: 0 });
+      },
+      { timeoutMs: 60_000, what: output },
+    );
+    for (const { directory } of hosts.values())
       expect((await run('nginx', ['-p', directory, '-c', 'nginx.conf'])).code).toBe(0);
-    }
   }, CLUSTER_TEST_TIMEOUT_MS);
 
   afterAll(async () => {
@@ -125,7 +121,7 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
       expect([...seen]).toEqual([...seen].sort((a, b) => a - b));
       expect(seen.size).toBeGreaterThan(3);
       // The last host may still be within its healthy_for period.
-      expect(performance.now() - startMs).toBeGreaterThan(4 * HEALTHY_FOR_MS);
+      expect(performance.now() - startMs, output()).toBeGreaterThan(4 * HEALTHY_FOR_MS);
       await eventually(
         async () =>
           expect((await ctl('rollout', 'status')).stdout).toMatch(
