@@ -114,6 +114,8 @@ test('random changes of servers lead to the state of the new file', async () => 
         expect(rig.state()).toEqual(expectedState(file));
       }
     }),
+    // About 57% of the changes need no reload. In a smaller sample, that share can fall below half by chance.
+    { numRuns: 1_000 },
   );
   expect(updates).toBeGreaterThan(reloads);
   expect(reloads).toBeGreaterThan(0);
