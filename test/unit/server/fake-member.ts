@@ -1,6 +1,7 @@
 import { type ByteString, type KeyRange, toBytes } from '../../../src/lib/bytes.js';
 import { ConfetdError } from '../../../src/lib/errors.js';
 import { etcdError } from '../../../src/lib/etcd-errors.js';
+import { NodeClock } from '../../../src/lib/node/clock.js';
 import type * as rpc from '../../../src/proto/generated/etcd_rpc.js';
 import {
   AlarmRequest_AlarmAction,
@@ -35,6 +36,8 @@ export class FakeMember implements MemberService {
     directoryId: 5n,
     name: 'default',
   };
+  /** The server compares the time of a commit with its own clock, so both need the same origin. */
+  readonly #clock = new NodeClock();
   #leader = this.identity.memberId;
   readonly #healthListeners = new Set<() => void>();
   readonly authRules = new FakeRules();
@@ -377,6 +380,7 @@ export class FakeMember implements MemberService {
     if (events.length === 0) return;
     this.revision++;
     this.history.push({ revision: this.revision, events });
-    for (const watcher of this.watchers) watcher.live(performance.now());
+    const committedAtMs = this.#clock.monotonicMs();
+    for (const watcher of this.watchers) watcher.live(committedAtMs);
   }
 }

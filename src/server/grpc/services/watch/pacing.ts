@@ -36,10 +36,11 @@ export class Round {
   }
 
   /** Returns whether a watcher of this round must wait with its next response. If so, it is called at the end of the pause. */
-  defer(watcher: PacedWatcher, nowMs: number): boolean {
+  defer(watcher: PacedWatcher, committedAtMs: number): boolean {
     if (this.#responses < MIN_RESPONSES) return false;
-    const remainingMs =
-      this.#startMs + Math.min(this.#responses * PAUSE_PER_RESPONSE_MS, MAX_PAUSE_MS) - nowMs;
+    // A large revision is delivered some time after its commit, which may therefore precede this round.
+    const elapsedMs = Math.max(0, committedAtMs - this.#startMs);
+    const remainingMs = Math.min(this.#responses * PAUSE_PER_RESPONSE_MS, MAX_PAUSE_MS) - elapsedMs;
     if (remainingMs <= 0) return false;
     if (this.#deferred.size === 0) this.#clock.schedule(remainingMs, () => this.#endPause());
     this.#deferred.add(watcher);

@@ -57,7 +57,7 @@ describe('the pacing of watch responses', () => {
     return watch(key);
   }
 
-  function put(key: string): void {
+  function put(key: string, committedAtMs = clock.monotonicMs()): void {
     const revision = ++member.revision;
     const kv = {
       key,
@@ -68,7 +68,7 @@ describe('the pacing of watch responses', () => {
       lease: 0n,
     };
     const events: StoreEvent[] = [{ type: 'put', kv, previous: () => undefined }];
-    const batch = { revision, events, committedAtMs: clock.monotonicMs() };
+    const batch = { revision, events, committedAtMs };
     for (const watcher of watchers) if (watcher.key === key) watcher.sink.deliver(batch);
   }
 
@@ -97,6 +97,17 @@ describe('the pacing of watch responses', () => {
     put('a');
     await advance(10);
     expect(received).toEqual([[2], [3]]);
+  });
+
+  it('delays a revision by only one pause if it is delivered long after its commit, as a large one is', async () => {
+    const { received } = watchMany(500, 'a');
+    put('a');
+    put('a');
+    const committedAtMs = clock.monotonicMs();
+    await advance(1_000);
+    put('a', committedAtMs);
+    await advance(PAUSE_MS);
+    expect(received).toEqual([[2], [3], [4]]);
   });
 
   it('does not delay the events of a key with few watchers', () => {
