@@ -41,7 +41,7 @@ describe.skipIf(CHROMIUM === undefined)('with authentication', () => {
   test('users see the keys that they may read, and can change those that they may write', async () => {
     await using opened = await openSignedIn(daemon, 'alice', 'pass');
     const { page } = opened;
-    await page.getByText('alice', { exact: true }).waitFor();
+    await page.getByRole('banner').getByText('alice', { exact: true }).waitFor();
     await page.getByRole('link', { name: 'Keys' }).click();
     for (const directory of ['/shared/', '/web/']) await page.getByText(directory, { exact: true }).click();
     await page.getByRole('link', { name: 'port' }).waitFor();
@@ -68,7 +68,7 @@ describe.skipIf(CHROMIUM === undefined)('with authentication', () => {
   test('after a restart, the page explains why the user has to sign in again', async () => {
     await using opened = await openSignedIn(daemon, 'alice', 'pass');
     const { page } = opened;
-    await page.getByText('alice', { exact: true }).waitFor();
+    await page.getByRole('banner').getByText('alice', { exact: true }).waitFor();
     await page.getByText('Leader').waitFor();
     await daemon.stop();
     await daemon.restart();
