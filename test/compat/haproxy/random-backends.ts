@@ -9,14 +9,15 @@ interface Server {
   readonly options: string;
 }
 
+/** These are drawn more often: with the others, most changes end in a reload, which tests nothing of the runtime API. */
+const ORDER_INDEPENDENT = ['balance roundrobin', 'balance leastconn', 'balance random'];
+
 /** Each list has ordinary entries, and those for which the runtime API is known to differ from a reload. */
 const BALANCE = [
   '',
-  'balance roundrobin',
-  'balance roundrobin',
-  'balance leastconn',
-  'balance leastconn',
-  'balance random',
+  ...ORDER_INDEPENDENT,
+  ...ORDER_INDEPENDENT,
+  ...ORDER_INDEPENDENT,
   'balance first',
   'balance uri',
   'balance uri\nhash-type consistent',
@@ -84,6 +85,8 @@ export function randomBackends(prng: Prng, changes: number): readonly string[] {
       () => servers.splice(index, 1) && insert(server),
       replace({ upstream: prng.below(4) }),
       replace({ weight: prng.below(4) }),
+      replace({ weight: prng.below(4) }),
+      replace({ disabled: !server.disabled }),
       replace({ disabled: !server.disabled }),
     ])();
   };
