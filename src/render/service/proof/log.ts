@@ -3,14 +3,23 @@ import { readJournal } from '../log-tail.js';
 import { findMatches } from '../regex-search.js';
 import type { Proof, ServiceSpec } from '../types.js';
 import { EarlierErrors, findEntries, type LogEntry } from './earlier-errors.js';
-import type { ProofStrategy } from './strategy.js';
+import type { PollResult, ProofStrategy } from './strategy.js';
 
 const MAX_JOURNAL_LINES = 1_000;
 const RECENT_BYTES = 1 << 20;
 /** How far back the last load is looked for in a log file, and in its rotated predecessor. */
 const HISTORY_BYTES = 16 << 20;
 
-/** Verifies the reload of a service that logs whether it has loaded a new configuration. */
+/** The errors of earlier loads in each log of a service. One of them may have errors that the other never gets. */
+type History = Readonly<Record<'file' | 'journal', EarlierErrors>>;
+
+const NO_HISTORY: History = { file: new EarlierErrors([]), journal: new EarlierErrors([]) };
+
+/**
+ * Verifies the reload of a service that logs whether it has loaded a new configuration. Both its log file and its
+ * journal are read: a file that syslog writes lacks the lines that a rule discards, and those that journald drops while
+ * syslog's socket is full.
+ */
 export function logStrategy(proof: Proof & { type: 'log' }, spec: ServiceSpec, host: Host): ProofStrategy {
   const { logFile = '' } = spec;
   const journal = (sinceMs: number): Promise<string> => readJournal(spec, host, sinceMs, MAX_JOURNAL_LINES);
@@ -19,19 +28,22 @@ export function logStrategy(proof: Proof & { type: 'log' }, spec: ServiceSpec, h
    */
   const writesLog = async ({ pid }: ProcessInfo, recent: string): Promise<boolean> =>
     (await host.processes.hasOpen(pid, logFile)) ||
-    findMatches(recent || (await journal(0)), proof.loaded).length > 0;
-  /** The entries up to now. `recent` is the end of the log file, which is enough if it shows a load. */
-  const readHistory = async (recent: string): Promise<readonly LogEntry[]> => {
-    const showsLoad = (entries: readonly LogEntry[]): boolean =>
-      entries.some(({ type }) => type === 'loaded');
-    let entries = findEntries(recent, proof);
-    if (logFile !== '' && !showsLoad(entries)) entries = await readEntries(logFile, proof, host);
-    if (logFile !== '' && !showsLoad(entries))
-      entries = [...(await readEntries(`${logFile}.1`, proof, host).catch(() => [])), ...entries];
-    return showsLoad(entries) ? entries : findEntries(await journal(0), proof);
+    findMatches(recent, proof.loaded).length > 0 ||
+    findMatches(await journal(0), proof.loaded).length > 0;
+  /** `recent` is the end of the log file, which is enough if it shows a load. A log that shows none gets the other's errors. */
+  const readHistory = async (recent: string): Promise<History> => {
+    let inFile = findEntries(recent, proof);
+    if (logFile !== '' && !showsLoad(inFile)) inFile = await readEntries(logFile, proof, host);
+    if (logFile !== '' && !showsLoad(inFile))
+      inFile = [...(await readEntries(`${logFile}.1`, proof, host).catch(() => [])), ...inFile];
+    const inJournal = findEntries(await journal(0), proof);
+    return {
+      file: new EarlierErrors(showsLoad(inFile) ? inFile : inJournal),
+      journal: new EarlierErrors(showsLoad(inJournal) ? inJournal : inFile),
+    };
   };
   /** As of the last change, when the service had last loaded the files that a rollback restores. */
-  let beforeChange = new EarlierErrors([]);
+  let beforeChange = NO_HISTORY;
   return {
     async captureBaseline(before, _signal, change) {
       if (logFile === '' && !(spec.unit !== undefined && (await host.hasSystemd())))
@@ -41,42 +53,68 @@ export function logStrategy(proof: Proof & { type: 'log' }, spec: ServiceSpec, h
       const recent = await host.files.lines(logFile, Math.max(0, position - RECENT_BYTES));
       if (before !== undefined && !(await writesLog(before, recent.text)))
         throw new Error(`it doesn't write to ${logFile || "systemd's journal"}: set its log_file`);
-      const earlier = new EarlierErrors(proof.refused === undefined ? [] : await readHistory(recent.text));
+      const earlier = proof.refused === undefined ? NO_HISTORY : await readHistory(recent.text);
       // Otherwise the last load may have been that of the new files.
       const isFirst = change?.purpose !== 'rollback' && change?.isResumed !== true;
       if (isFirst) beforeChange = earlier;
-      const isOld = (error: string, side: 'before' | 'after'): boolean =>
-        earlier.has(error, side, isFirst ? 'last' : 'all') ||
-        (change?.purpose === 'rollback' && beforeChange.has(error, side, 'last'));
+      const startSearch = (log: keyof History): LoadSearch =>
+        new LoadSearch(
+          (error, side) =>
+            earlier[log].has(error, side, isFirst ? 'last' : 'all') ||
+            (change?.purpose === 'rollback' && beforeChange[log].has(error, side, 'last')),
+        );
+      const inFile = startSearch('file');
       let hasLines = false;
-      let failure: string | undefined;
-      let success: string | undefined;
-      const search = (log: string): void => {
-        for (const { type, text } of findEntries(log, proof)) {
-          if (type === 'loaded') success ??= text;
-          else if (!isOld(text, success === undefined ? 'before' : 'after')) failure ??= text;
-        }
-      };
       return async (_main, signal) => {
         while (!signal.aborted) {
           const { text, end } = await host.files.lines(logFile, position);
           position = end;
           if (text === '') break;
           hasLines = true;
-          search(text);
+          inFile.add(findEntries(text, proof));
         }
-        if (!hasLines) {
-          // The journal is read from the same point each time.
-          const log = await journal(sinceMs);
-          if (log !== '') success = undefined;
-          search(log);
-        }
-        if (failure !== undefined) return { state: 'rejected', reason: 'it reports', quote: `"${failure}"` };
-        if (success !== undefined) return { state: 'active', reason: 'it reports', quote: `"${success}"` };
+        if (inFile.failure !== undefined) return report('rejected', inFile.failure);
+        // The journal is read from the same point each time.
+        const inJournal = startSearch('journal');
+        inJournal.add(findEntries(await journal(sinceMs), proof));
+        // A service that logs only to its file still has its standard error in the journal, without a history to judge it by.
+        const isJournalUsed = !hasLines || inJournal.success !== undefined;
+        if (isJournalUsed && inJournal.failure !== undefined) return report('rejected', inJournal.failure);
+        const success = inFile.success ?? inJournal.success;
+        if (success !== undefined) return report('active', success);
         return { state: 'pending', reason: 'it reports no new configuration in its log' };
       };
     },
   };
+}
+
+/** Finds the first load and the first new error in the entries of one log. */
+class LoadSearch {
+  success: string | undefined;
+  failure: string | undefined;
+  readonly #isOld: IsOldError;
+
+  constructor(isOld: IsOldError) {
+    this.#isOld = isOld;
+  }
+
+  add(entries: readonly LogEntry[]): void {
+    for (const { type, text } of entries) {
+      if (type === 'loaded') this.success ??= text;
+      else if (!this.#isOld(text, this.success === undefined ? 'before' : 'after')) this.failure ??= text;
+    }
+  }
+}
+
+/** `side` says whether the error comes before or after the line of the load. */
+type IsOldError = (error: string, side: 'before' | 'after') => boolean;
+
+function report(state: 'active' | 'rejected', line: string): PollResult {
+  return { state, reason: 'it reports', quote: `"${line}"` };
+}
+
+function showsLoad(entries: readonly LogEntry[]): boolean {
+  return entries.some(({ type }) => type === 'loaded');
 }
 
 async function readEntries(

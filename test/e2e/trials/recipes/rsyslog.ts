@@ -79,5 +79,17 @@ export default (): Trials => ({
       serves: 'four -',
       outcome: 'restarted',
     },
+    {
+      kind: 'add',
+      name: "a filter that keeps rsyslog's own messages out of its log file",
+      change: { fragment: ':programname, isequal, "rsyslogd" stop\n' },
+      serves: 'four -',
+      outcome: 'restarted',
+    },
+    {
+      kind: 'rollback',
+      name: 'an address that the host lacks, which only the journal reports',
+      change: { main: main('five', input(5141, 'lost', '10.9.9.9')) },
+    },
   ],
 });

@@ -72,14 +72,19 @@ const LINES: Readonly<Record<string, { loaded: string[]; refused?: string[]; oth
   rsyslog: {
     loaded: [
       '2026-12-23T17:29:26.465364+00:00 vm rsyslogd: [origin software="rsyslogd" swVersion="8.2302.0" x-pid="23150" x-info="https://www.rsyslog.com"] start',
+      '[origin software="rsyslogd" swVersion="8.2504.0" x-pid="990" x-info="https://www.rsyslog.com"] start',
     ],
     refused: [
       "Dec 23 17:29:26 vm rsyslogd: error during parsing file a.conf, on or before line 3: parameter 'foo' not known [v8.2302.0 try https://www.rsyslog.com/e/2207 ]",
+      'activation of module imklog failed [v8.2504.0 try https://www.rsyslog.com/e/2145 ]',
     ],
     others: [
       'Dec 23 17:29:26 vm app[7]: GET /[a] start',
       'Dec 23 17:29:26 vm app[7]: GET /rsyslogd: x [v8 try https://www.rsyslog.com/e/2207 ]',
+      '<14>1 2026-12-23T17:29:26.465364+00:00 vm app 7 - - GET /x [v8 try https://www.rsyslog.com/e/2207 ]',
+      '2026-12-23T17:29:26.465364+00:00 vm app[7]: GET /x [v8 try https://www.rsyslog.com/e/2207 ]',
       'Dec 23 17:29:26 vm rsyslogd: cannot connect to log:514 [v8.2302.0 try https://www.rsyslog.com/e/2027 ]',
+      'cannot connect to log:514 [v8.2302.0 try https://www.rsyslog.com/e/2027 ]',
     ],
   },
 };

@@ -1,7 +1,7 @@
 import { appendFileSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { hostFiles } from '../../../../../src/render/service/linux/files.js';
 import { createProofStrategy } from '../../../../../src/render/service/proof/select.js';
 import type { Proof, ProofQuery } from '../../../../../src/render/service/types.js';
@@ -133,15 +133,65 @@ describe('a log file', () => {
     expect(await poll(main, forever)).toMatchObject({ state: 'rejected' });
   });
 
+  /** Sets what the journal has since `sinceMs`. */
+  const setJournal = (sinceMs: number, output: string) =>
+    host.commands.set(
+      `journalctl --unit=web.service --since=@${(sinceMs / 1000).toFixed(3)} --lines=1000 --output=cat --no-pager --quiet`,
+      () => ({ output }),
+    );
+
   test('may be the journal of systemd', async () => {
     host.systemd = true;
     const spec = { ...webSpec, proof, logFile: undefined, unit: 'web.service' };
-    const journal = (sinceMs: number) =>
-      `journalctl --unit=web.service --since=@${(sinceMs / 1000).toFixed(3)} --lines=1000 --output=cat --no-pager --quiet`;
-    host.commands.set(journal(0), () => ({ output: 'web is ready\n' }));
+    setJournal(0, 'web is ready\n');
     const poll = await createProofStrategy(spec, host).captureBaseline(main, forever);
-    host.commands.set(journal(host.clock.wallMs()), () => ({ output: 'error: line 3\n' }));
+    setJournal(host.clock.wallMs(), 'error: line 3\n');
     expect(await poll(main, forever)).toMatchObject({ state: 'rejected' });
+  });
+
+  describe('that gets only some lines of the journal', () => {
+    /** Takes the baseline, and then lets the service log `journal`. */
+    async function pollAfter(journal: string) {
+      host.systemd = true;
+      const spec = { ...webSpec, proof, unit: 'web.service' };
+      const poll = await createProofStrategy(spec, host).captureBaseline(main, forever);
+      setJournal(host.clock.wallMs(), journal);
+      return () => poll(main, forever);
+    }
+
+    test.each([
+      ['web is ready\n', 'active'],
+      ['error: line 3\nweb is ready\n', 'rejected'],
+    ])('doesn’t hide %j', async (journal, state) => {
+      write('web is ready');
+      const poll = await pollAfter(journal);
+      write('a line of another program');
+      expect(await poll()).toMatchObject({ state });
+    });
+
+    test('shows an error without waiting for journalctl, which can outlast the last poll', async () => {
+      write('web is ready');
+      const poll = await pollAfter('');
+      const run = vi.spyOn(host, 'run');
+      write('error: line 3');
+      expect(await poll()).toMatchObject({ state: 'rejected' });
+      expect(run).not.toHaveBeenCalled();
+    });
+
+    test('doesn’t make an error new that it never gets', async () => {
+      write('web is ready');
+      setJournal(0, 'error: an old one\nweb is ready\n');
+      const poll = await pollAfter('error: an old one\nweb is ready\n');
+      expect(await poll()).toMatchObject({ state: 'active' });
+    });
+
+    test('doesn’t make an error new that it gets later', async () => {
+      write('error: an old one\nweb is ready');
+      const poll = await pollAfter('error: an old one\nweb is ready\n');
+      expect(await poll()).toMatchObject({ state: 'active' });
+      write('error: an old one\nweb is ready');
+      expect(await poll()).toMatchObject({ state: 'active' });
+    });
   });
 
   test('proves nothing if the service doesn’t write to it', async () => {
