@@ -207,7 +207,10 @@ function onActivated(group: Group, before: Work, activation: Activation, at: Mom
     );
   const { type, reason } = result;
   if (type === 'unreachable') return rollBack(group, before, { reason, blame: 'environment' });
-  const next = afterReload(group, before.changes, activation, at);
+  const counted = afterReload(group, before.changes, activation, at);
+  // The backoff belongs to the files that stay in place, so changes that are rolled back neither raise nor reset it.
+  const rollsBack = before.changes.some(({ restoreOnFailure }) => restoreOnFailure);
+  const next = rollsBack ? { ...counted, reload: group.reload } : counted;
   const work = { ...before, isNotified: true, isReloadDue: true };
   return restoreIfAllowed(next, work, { reason, blame: type === 'rejected' ? 'rejection' : 'content' });
 }
@@ -233,7 +236,7 @@ function onRolledBack(group: Group, state: In<'RollingBack'>, at: Moment): Group
   };
   const [next, work] = blame(group, state.work, failure, at);
   if (!work.isNotified || !work.policy.reloads) return reloadIfDue(next, work, at);
-  return enter({ ...next, reload: NO_BACKOFF }, { is: 'Reloading', work, isRollback: true });
+  return enter(next, { is: 'Reloading', work, isRollback: true });
 }
 
 /** Concludes the changes of a batch that has failed, and whose files are as they were before. */

@@ -362,6 +362,17 @@ describe('step', () => {
     expect(delays).toEqual(expected);
   });
 
+  it('keeps backing off while the restored files fail too, however many changes are rolled back', () => {
+    const failed = activated({ type: 'failed', reason: RELOAD_FAILED });
+    let group = newGroup(false);
+    const delays = [1, 2, 3].map(() => {
+      group = { ...group, state: simple('Activating') };
+      for (const event of [failed, { type: 'RolledBack' } as const, failed]) group = step(group, event, at());
+      return group.reload.retryAtMs - NOW;
+    });
+    expect(delays).toEqual([1_000, 2_000, 4_000]);
+  });
+
   it('repeats a stalled step with a backoff', () => {
     let group = newGroup(true);
     const delays = [1, 2, 3].map(() => {
