@@ -106,6 +106,10 @@ export function parseServer(inherited: readonly string[], words: readonly string
   // HAProxy 2.6 sends health checks to an added server even in maintenance. After a reload, it would get none.
   if (disabled && options.includes('check'))
     operations = operations.filter((operation) => operation !== 'add');
+  // In HAProxy 2.6.12 and 3.0.11, an added server that comes into service without weight can get requests all the same.
+  // Whether a server was once added isn't known, so this goes for all.
+  if (weight === 0)
+    operations = operations.filter((operation) => operation !== 'add' && operation !== 'enable');
   return {
     name,
     address: family === 4 ? address : new SocketAddress({ address, family: 'ipv6' }).address,

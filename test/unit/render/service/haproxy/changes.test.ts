@@ -140,6 +140,8 @@ test.each([
   ['an added server that may negotiate HTTP/2', serverA, `${serverA}\n ${serverB} ssl alpn h2`],
   ['an added server with slowstart', serverA, `${serverA}\n ${serverB} slowstart 9s`],
   ['an enabled server with slowstart', `${serverA} slowstart 9s disabled`, `${serverA} slowstart 9s`],
+  ['an added server without weight', serverA, `${serverA}\n ${serverB} weight 0`],
+  ['an enabled server without weight', `${serverA} weight 2 disabled`, `${serverA} weight 0`],
   ['a removed server with an unknown keyword', `${serverA}\n ${serverB} agent-check`, serverA],
   [
     'a removed server that may have a queue of its own',
