@@ -57,6 +57,12 @@ const KNOWN_TRAPS: Readonly<Record<string, readonly string[]>> = {
     random('option allbackups', 'server a @0 backup', 'server b @1 maxconn 2 weight 200 backup'),
     random('option allbackups', 'server a @0 backup'),
   ],
+  'several added servers with balance random': [
+    random('server a @0'),
+    random('server a @0', 'server b @1'),
+    random('server a @0', 'server b @1', 'server c @2'),
+    random('server a @0', 'server b @1', 'server c @2', 'server d @3'),
+  ],
   'busy connections to a previous address': [
     reuse('server a @0'),
     reuse('server a @2'),

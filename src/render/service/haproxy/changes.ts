@@ -8,6 +8,8 @@ export interface BackendChange {
   readonly name: string;
   /** Whether a connection to a server can serve several requests, as it can in every mode but `tcp`. */
   readonly reusesConnections: boolean;
+  /** Whether the backend has `balance random`. */
+  readonly isRandom: boolean;
   readonly before: readonly ServerLine[];
   readonly after: readonly ServerLine[];
   readonly added: readonly Server[];
@@ -67,12 +69,7 @@ function compareFiles(oldFile: Buffer, newFile: Buffer): readonly BackendChange[
     const old = before.backends[index]?.servers ?? [];
     if (isDeepStrictEqual(old, backend.servers)) continue;
     const change = compareBackend(old, backend);
-    if (
-      change === undefined ||
-      !keepsOrder(change, backend) ||
-      strandsQueue(change, backend.settings.balance)
-    )
-      return undefined;
+    if (change === undefined || !keepsOrder(change, backend) || strandsQueue(change)) return undefined;
     if (countChanges(change) > 0) changes.push(change);
   }
   return changes;
@@ -108,7 +105,9 @@ function compareBackend(before: readonly ServerLine[], backend: Backend): Backen
     if (!server?.operations.includes('disable')) return undefined;
     removed.push(server);
   }
-  return { name, reusesConnections: settings.mode !== 'tcp', before, after, added, modified, removed };
+  const reusesConnections = settings.mode !== 'tcp';
+  const isRandom = /^random\b/.test(settings.balance);
+  return { name, reusesConnections, isRandom, before, after, added, modified, removed };
 }
 
 function isSame(before: ServerLine, after: ServerLine): boolean {
@@ -149,14 +148,14 @@ function keepsOrder(
  * Whether requests that wait for a free server could be left without one, and time out. After a reload, the old worker
  * would serve them. Only a server that keeps running is certain to take them over.
  */
-function strandsQueue(change: BackendChange, balance: string): boolean {
+function strandsQueue(change: BackendChange): boolean {
   const { before, after } = change;
   if (!before.some(hasLimit)) return false;
   if (mayQueueForBackup(before) && entersWithoutDequeuing(change)) return true;
   const old = usableServers(before);
   const remaining = new Set(usableServers(after).map(({ name }) => name));
   // With `balance random`, a request that draws a full server is queued even while others are idle, and they don't take it.
-  if (/^random\b/.test(balance)) return old.some(({ name }) => !remaining.has(name));
+  if (change.isRandom) return old.some(({ name }) => !remaining.has(name));
   // Backup servers serve the queue only while there is no other.
   const active = old.filter(({ options }) => !options.includes('backup'));
   const serving = active.length > 0 ? active : old.slice(0, 1);

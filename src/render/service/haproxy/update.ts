@@ -14,6 +14,12 @@ interface Plan {
   readonly modified: readonly { readonly server: Server; readonly running: RunningServer }[];
 }
 
+interface Version {
+  readonly major: number;
+  readonly minor: number;
+  readonly patch: number;
+}
+
 /** With more draining servers than this, HAProxy is reloaded instead. */
 const MAX_DRAINING = 200;
 
@@ -74,6 +80,8 @@ export class ServerUpdate {
         kept.push(server);
       else throw new Error(`the previous server ${name} still has connections`);
     }
+    if (change.isRandom && added.length > 0 && !balancesAddedServersAtRandom(await this.#version()))
+      throw new Error(`this version of HAProxy would give added servers of ${backend} too few requests`);
     const modified = [];
     for (const server of kept) {
       const name = `${backend}/${server.name}`;
@@ -91,9 +99,16 @@ export class ServerUpdate {
   }
 
   async #assertCanMove(name: string): Promise<void> {
-    const version = await this.#socket.run(['show version'], this.#signal);
-    if (!poolsByAddress(version))
+    if (!poolsByAddress(await this.#version()))
       throw new Error(`this version of HAProxy would reuse connections to the previous address of ${name}`);
+  }
+
+  /** An unknown version counts as 0.0.0. */
+  async #version(): Promise<Version> {
+    const response = await this.#socket.run(['show version'], this.#signal);
+    const [major = 0, minor = 0, patch = 0] =
+      /^(\d+)\.(\d+)\.(\d+)/.exec(response)?.slice(1).map(Number) ?? [];
+    return { major, minor, patch };
   }
 
   async #add(backend: string, server: Server): Promise<void> {
@@ -211,7 +226,14 @@ function isOutOfServiceByHand(name: string, running: RunningServer, lines: reado
  * while the address changes returns to the pool, and takes requests to the previous address for as long as they keep
  * coming. Versions that may have got the fix later aren't listed.
  */
-function poolsByAddress(version: string): boolean {
-  const [major = 0, minor = 0, patch = 0] = /^(\d+)\.(\d+)\.(\d+)/.exec(version)?.slice(1).map(Number) ?? [];
+function poolsByAddress({ major, minor, patch }: Version): boolean {
   return major > 3 || (major === 3 && (minor >= 2 || (minor === 0 && patch >= 11)));
+}
+
+/**
+ * Whether `balance random` gives each added server its share of the requests. Before 3.0, added servers displace each
+ * other, and some get none (seen in 2.6.12; HAProxy issue 3413).
+ */
+function balancesAddedServersAtRandom({ major }: Version): boolean {
+  return major >= 3;
 }

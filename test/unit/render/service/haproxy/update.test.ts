@@ -20,13 +20,13 @@ type Lines = Readonly<Record<string, Line>>;
 
 const signal = new AbortController().signal;
 
-function configFile(lines: Lines): Buffer {
+function configFile(lines: Lines, balance: string): Buffer {
   const servers = Object.entries(lines).map(([name, { port, weight, disabled, options }]) =>
     ['server', name, `10.0.0.1:${port}`, options, weight && `weight ${weight}`, disabled && 'disabled']
       .filter(Boolean)
       .join(' '),
   );
-  return Buffer.from(['defaults', 'mode http', 'backend web', 'balance leastconn', ...servers].join('\n  '));
+  return Buffer.from(['defaults', 'mode http', 'backend web', `balance ${balance}`, ...servers].join('\n  '));
 }
 
 /** What HAProxy has after it was started with a file. */
@@ -45,9 +45,11 @@ class Rig {
   readonly clock = new VirtualClock();
   readonly draining = new DrainingServers(this.clock);
   readonly socket = new CommandSocket('/run/haproxy.sock', 'master', this.haproxy);
+  readonly #balance: string;
   #lines: Lines;
 
-  constructor(lines: Lines) {
+  constructor(lines: Lines, balance = 'leastconn') {
+    this.#balance = balance;
     this.#lines = lines;
     this.#start(lines);
   }
@@ -55,7 +57,11 @@ class Rig {
   /** Replaces the file. Resolves with undefined if that needs a reload, and reloads if the update isn't complete. */
   async change(lines: Lines): Promise<LiveUpdateResult | undefined> {
     const changes = serverChanges([
-      { dest: 'haproxy.cfg', before: configFile(this.#lines), after: configFile(lines) },
+      {
+        dest: 'haproxy.cfg',
+        before: configFile(this.#lines, this.#balance),
+        after: configFile(lines, this.#balance),
+      },
     ]);
     this.#lines = lines;
     await this.draining.pause();
@@ -199,6 +205,19 @@ test.each([
   const rig = new Rig({ a });
   rig.haproxy.version = version;
   expect(await rig.change({ a: { ...a, port: 2 } })).toMatchObject({ complete });
+});
+
+test.each([
+  ['2.6.12-1+deb12u4', 'random', false],
+  ['2.8.5', 'random(3)', false],
+  ['Unknown command', 'random', false],
+  ['3.0.11-1+deb13u4', 'random', true],
+  ['2.6.12-1+deb12u4', 'roundrobin', true],
+])('whether version %s can add a server with balance %s: %s', async (version, balance, complete) => {
+  const rig = new Rig({ a }, balance);
+  rig.haproxy.version = version;
+  expect(await rig.change({ a, b: a })).toMatchObject({ complete });
+  expect(await rig.change({ a: { ...a, weight: 2 } })).toMatchObject({ complete: true });
 });
 
 test('a server is enabled before another is disabled', async () => {
