@@ -140,6 +140,11 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     bug: 'a swap that had failed left an edit in place, and the service was reloaded with it',
   },
   {
+    seed: 17_984_444_075_950,
+    profile: 'renderer',
+    bug: 'after a restart, the due reload of a new item that was rolled back waited for the keys',
+  },
+  {
     seed: 359_675_954_412,
     profile: 'crashes',
     bug: 'the simulated database opened with an unsynced batch, which a power loss then undid; LMDB never does',

@@ -134,7 +134,8 @@ export class Renderer {
       ...this.#parts,
       covers,
       snapshot: () => this.#currentKeys(),
-      beforeReconcile: (group) => this.#refreshDefinitions(group),
+      beforeReconcile: (group) => this.#refreshTemplates(group),
+      pendingItems: (group) => this.#pendingItems(group),
       onReconciled: (outcomes, reloaded) => this.#onReconciled(outcomes, reloaded),
     });
     this.#saved = new SavedConfiguration(directory, settings.templates, log);
@@ -424,11 +425,8 @@ export class Renderer {
     this.#progress.update();
   }
 
-  /**
-   * No file is rendered from an old template, for an item that is gone, or without the new items of its group, and none
-   * is removed for an item that is back.
-   */
-  async #refreshDefinitions(group: ReloadGroup): Promise<void> {
+  /** No file is rendered from an old template. */
+  async #refreshTemplates(group: ReloadGroup): Promise<void> {
     // File system events miss some changes, such as a link on the way to a template that is switched.
     const ids = new Set(group.candidates.map(({ resource }) => templateId(resource)));
     const changed =
@@ -436,12 +434,20 @@ export class Renderer {
         ? undefined
         : await this.#templates.changedFiles(ids).catch(() => undefined);
     if (changed !== undefined && changed.size > 0) await this.#loadChangedTemplates();
+  }
+
+  /**
+   * No file is rendered for an item that is gone, or without the new items of its group, and none is removed for an item
+   * that is back.
+   */
+  #pendingItems(group: ReloadGroup): Promise<void> | undefined {
+    if (this.#loader.pendingRevision === undefined) return undefined;
     const hasItemChanged = ({ resource: { absent, prefix, item } }: ManagedFile): boolean =>
       item !== undefined && absent === this.#mirror.hasSubtree(prefix + item.key);
-    const dependsOnItems = (): boolean =>
+    const dependsOnItems =
       group.candidates.some(hasItemChanged) ||
       this.#parts.expansion.parents.some((resource) => groupKeyOf(resource) === group.key);
-    while (this.#loader.pendingRevision !== undefined && dependsOnItems()) await this.#loader.idle();
+    return dependsOnItems ? this.#loader.idle() : undefined;
   }
 
   async #loadChangedTemplates(): Promise<void> {

@@ -21,8 +21,10 @@ import { TimerQueue } from './timer-queue.js';
 
 export interface ControllerDeps extends Omit<ReloadGroupDeps, 'index'> {
   readonly createFile: (definition: Definition) => ManagedFile;
-  /** Brings the definitions of a group's files up to date before they are evaluated. Must not reject. */
+  /** Brings the templates of a group's files up to date before they are evaluated. Must not reject. */
   readonly beforeReconcile?: (group: ReloadGroup) => Promise<void>;
+  /** The update of items that a group has to wait for; undefined if its items match the keys. Must not reject. */
+  readonly pendingItems?: (group: ReloadGroup) => Promise<void> | undefined;
   /** Must not throw. */
   readonly onReconciled: (outcomes: readonly FileOutcome[], reloaded: readonly string[]) => void;
 }
@@ -250,7 +252,7 @@ export class Controller {
     // Everything that becomes dirty in the same turn joins the reconcile.
     await Promise.resolve();
     await beforeReconcile?.(group);
-    const report = group.hasWork && !stopping.aborted ? await this.#reconcile(group) : undefined;
+    const report = await group.exclusively(() => this.#reconcile(group));
     const outcomes = report === undefined ? [] : this.#conclude(group, report);
     this.#busy.delete(group);
     if (mode !== 'daemon' && report?.wakeAtMs !== undefined && report.files.some(isSplayed)) {
@@ -265,7 +267,12 @@ export class Controller {
     this.#deps.onReconciled(outcomes, report?.reloads.flatMap(({ dests }) => dests) ?? []);
   }
 
-  #reconcile(group: ReloadGroup): Promise<GroupReport> {
+  async #reconcile(group: ReloadGroup): Promise<GroupReport | undefined> {
+    const { pendingItems, stopping } = this.#deps;
+    // Keys can change at any await, so none may come between the last check and the start of the reconcile.
+    for (let update = pendingItems?.(group); update !== undefined; update = pendingItems?.(group))
+      await update;
+    if (!group.hasWork || stopping.aborted) return undefined;
     // A stalled group only finishes its journal, so its files keep their retries.
     if (group.isIdle) for (const file of group.candidates) this.#timers.delete(file);
     this.#busy.add(group);

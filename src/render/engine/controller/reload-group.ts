@@ -158,7 +158,7 @@ export class ReloadGroup {
     if (this.#transaction.entries.has(dest)) this.#wake = 'accepted';
   }
 
-  /** Runs a task between two reconciles. */
+  /** Runs a reconcile, or a task between two reconciles. */
   exclusively<T>(task: () => Promise<T>): Promise<T> {
     return this.#mutex.run(task);
   }
@@ -190,49 +190,47 @@ export class ReloadGroup {
     return inForce;
   }
 
-  /** Runs the state machine until it is idle or has stalled. */
-  reconcile(): Promise<GroupReport> {
-    return this.#mutex.run(async () => {
-      const { clock, log } = this.#deps;
-      const beganAtMs = clock.monotonicMs();
-      const loopBefore = this.loop;
-      const reconcile = new Reconcile(this.key, this.members, this.#transaction, this.#deps);
-      const taken: Taken = { dirty: new Map(), usable: new Set(), revision: 0 };
-      let event: Event = { type: 'Start', isAccepted: this.#wake === 'accepted' };
-      this.#wake = 'no';
-      for (;;) {
-        this.#group = step(this.#group, event, this.#now());
-        const { state, retries } = this.#group;
-        if (state.is === 'Idle' || state.is === 'Stalled') {
-          const { results, wakeAtMs } = state.outcome;
-          await reconcile.end(results, retries);
-          const files = this.#report(
-            reconcile,
-            taken,
-            results,
-            state.is === 'Stalled' ? state.cause : undefined,
-          );
-          if (state.is === 'Idle') this.#transaction = new Transaction(this.key, undefined, this.#deps);
-          return {
-            files,
-            reloads: reconcile.reloads,
-            loop: loopBefore ? undefined : this.loop,
-            beganAtMs,
-            wakeAtMs,
-          };
-        }
-        if (this.#isNotifying) this.#health = undefined;
-        const effect =
-          state.is === 'Planning' ? this.#plan(reconcile, taken, state.retry) : reconcile.run(state, retries);
-        event = await effect.catch((error: unknown): Event => {
-          log.debug(
-            { group: this.key, state: state.is, error: messageOf(error) },
-            'a step of a reconcile has failed',
-          );
-          return { type: 'Error', reason: reasonOf(error) };
-        });
+  /** Runs the state machine until it is idle or has stalled. Must be called within {@link exclusively}. */
+  async reconcile(): Promise<GroupReport> {
+    const { clock, log } = this.#deps;
+    const beganAtMs = clock.monotonicMs();
+    const loopBefore = this.loop;
+    const reconcile = new Reconcile(this.key, this.members, this.#transaction, this.#deps);
+    const taken: Taken = { dirty: new Map(), usable: new Set(), revision: 0 };
+    let event: Event = { type: 'Start', isAccepted: this.#wake === 'accepted' };
+    this.#wake = 'no';
+    for (;;) {
+      this.#group = step(this.#group, event, this.#now());
+      const { state, retries } = this.#group;
+      if (state.is === 'Idle' || state.is === 'Stalled') {
+        const { results, wakeAtMs } = state.outcome;
+        await reconcile.end(results, retries);
+        const files = this.#report(
+          reconcile,
+          taken,
+          results,
+          state.is === 'Stalled' ? state.cause : undefined,
+        );
+        if (state.is === 'Idle') this.#transaction = new Transaction(this.key, undefined, this.#deps);
+        return {
+          files,
+          reloads: reconcile.reloads,
+          loop: loopBefore ? undefined : this.loop,
+          beganAtMs,
+          wakeAtMs,
+        };
       }
-    });
+      if (this.#isNotifying) this.#health = undefined;
+      const effect =
+        state.is === 'Planning' ? this.#plan(reconcile, taken, state.retry) : reconcile.run(state, retries);
+      event = await effect.catch((error: unknown): Event => {
+        log.debug(
+          { group: this.key, state: state.is, error: messageOf(error) },
+          'a step of a reconcile has failed',
+        );
+        return { type: 'Error', reason: reasonOf(error) };
+      });
+    }
   }
 
   get #isNotifying(): boolean {

@@ -140,6 +140,8 @@ export class Transaction {
       const record = records.of(dest);
       // After a crash, the record may have been saved although the journal is still there.
       record.update({ applied: entry.before });
+      // The next process finds the due reload of a new item only if its record names the item.
+      record.update({ item: record.value.item ?? entry.item });
       const wasReplaced = await writer.restore(entry, isPaused(dest)).catch((error: unknown) => {
         log.error({ dest, error: messageOf(error) }, `the previous ${dest} can't be restored`);
         throw error;

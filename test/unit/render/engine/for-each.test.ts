@@ -136,6 +136,20 @@ describe('for_each', () => {
     }
   });
 
+  it('reloads the rollback of a new item after a restart, even if the item is gone by then', async () => {
+    const declared = sites({ rollbackOnReloadFailure: true });
+    const rig = await rigOf({ '/sites/a': '1', '/port': '80' }, declared);
+    rig.onRun = () => 1;
+    await rig.put({ '/sites/b': '1' });
+    expect(files(rig)).toEqual(['a.conf']);
+    await rig.renderer.shutdown(0);
+    await rig.put({ '/sites/b': null });
+    const again = new Rig({ source: rig.source, files: rig.files.reboot('all') });
+    await again.start(declared);
+    expect(again.commands).toEqual(['reload']);
+    expect(again.statuses()).toHaveLength(1);
+  });
+
   it('at any step of a removal: the file goes in the end, and the service has seen it gone', async () => {
     for (let step = 0; ; step++) {
       const rig = await rigOf({ '/sites/a': '1', '/port': '80' });
