@@ -145,6 +145,11 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     bug: 'after a restart, the due reload of a new item that was rolled back waited for the keys',
   },
   {
+    seed: 17_984_476_492_789,
+    profile: 'renderer',
+    bug: 'the due reload of a removed item was lost if its for_each was renamed before a restart',
+  },
+  {
     seed: 359_675_954_412,
     profile: 'crashes',
     bug: 'the simulated database opened with an unsynced batch, which a power loss then undid; LMDB never does',

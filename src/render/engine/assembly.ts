@@ -13,6 +13,7 @@ import type { RenderDeps } from './deps.js';
 import { Backups } from './disk/backups.js';
 import { FileWriter } from './disk/file-writer.js';
 import { Journals } from './disk/journal.js';
+import type { Version } from './disk/record.js';
 import { Records, type StoredRecord } from './disk/records.js';
 import { StateDirectory } from './disk/state-directory.js';
 import type { Definition } from './file/definition.js';
@@ -135,16 +136,21 @@ async function knownItems(records: Records, journals: Journals): Promise<readonl
   const recorded = (await records.ofItems()).map(({ dest, value }) => ({
     dest,
     item: value.item,
-    scope: value.applied?.scope,
+    scope: scopeOfFile(value.applied),
     isUnfinished: value.dueReload !== undefined,
   }));
-  const begun = journals.entries.map(({ dest, item, after }) => ({
+  const begun = journals.entries.map(({ dest, item, before, after }) => ({
     dest,
     item,
-    scope: after.scope,
+    scope: scopeOfFile(after) ?? scopeOfFile(before),
     isUnfinished: true,
   }));
   return [...recorded, ...begun].flatMap(({ item, ...known }) =>
     item === undefined ? [] : { ...known, item },
   );
+}
+
+/** The scope of a removal isn't that of the file which the item had. */
+function scopeOfFile(version: Version | undefined): string | undefined {
+  return version?.sha256 === '' ? undefined : version?.scope;
 }

@@ -24,7 +24,7 @@ export interface ExpansionDeps {
 export interface KnownItem {
   readonly dest: string;
   readonly item: Item;
-  /** See `scopeOf`; undefined if the file has never been applied. */
+  /** See `scopeOf`; undefined if the file has never been applied, or was removed. */
   readonly scope: string | undefined;
   /** Its swap or its reload was interrupted. Finishing that must not wait for the keys. */
   readonly isUnfinished: boolean;
@@ -268,7 +268,8 @@ export class Expansion {
     const { item, scope } = made;
     const wouldMake = ({ resource, matches }: Parent): boolean => {
       const file = matches?.isMatch(item.key) === true ? instantiate(resource, item.key) : undefined;
-      return file?.dest === dest && scopeOf(file) === scope;
+      // Without a scope there is no file to lose, but there may be a reload that is due.
+      return file?.dest === dest && (scope === undefined || scopeOf(file) === scope);
     };
     const named = this.#parentOf(dest);
     if (named !== undefined && (named.matches === undefined || wouldMake(named))) return;

@@ -150,6 +150,25 @@ describe('for_each', () => {
     expect(again.statuses()).toHaveLength(1);
   });
 
+  it.each([
+    ['removed', { '/sites/a': null }, false],
+    ['rolled back', { '/sites/b': '1' }, true],
+  ])(
+    'keeps the due reload of a file that was %s if its resource is renamed before a restart',
+    async (_, change, rollbackOnReloadFailure) => {
+      const declared = sites({ rollbackOnReloadFailure });
+      const rig = await rigOf({ '/sites/a': '1', '/sites/c': '1', '/port': '80' }, declared);
+      rig.onRun = () => 1;
+      await rig.put(change);
+      await rig.renderer.shutdown(0);
+      await rig.put({ '/sites/b': null });
+      const again = new Rig({ source: rig.source, files: rig.files.reboot('all') });
+      await again.start({ ...declared, name: 'renamed' });
+      expect(again.commands).toEqual(['reload']);
+      expect(files(again)).toEqual(files(rig));
+    },
+  );
+
   it('at any step of a removal: the file goes in the end, and the service has seen it gone', async () => {
     for (let step = 0; ; step++) {
       const rig = await rigOf({ '/sites/a': '1', '/port': '80' });
