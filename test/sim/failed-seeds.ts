@@ -150,6 +150,11 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     bug: 'the due reload of a removed item was lost if its for_each was renamed before a restart',
   },
   {
+    seed: 62_005_060,
+    profile: 'renderer',
+    bug: 'the model took a retried removal for a rollback, and then ignored the real one',
+  },
+  {
     seed: 359_675_954_412,
     profile: 'crashes',
     bug: 'the simulated database opened with an unsynced batch, which a power loss then undid; LMDB never does',

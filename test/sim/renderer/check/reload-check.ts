@@ -93,8 +93,10 @@ export class ReloadCheck {
   onWrite(file: ManagedFile, isDrift: boolean, isRollback: boolean): void {
     const name = file.treatment?.program.name;
     if (file.mayLackReloads) file.load(file.text);
-    // confetd can't know that somebody has started the program on a file that it then rolls back.
-    if (this.#seen.delete(file) && isRollback) file.load(file.text);
+    // confetd can't know that somebody has started the program on a file that it then rolls back. A retry can look like a
+    // rollback too, so the rollback that follows it has to undo this assumption.
+    if (!isRollback) this.#seen.delete(file);
+    else if (this.#seen.has(file)) file.load(file.text);
     if (name === undefined) return;
     if (isDrift) this.excuse(this.#world.program(name));
     else this.#checkRollback(name, isRollback);
