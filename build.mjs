@@ -72,7 +72,7 @@ const BASE_MODULES = [
   /lib\/(?!crc32c)[\w-]+\.ts/,
   /lib\/(text|flags)\//,
   /lib\/io\/(blocking-writes|clock|disk|log)\.ts/,
-  /lib\/node\/(clock|dns|journal|random|read-to-end|server-name|stdio)\.ts/,
+  /lib\/node\/(clock|dns|journal|lazy|random|read-to-end|server-name|stdio)\.ts/,
   /lib\/subprocess\/(context|environment|exit|process-group|substitute)\.ts/,
   /cli\/(exit-error|progress|version)\.ts/,
 ];

@@ -12,6 +12,7 @@
 
 export { Client } from './client.js';
 export type { Method, UserCredentials } from './connection.js';
+export { importClient, importTlsOptions } from './lazy.js';
 export type { CallKind, ClientOptions } from './pool.js';
 export { diagnoseTlsFailure } from './tls-diagnosis.js';
 export { type TlsOptions, tlsOptions } from './tls-options.js';

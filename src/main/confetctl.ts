@@ -1,4 +1,5 @@
 // Entry point of confetctl, which can also be run as etcdctl: connects the commands in cli/ to this process.
+
 import { createReadStream } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
@@ -6,7 +7,8 @@ import { isatty } from 'node:tty';
 import type { CliDeps, CommandExit, Output } from '../cli/index.js';
 import { runConfetctl } from '../cli/index.js';
 import { systemCode } from '../lib/index.js';
-import { NodeClock, NodeRandom, nodeDns } from '../lib/node/index.js';
+import { importInitProcess, NodeClock, NodeRandom, nodeDns } from '../lib/node/index.js';
+import { importLinuxHost } from '../render/service/index.js';
 import { statusStream } from './adapters/status-stream.js';
 
 const clock = new NodeClock();
@@ -27,8 +29,7 @@ const deps: CliDeps = {
   readFile: (path) => readFile(path),
   streamFile: (path) => createReadStream(path),
   snapshots: async () => (await import('./adapters/snapshot-files.js')).snapshotFiles,
-  // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
-  serviceHost: async () => (await import('../render/service/linux/host.js')).linuxHost(clock),
+  serviceHost: async () => (await importLinuxHost()).linuxHost(clock),
   services: async () => (await import('./adapters/service-deps.js')).serviceDeps,
   execute,
   interruptSignal,
@@ -40,8 +41,7 @@ process.stdout.on('error', (error) => {
 });
 
 export async function main(argv = process.argv.slice(2)): Promise<void> {
-  // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
-  if (process.pid === 1) (await import('../lib/node/init-process.js')).actAsInit();
+  if (process.pid === 1) (await importInitProcess()).actAsInit();
   const exitCode = await runConfetctl(argv, deps);
   // Exit explicitly: a terminal that was read from would keep the event loop alive.
   process.stdout.write('', () => process.exit(exitCode));

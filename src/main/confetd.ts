@@ -2,7 +2,7 @@
 import { isatty } from 'node:tty';
 import { packageVersion } from '../cli/index.js';
 import { codeOf, messageOf } from '../lib/index.js';
-import { logToStderr, raise, writeStdout } from '../lib/node/index.js';
+import { importInitProcess, logToStderr, raise, writeStdout } from '../lib/node/index.js';
 import type { Config } from './flags/config.js';
 import { SUBCOMMANDS } from './subcommands.js';
 
@@ -29,8 +29,7 @@ function handleEarlySignals(): () => void {
 /** Sets the exit code: 0 on success, otherwise see {@link exitCodeForError}. */
 export async function main(): Promise<void> {
   if (process.argv[2] === 'ctl') return await (await import('./confetctl.js')).main(process.argv.slice(3));
-  // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
-  if (process.pid === 1) (await import('../lib/node/init-process.js')).actAsInit();
+  if (process.pid === 1) (await importInitProcess()).actAsInit();
   process.exitCode = await run();
 }
 

@@ -1,8 +1,6 @@
 // Entry point of the process that accesses a mount that may hang. It isn't a thread, because a process can't exit while
 // one of its threads is stuck in a system call.
-import { NodeClock, REAL_PATH } from '../lib/node/index.js';
-// biome-ignore lint/style/noRestrictedImports: loads koffi, so the index doesn't list it
-import { serveOperations } from '../lib/node/mounts/serve.js';
+import { NodeClock, REAL_PATH, serveOperations } from '../lib/node/index.js';
 import { fileOperations, NodeRenderFiles, WORLD_READABLE } from '../render/index.js';
 
 serveOperations((log) => [

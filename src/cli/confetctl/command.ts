@@ -1,4 +1,10 @@
-import type { CallKind, Client, Method, UserCredentials } from '../../client/index.js';
+import {
+  type CallKind,
+  type Client,
+  importClient,
+  type Method,
+  type UserCredentials,
+} from '../../client/index.js';
 import { commandsFor } from '../command-set.js';
 import { EXIT, ExitError } from '../exit-error.js';
 import type { Output, Printer } from '../output/printer.js';
@@ -68,8 +74,7 @@ export class Invocation {
       throw new ExitError(EXIT.badConnection, 'no endpoint given: use --endpoints host:port');
     }
     // Imported on demand, because loading the protocol takes 20 ms, which `version` and `--help` don't need.
-    // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
-    const { Client } = await import('../../client/client.js');
+    const { Client } = await importClient();
     const client = new Client({
       endpoints,
       clock,

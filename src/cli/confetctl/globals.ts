@@ -1,4 +1,4 @@
-import type { TlsOptions } from '../../client/index.js';
+import { importTlsOptions, type TlsOptions } from '../../client/index.js';
 import { type FlagValues, flag } from '../../lib/flags/index.js';
 import { messageOf, systemCode } from '../../lib/index.js';
 import type { Dns } from '../../lib/io/index.js';
@@ -125,8 +125,7 @@ export async function loadTlsOptions(
     skipVerify: globals['insecure-skip-tls-verify'] ?? false,
   };
   // Imported on demand: it loads Node's TLS, which `version` and `--help` don't need.
-  // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
-  const { tlsOptions } = await import('../../client/tls-options.js');
+  const { tlsOptions } = await importTlsOptions();
   try {
     return tlsOptions(files, { cert: flags.cert, ca: flags.cacert });
   } catch (error) {

@@ -2,8 +2,8 @@
  * The real implementations of the interfaces in ../io/, and the system calls that Node.js lacks, made through koffi.
  *
  * Two rules of the threat model are enforced here: safe-path.ts keeps other accounts from redirecting a path, and
- * child-start.ts keeps child processes from inheriting descriptors. Files that load koffi when they are imported aren't
- * listed below, and are imported on demand.
+ * child-start.ts keeps child processes from inheriting descriptors. Files that load koffi when they are imported are
+ * reached only through lazy.ts.
  */
 
 export { blockingDisk } from './blocking-disk.js';
@@ -14,11 +14,19 @@ export { NodeDisk } from './disk.js';
 export { nodeDns } from './dns.js';
 export { exec } from './exec.js';
 export { type ClientTlsOptions, HttpTimeoutError, HttpTransport, httpClient } from './http.js';
+export {
+  importCloseOnExec,
+  importHttp,
+  importInitProcess,
+  importSocketOwner,
+  importUnixDatagram,
+} from './lazy.js';
 export { createLog, logConsoleErrors } from './log.js';
 export { logDestination } from './log-destination.js';
 export { NodeMemory } from './memory.js';
 export { isOnRemoteMount, isolate } from './mounts/isolate.js';
 export type { PathOperation } from './mounts/protocol.js';
+export { serveOperations } from './mounts/serve.js';
 export { type Account, findAccount, findGroup, findUser } from './name-service.js';
 export { alternativeNames, certificateIn, certificateWithKey, type PemFile } from './pem.js';
 export { raise, raiseUnlessHandled } from './raise.js';

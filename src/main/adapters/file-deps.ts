@@ -3,7 +3,7 @@ import { blockingDisk, NodeMemory, NodeRandom } from '../../lib/node/index.js';
 import { commandRunner } from '../../lib/subprocess/index.js';
 import type { RenderDeps } from '../../render/index.js';
 import { hostAccounts, isolatedFiles, isWorldReadable } from '../../render/index.js';
-import { nodeResolver } from '../../render/template/index.js';
+import { importGoTemplateEngine, importHandlebarsEngine, nodeResolver } from '../../render/template/index.js';
 
 /** The renderer's dependencies other than services, whose code a short run loads only if it needs it. */
 export function fileDeps(clock: Clock, log: Log): Omit<RenderDeps, 'services'> {
@@ -23,14 +23,12 @@ export function fileDeps(clock: Clock, log: Log): Omit<RenderDeps, 'services'> {
     env: { ...process.env },
     engine: async (extension, disk) => {
       if (extension === '.hbs') {
-        // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
-        const { HandlebarsEngine } = await import('../../render/template/engines/handlebars/engine.js');
+        const { HandlebarsEngine } = await importHandlebarsEngine();
         return new HandlebarsEngine(disk ?? blockingDisk);
       }
       if (extension === '.handlebars') return undefined;
       // As in confd, the extension doesn't matter: `src = "haproxy.cfg"` is a Go template too.
-      // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
-      const { GoTemplateEngine } = await import('../../render/template/engines/gotemplate/engine.js');
+      const { GoTemplateEngine } = await importGoTemplateEngine();
       if (disk !== undefined) return new GoTemplateEngine(disk);
       return new GoTemplateEngine(blockingDisk, { realPath: (path) => files.resolve(path) });
     },

@@ -2,6 +2,7 @@
 
 import { ConfetdError, isTlsUrl } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
+import { findAccount, findGroup, importSocketOwner } from '../../lib/node/index.js';
 import type { BrowserPolicy, ConfiguredAddress } from '../../server/index.js';
 import {
   AdminGroup,
@@ -39,12 +40,7 @@ async function createAdminGroup(name: string, clock: Clock): Promise<AdminGroup>
       'usage',
       '--admin-group works only on Linux: remove it, and enable authentication',
     );
-  const [{ socketOwner }, { findAccount, findGroup }] = await Promise.all([
-    // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
-    import('../../lib/node/socket-owner.js'),
-    // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
-    import('../../lib/node/name-service.js'),
-  ]);
+  const { socketOwner } = await importSocketOwner();
   return new AdminGroup(name, {
     clock,
     ownUid: process.geteuid?.() ?? 0,

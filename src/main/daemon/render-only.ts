@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { storeOf } from '../../render/backends/index.js';
-import type { RenderApi } from '../../server/index.js';
+import { importRenderApi, type RenderApi } from '../../server/index.js';
 import { dataDirectory } from '../flags/data-directory.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { commandWithOtherPorts } from '../flags/other-ports.js';
@@ -37,8 +37,7 @@ export async function createRenderOnlyServer(
           'without --state-dir, pending reloads and the last valid version of conf.d are lost at a restart',
         );
       if (render === undefined || !config.clientUrlsGiven) return;
-      // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
-      const { RenderApi } = await import('../../server/render-api.js');
+      const { RenderApi } = await importRenderApi();
       api = new RenderApi({
         render,
         stores: etcdUrls(flags),

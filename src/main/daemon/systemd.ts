@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { codeOf, messageOf } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
-import { SdNotify } from '../../lib/node/index.js';
+import { importUnixDatagram, SdNotify } from '../../lib/node/index.js';
 import type { RenderEvent } from '../../render/index.js';
 import type { Config } from '../flags/config.js';
 import { usesBackend } from '../flags/layers.js';
@@ -25,8 +25,7 @@ export function connectToSystemd(
     env: { ...env },
     pid: process.pid,
     intervalMs: watchdogIntervalMs,
-    // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
-    send: async (path, text) => (await import('../../lib/node/unix-datagram.js')).sendDatagram(path, text),
+    send: async (path, text) => (await importUnixDatagram()).sendDatagram(path, text),
     clock,
     log,
   });

@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { ConfetdError, messageOf, parseDuration } from '../../lib/index.js';
 import type { Clock, Random } from '../../lib/io/index.js';
 import type { TokenProvider } from '../../store/auth/index.js';
-import { SimpleTokens } from '../../store/auth/index.js';
+import { importJwtTokens, SimpleTokens } from '../../store/auth/index.js';
 import type { DaemonFlags } from './flags.js';
 
 const JWT_OPTIONS = ['sign-method', 'pub-key', 'priv-key', 'ttl'] as const;
@@ -53,8 +53,7 @@ export async function createTokens(
     );
   if (signWith !== undefined && verificationKey(signWith)?.equals(verifyWith) === false)
     throw jwtError('pub-key and priv-key do not belong together');
-  // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
-  const { JwtTokens } = await import('../../store/auth/jwt-tokens.js');
+  const { JwtTokens } = await importJwtTokens();
   return new JwtTokens({ clock: deps.clock, algorithm, verifyWith, signWith, ttlMs });
 }
 

@@ -28,10 +28,13 @@ export type WorkerHandle = RpcPort & {
 
 type Methods<Names extends PropertyKey> = Readonly<Record<Names, (...args: never) => unknown>>;
 
+/** The arguments are checked in the other thread, by the types of `call` and `notify`. */
+type LocalMethods = Readonly<Record<string, (...args: Invocation['args']) => unknown>>;
+
 /** Calls the `Remote` methods of another thread, and serves that thread's calls of this one. */
 export class Rpc<Remote extends Methods<keyof Remote>> {
   readonly #port: RpcPort;
-  readonly #local: Methods<string>;
+  readonly #local: LocalMethods;
   readonly #pending = new Map<number, { resolve(result: unknown): void; reject(error: Error): void }>();
   #lastId = 0;
   #closeReason: Error | undefined;
@@ -39,7 +42,7 @@ export class Rpc<Remote extends Methods<keyof Remote>> {
   /** `local` has the methods that the other thread may call. */
   constructor(port: RpcPort, local: object = {}) {
     this.#port = port;
-    this.#local = local as Methods<string>;
+    this.#local = local as LocalMethods;
     port.on('message', (message) => this.#receive(message));
   }
 
@@ -81,7 +84,7 @@ export class Rpc<Remote extends Methods<keyof Remote>> {
   }
 
   #invoke({ method, args }: Invocation): unknown {
-    return this.#local[method]?.(...(args as never));
+    return this.#local[method]?.(...args);
   }
 
   async #respond(id: number, request: Invocation): Promise<void> {

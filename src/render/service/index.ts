@@ -18,6 +18,7 @@ export { UNIT_USER } from './check/context.js';
 export { type CommandSubject, commandService, runForFiles } from './command.js';
 export { compareFiles } from './compare.js';
 export type { Host, ProcessInfo } from './host.js';
+export { importLinuxHost } from './lazy.js';
 export { linuxHost } from './linux/host.js';
 export { linuxProcesses } from './linux/processes.js';
 export { probe } from './probe.js';

@@ -7,8 +7,7 @@
  * deadline, the output size or the memory budget of its context. The output and error messages of `.tmpl` files are
  * tested against a corpus recorded from Go (test/compat/confd/gotemplate.test.ts).
  *
- * Start with types.ts, then read function.ts and the engine.ts of either language. The engines aren't exported here, so
- * that each can be loaded on first use.
+ * Start with types.ts, then read function.ts and the engine.ts of either language. Each engine is loaded on first use.
  */
 
 export { allNodes, type CommandNode } from './engines/gotemplate/parse/nodes.js';
@@ -16,6 +15,7 @@ export { parseGoTemplate } from './engines/gotemplate/parse/parser.js';
 export { Handlebars, parseHandlebars } from './engines/handlebars/parse.js';
 export { bracesInKey, keyArgument } from './functions/key-arguments.js';
 export { pathBase } from './functions/paths.js';
+export { importGoTemplateEngine, importHandlebarsEngine } from './lazy.js';
 export { type Lookup, LookupCache, MissingLookups, type Resolver } from './lookups.js';
 export { CurrentTemplate, Quarantine, type QuarantineData } from './quarantine.js';
 export { renderWithLookups } from './render-with-lookups.js';

@@ -59,15 +59,15 @@ export class EncodedMessage {
   }
 }
 
+/** Returns the response itself, or an {@link EncodedMessage}, or a promise of that. */
+export type ResponseEncoder<Response> = (response: Response) => unknown;
+
 /** An {@link OpenStream} for each streaming method of the definition, and a {@link UnaryHandler} for each other one. */
 export interface GrpcService {
   readonly definition: ServiceDefinition;
   readonly handlers: Readonly<Record<string, UnaryHandler<never, unknown> | OpenStream<never, never>>>;
-  /**
-   * For unary methods whose responses may be long: returns the response itself, or an {@link EncodedMessage}, or a promise
-   * of that. Only gRPC uses these.
-   */
-  readonly encoders?: Readonly<Record<string, (response: never) => unknown>>;
+  /** For unary methods whose responses may be long. Only gRPC uses these. */
+  readonly encoders?: Readonly<Record<string, ResponseEncoder<never>>>;
 }
 
 export type Definition = MethodDefinition<unknown, unknown>;

@@ -1,4 +1,5 @@
 import { Socket } from 'node:net';
+import { importSocketOwner } from '../../lib/node/index.js';
 import type { Caller, Credentials } from '../../store/auth/index.js';
 import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.js';
 import { peerCommonName } from '../http/caller.js';
@@ -34,8 +35,7 @@ export class GrpcCaller implements Caller {
     if (FORWARDING_HEADERS.some((name) => this.#stream.headers.get(name) !== undefined)) return undefined;
     const { socket } = this.#stream;
     if (!(socket instanceof Socket)) return undefined;
-    // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
-    const { socketOwner } = await import('../../lib/node/socket-owner.js');
+    const { socketOwner } = await importSocketOwner();
     const owner = socketOwner(socket);
     return owner.kind === 'local' ? owner.uid : undefined;
   }

@@ -6,6 +6,7 @@ import {
   type GrpcService,
   isStreaming,
   type OpenStream,
+  type ResponseEncoder,
   type UnaryHandler,
 } from './call.js';
 import { type CallDeps, IncomingCall, type ServedMethod } from './incoming-call.js';
@@ -37,7 +38,13 @@ export function grpcServer(
       const handler = handlers[name];
       const open = isStreaming(definition)
         ? (handler as OpenStream<unknown, unknown>)
-        : unary(withEncoder(handler as UnaryHandler<unknown, unknown>, encoders?.[name]), deps.log);
+        : unary(
+            withEncoder(
+              handler as UnaryHandler<unknown, unknown>,
+              encoders?.[name] as ResponseEncoder<unknown> | undefined,
+            ),
+            deps.log,
+          );
       methods.set(definition.path, { definition, open, counts: counts?.of(definition) });
     }
   }
@@ -63,10 +70,10 @@ export function grpcServer(
 
 function withEncoder(
   handler: UnaryHandler<unknown, unknown>,
-  encode: ((response: never) => unknown) | undefined,
+  encode: ResponseEncoder<unknown> | undefined,
 ): UnaryHandler<unknown, unknown> {
   if (encode === undefined) return handler;
-  return async (request, caller) => encode((await handler(request, caller)) as never);
+  return async (request, caller) => encode(await handler(request, caller));
 }
 
 /** Returns whether the request is a gRPC call, and rejects it otherwise. */

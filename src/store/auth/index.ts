@@ -15,6 +15,7 @@ export { MemberAuthenticator } from './authenticator.js';
 export { type AccessPolicy, recheckPermission, requirePermission } from './authorize.js';
 export { type Bcrypt, MAX_BCRYPT_COST, MIN_BCRYPT_COST } from './bcrypt.js';
 export { ROOT, type UserChange } from './changes.js';
+export { importJwtTokens } from './lazy.js';
 export { Passwords } from './passwords.js';
 export { getRole } from './rows.js';
 export { SimpleTokens } from './simple-tokens.js';

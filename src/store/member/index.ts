@@ -17,7 +17,6 @@
 
 export { alarmName } from './apply/alarms.js';
 export { CLUSTER_VERSION } from './apply/cluster-version.js';
-export { toRpcKeyValue } from './apply/convert.js';
 export { applyMemberChange } from './apply/membership.js';
 export type { FollowerStatistics, MemberStatistics } from './consensus/statistics.js';
 export {

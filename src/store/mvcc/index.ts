@@ -44,6 +44,7 @@ export {
   leaseOf,
   modRevisionOf,
 } from './record.js';
+export { toRpcKeyValue } from './rpc-key-value.js';
 export { Store } from './store.js';
 export { type RowAccess, type RowReads, scanChunks, tableRows } from './table-access.js';
 export { Tables } from './tables.js';

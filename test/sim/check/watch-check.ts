@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Event, Event_EventType as EventType } from '../../../src/proto/generated/etcd_kv.js';
-import { toRpcKeyValue } from '../../../src/store/index.js';
+import { toRpcKeyValue } from '../../../src/store/mvcc/index.js';
 import { describeEvents } from './history-check.js';
 import { isInRange, type Model, type ModelEvent } from './model.js';
 import type { Violations } from './violations.js';

@@ -1,5 +1,6 @@
 import { access } from 'node:fs/promises';
 import type { Clock, SendHttp } from '../../../lib/io/index.js';
+import { importHttp } from '../../../lib/node/index.js';
 import { commandRunner } from '../../../lib/subprocess/index.js';
 import type { Host } from '../host.js';
 import { linuxAccounts } from './accounts.js';
@@ -31,8 +32,7 @@ export function linuxHost(clock: Clock): Host {
 function probeClient(): SendHttp {
   let send: SendHttp | undefined;
   return async (request, signal) => {
-    // biome-ignore lint/style/noRestrictedImports: loads only this file, on demand
-    const { httpClient } = await import('../../../lib/node/http.js');
+    const { httpClient } = await importHttp();
     // A probe only tests liveness, and a service's certificate is rarely issued for the probed address.
     send ??= httpClient(undefined, () => Promise.resolve({ rejectUnauthorized: false }));
     return await send(request, signal);

@@ -1,7 +1,7 @@
 import { ConfetdError, toByteString } from '../../../lib/index.js';
 import type { ElectionService, LeaderKey, LeaderResponse } from '../../../proto/generated/etcd_election.js';
 import type { Caller } from '../../../store/auth/index.js';
-import { toRpcKeyValue } from '../../../store/index.js';
+import { toRpcKeyValue } from '../../../store/mvcc/index.js';
 import type { MemberGate, ServiceMethods } from '../method.js';
 import type { ResponseHeaders } from '../response-headers.js';
 import { WaitQueue, type WaitQueueDeps, waiterRange, watchBatches } from './wait-queue.js';

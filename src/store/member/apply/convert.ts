@@ -1,28 +1,16 @@
-import { type SliceBudget, type Sliced, toByteString, toBytes } from '../../../lib/index.js';
+import { type SliceBudget, type Sliced, toByteString } from '../../../lib/index.js';
 import type { KeyValue as RpcKeyValue } from '../../../proto/generated/etcd_kv.js';
 import * as rpc from '../../../proto/generated/etcd_rpc.js';
 import {
-  clientLease,
   type KeyValue,
   type RangeQuery,
   type RangeResult,
   type SortTarget,
+  toRpcKeyValue,
 } from '../../mvcc/index.js';
 
 /** What converting one key-value pair takes from the budget of a time slice, whose unit is one row read. */
 const CONVERTED_ROWS = 0.25;
-
-/** Converts a stored pair to the form that clients see. */
-export function toRpcKeyValue(kv: KeyValue): RpcKeyValue {
-  return {
-    key: toBytes(kv.key),
-    createRevision: kv.createRevision,
-    modRevision: kv.modRevision,
-    version: kv.version,
-    value: kv.value,
-    lease: clientLease(kv.lease),
-  };
-}
 
 const ORDERS: Record<rpc.RangeRequest_SortOrder, RangeQuery['order']> = {
   [rpc.RangeRequest_SortOrder.None]: 'none',

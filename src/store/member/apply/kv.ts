@@ -1,13 +1,12 @@
 import { etcdError, type Interval, type Sliced, toByteString } from '../../../lib/index.js';
 import type * as rpc from '../../../proto/generated/etcd_rpc.js';
-import { checkKey } from '../../mvcc/index.js';
+import { checkKey, toRpcKeyValue } from '../../mvcc/index.js';
 import type { ApplyContext, ReadContext } from './context.js';
 import {
   revisionHeader,
   toLongRangeResponse,
   toRangeQuery,
   toRangeResponse,
-  toRpcKeyValue,
   toRpcKeyValues,
 } from './convert.js';
 

@@ -26,7 +26,7 @@ export class Proposal implements Thenable<unknown> {
   term = 0;
   /** Whether it may be sent to another leader once it is certain that the first one has dropped it. */
   isRetryable: boolean;
-  #onResolved: ((response: never) => void) | undefined = undefined;
+  #onResolved: ((response: unknown) => void) | undefined = undefined;
   #onRejected: ((error: ConfetdError) => void) | undefined = undefined;
   #result: ProposalResult | undefined = undefined;
 
@@ -39,20 +39,20 @@ export class Proposal implements Thenable<unknown> {
   }
 
   // biome-ignore lint/suspicious/noThenProperty: proposals can be awaited.
-  then(onResolved: (response: never) => void, onRejected: (error: ConfetdError) => void): void {
+  then(onResolved: (response: unknown) => void, onRejected: (error: ConfetdError) => void): void {
     assert(this.#onResolved === undefined, 'only one caller can wait for a proposal');
     this.#onResolved = onResolved;
     this.#onRejected = onRejected;
     const result = this.#result;
     if (result === undefined) return;
     if ('error' in result) onRejected(result.error);
-    else onResolved(result.response as never);
+    else onResolved(result.response);
   }
 
   /** Called when the proposal's entry has been applied. Either this or {@link reject} is called, once. */
   resolve(response: unknown): void {
     if (this.#onResolved === undefined) this.#result = { response };
-    else this.#onResolved(response as never);
+    else this.#onResolved(response);
   }
 
   reject(error: ConfetdError): void {

@@ -83,7 +83,7 @@ export class Proposer {
     const proposal = proposals.registerSent(raft.term, clock.monotonicMs());
     const rejection = loop.proposeConfChange(toConfChange({ ...change, id: proposals.idOf(proposal) }));
     if (rejection !== undefined) proposals.fail(proposal, confChangeError(rejection));
-    return proposal;
+    return proposal as Thenable<MembersChanged>;
   }
 
   #submit<T>(kind: RequestKind, principal: Principal, requiredTerm: number): Thenable<T> {
@@ -108,7 +108,7 @@ export class Proposer {
       proposals.enqueue(proposal);
       loop.wake();
     }
-    return proposal;
+    return proposal as Thenable<T>;
   }
 
   /** Once raised, the alarm stays until someone has freed space and disarms it. */

@@ -56,7 +56,7 @@ export function mustache(
  * more than the call itself. Errors get their position from the call's `locationId`, an index into the `LocationTable`,
  * instead.
  */
-function withoutLocation<T extends string>(type: T): { type: T; loc: hbs.AST.SourceLocation } {
+export function withoutLocation<T extends string>(type: T): { type: T; loc: hbs.AST.SourceLocation } {
   return { type } as { type: T; loc: hbs.AST.SourceLocation };
 }
 

@@ -23,7 +23,7 @@ export function parseHandlebars(source: string, file: string): hbs.AST.Program {
 
 /** The state of Handlebars' generated parser after an error. It has the column, which the error messages lack. */
 interface ParserInternals {
-  readonly Parser: {
+  readonly Parser?: {
     readonly lexer: { readonly yylloc?: { readonly first_line: number; readonly first_column: number } };
   };
 }
@@ -44,7 +44,7 @@ function toSyntaxError(error: unknown, source: string, file: string): ConfetdErr
     const [, description = '', line = '1', column = '0'] = path;
     return errorAt(Number(line), Number(column) + 1, description);
   }
-  const location = (Handlebars as unknown as ParserInternals).Parser.lexer.yylloc;
+  const location = Handlebars.Parser?.lexer.yylloc;
   const line = Number(/on line (\d+)/.exec(message)?.[1] ?? location?.first_line ?? 1);
   const column = (location?.first_column ?? 0) + 1;
   return errorAt(line, column, describeSyntaxError(message, source, line, column));
@@ -129,4 +129,6 @@ const MAX_DEPTH = 400;
  * Handlebars, loaded with `require` from the package's single-file build: its 46 modules, or an ES module import, would
  * add 20 ms to every one-shot run.
  */
-export const Handlebars: typeof import('handlebars') = loadPackage('handlebars/dist/handlebars.js');
+export const Handlebars: typeof import('handlebars') & ParserInternals = loadPackage(
+  'handlebars/dist/handlebars.js',
+);

@@ -1,7 +1,7 @@
 import type { ResultType, TemplateFunction } from '../../function.js';
 import { functions } from '../../functions/registry.js';
 import { suggestFunction } from '../../functions/suggestions.js';
-import { call, mustache, numberLiteral, path, stringLiteral } from './ast.js';
+import { call, mustache, numberLiteral, path, stringLiteral, withoutLocation } from './ast.js';
 import {
   type CompiledExpression,
   ExpressionCompiler,
@@ -115,7 +115,7 @@ class StrictRewriter {
       ...program,
       ...(node.inverse ? { inverse: this.program(node.inverse, scope.branch()) } : {}),
     };
-    return withoutLocation(rewritten);
+    return removeLocation(rewritten);
   }
 
   /** Returns the value of a block: `{{#gets "/x/*"}}` is short for `{{#each (gets "/x/*")}}`. */
@@ -211,7 +211,7 @@ class StrictRewriter {
       this.#expressions.expression(pair.value, scope, false).node,
     ]);
     const locationId = this.#expressions.addLocation(nameNode, `{{> ${name}}}`);
-    return withoutLocation({
+    return removeLocation({
       ...node,
       name: path(name),
       params: [call('#enter', locationId, [data.node, ...fields])],
@@ -231,9 +231,9 @@ function isBlock(name: string): name is Block {
 }
 
 /** Removes a node's location, for the reason given in ast.ts. */
-function withoutLocation<T extends object>(node: T): hbs.AST.Statement {
-  const { loc: _, ...rest } = node as T & { loc?: unknown };
-  return rest as unknown as hbs.AST.Statement;
+function removeLocation<T extends hbs.AST.Statement>(node: T): hbs.AST.Statement {
+  const { loc: _, ...fields } = node;
+  return { ...fields, ...withoutLocation(fields.type) };
 }
 
 /** The block that `{{#function …}}` stands for, by the function's result type. */

@@ -1,9 +1,7 @@
 import { Event, Event_EventType as EventType } from '../../../../proto/generated/etcd_kv.js';
 import { WatchResponse } from '../../../../proto/generated/etcd_rpc.js';
 import { BinaryWriter, EMPTY, WireType } from '../../../../proto/index.js';
-// oxlint-disable-next-line no-restricted-imports -- a pure conversion, not a call of the member
-import { toRpcKeyValue } from '../../../../store/index.js';
-import type { StoreEvent, WatchBatch } from '../../../../store/mvcc/index.js';
+import { type StoreEvent, toRpcKeyValue, type WatchBatch } from '../../../../store/mvcc/index.js';
 
 /*
  * Concatenating encoded protobuf messages merges their fields. So each part of a response that many watchers share is

@@ -1,0 +1,3 @@
+/** For programs that may end without a connection: the protocol and Node's TLS are slow to load. */
+export const importClient = () => import('./client.js');
+export const importTlsOptions = () => import('./tls-options.js');

@@ -1,0 +1,7 @@
+/** Loaders for the files that most runs don't need. The first three load koffi when they are imported. */
+
+export const importCloseOnExec = () => import('./close-on-exec.js');
+export const importSocketOwner = () => import('./socket-owner.js');
+export const importUnixDatagram = () => import('./unix-datagram.js');
+export const importHttp = () => import('./http.js');
+export const importInitProcess = () => import('./init-process.js');

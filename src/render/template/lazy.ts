@@ -1,0 +1,3 @@
+/** Most hosts use only one of the languages, so each engine is loaded on first use. */
+export const importGoTemplateEngine = () => import('./engines/gotemplate/engine.js');
+export const importHandlebarsEngine = () => import('./engines/handlebars/engine.js');
