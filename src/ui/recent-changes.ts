@@ -92,7 +92,7 @@ async function fetchRevisions(ranges: readonly KeyRange[], query: Query): Promis
   };
 }
 
-/** Of a revision with very many changes, such as the deletion of a directory, keeps one more than can be undone. */
+/** Of a revision with very many changes, such as the deletion of a directory, keeps one more than can be reverted. */
 async function fetchRange(range: KeyRange, { since, upTo, count, expected }: Query): Promise<Fetched> {
   const changes: Change[] = [];
   const sizes = new Map<number, number>();

@@ -43,9 +43,9 @@ export class FleetReports {
   }
 
   onEvent(event: RenderEvent): void {
-    if (event.type === 'settled' || event.type === 'ready') this.#revision = event.revision;
+    if (event.type === 'processed' || event.type === 'ready') this.#revision = event.revision;
     if (!this.#hasOpened) void this.#open();
-    if (event.type === 'unsettled') this.#reporter?.expectChange();
+    if (event.type === 'pending') this.#reporter?.expectChange();
     else this.#reporter?.changed(this.#revision);
   }
 

@@ -3,7 +3,7 @@ import type { HostReport } from '../report.js';
 import type { Rollout } from './record.js';
 
 /**
- * Whether a rollout is recorded as halted, but no longer affects any host. That happens when its change is undone: the
+ * Whether a rollout is recorded as halted, but no longer affects any host. That happens when its change is rolled back: the
  * hosts still have the right files, so none of them asks for a slot, which would replace the record.
  */
 export function isObsoleteHalt(

@@ -11,8 +11,8 @@ import { type Observed, reasonToKeep } from './disk/observe.js';
 import { StoredRecord } from './disk/records.js';
 import { StateDirectory } from './disk/state-directory.js';
 import type { Definition } from './file/definition.js';
-import type { Desired } from './file/draft.js';
 import type { ManagedFile } from './file/managed-file.js';
+import type { Desired } from './file/replacement.js';
 import type { Activity } from './status/events.js';
 
 export interface DryRunSettings {

@@ -32,7 +32,7 @@ function digest(value: unknown): string {
 }
 
 /**
- * From the best evidence to the weakest. The name alone comes last: it contains the hook's number in its file, which
+ * From the most reliable match to the least. The name alone comes last: it contains the hook's number in its file, which
  * changes when another hook is inserted above it.
  */
 const MATCHES: readonly (readonly (keyof HookIdentity)[])[] = [

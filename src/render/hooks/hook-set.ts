@@ -17,7 +17,7 @@ export interface HookSetDeps extends Omit<HookWorkerDeps, 'save'> {
   readonly notes: Notes;
 }
 
-/** No store has this origin, so a hook that starts here is told of a gap. */
+/** No store has this origin, so a hook that starts here is notified of a gap. */
 const LOST_CHECKPOINT: Checkpoint = { origin: '', revision: 0, subtrees: [] };
 
 /** What a caller that waits for a revision learns about a hook that it concerns. */

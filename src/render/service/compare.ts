@@ -28,7 +28,7 @@ export interface Question {
 
 export interface Comparison {
   readonly state: 'same' | 'different' | 'unknown';
-  /** What differs, or why that can't be told. It quotes the service or the file. */
+  /** What differs, or why that can't be determined. It quotes the service or the file. */
   readonly detail: string;
 }
 

@@ -25,7 +25,7 @@ export class CrashLoopDetector {
   #current: MainProcess | undefined;
   #replacements = 0;
   /** Why the current process is thought to have replaced one that crashed. */
-  #evidence: string | undefined;
+  #symptom: string | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -39,7 +39,7 @@ export class CrashLoopDetector {
   /** Describes the crash loop that the service is in, if any. */
   get loop(): string | undefined {
     const isStable = this.#clock.monotonicMs() - (this.#current?.startedAtMs ?? 0) >= STABLE_MS;
-    return isStable ? undefined : this.#evidence;
+    return isStable ? undefined : this.#symptom;
   }
 
   /** Records a new main process. `isHandover` is true if the previous one still runs, as during a binary upgrade. */
@@ -49,16 +49,16 @@ export class CrashLoopDetector {
     if (previous === undefined || isHandover) this.#replacements = 0;
     else if (main.startedAtMs - previous.startedAtMs > MAX_REPLACEMENT_GAP_MS) this.#replacements = 1;
     else this.#replacements++;
-    this.#evidence = this.#findEvidence(main, previous);
+    this.#symptom = this.#findSymptom(main, previous);
   }
 
   /** Forgets earlier crashes, because the service was stopped on purpose or has loaded other files. */
   reset(): void {
     this.#replacements = 0;
-    this.#evidence = undefined;
+    this.#symptom = undefined;
   }
 
-  #findEvidence({ restarts }: MainProcess, previous: MainProcess | undefined): string | undefined {
+  #findSymptom({ restarts }: MainProcess, previous: MainProcess | undefined): string | undefined {
     if (restarts === undefined) {
       return this.#replacements < MIN_REPLACEMENTS
         ? undefined

@@ -74,7 +74,7 @@ export interface ServiceSpec {
   readonly healthyForMs: number;
   /**
    * Asks the running service whether it runs with `{{dest}}`. `{{previous}}` is a copy of the content before. Exits
-   * with 0 if it does, with 1 if it doesn't, and otherwise if that can't be told.
+   * with 0 if it does, with 1 if it doesn't, and otherwise if that can't be determined.
    */
   readonly compareCmd?: CommandSpec | undefined;
   /** By name, the roles whose files aren't loaded as the fields above say. */

@@ -36,15 +36,10 @@ export function grpcServer(
   for (const { definition: definitions, handlers, encoders } of services) {
     for (const [name, definition] of Object.entries<Definition>(definitions)) {
       const handler = handlers[name];
+      const encoder = encoders?.[name] as ResponseEncoder<unknown> | undefined;
       const open = isStreaming(definition)
         ? (handler as OpenStream<unknown, unknown>)
-        : unary(
-            withEncoder(
-              handler as UnaryHandler<unknown, unknown>,
-              encoders?.[name] as ResponseEncoder<unknown> | undefined,
-            ),
-            deps.log,
-          );
+        : unary(withEncoder(handler as UnaryHandler<unknown, unknown>, encoder), deps.log);
       methods.set(definition.path, { definition, open, counts: counts?.of(definition) });
     }
   }

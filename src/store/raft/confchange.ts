@@ -118,7 +118,7 @@ export class Membership {
     return quorumIndex(matches);
   }
 
-  /** Whether a majority of the voters has been heard from since the last check; starts the next period. */
+  /** Whether a majority of the voters has responded since the last check; starts the next period. */
   checkQuorum(self: NodeId): boolean {
     let active = 0;
     for (const progress of this.#progress.values()) {

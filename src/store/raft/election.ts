@@ -8,7 +8,7 @@ import { NONE, type NodeId } from './types.js';
 /**
  * - pre-vote: asks whether it could win, without increasing its term (Raft thesis, section 9.6).
  * - election: a real election.
- * - transfer: an election requested by the leader, so others vote even though they hear from a leader (section 3.10).
+ * - transfer: an election requested by the leader, so others vote even though they have an active leader (section 3.10).
  */
 export type Campaign = 'pre-vote' | 'election' | 'transfer';
 
@@ -88,7 +88,7 @@ function becomeLeader(raft: RaftState): void {
 }
 
 /**
- * Whether to ignore a request: a member that hears from a leader doesn't help to depose it, so that members that were
+ * Whether to ignore a request: a member that has an active leader doesn't help to depose it, so that members that were
  * partitioned or removed can't disrupt the cluster (Raft thesis, sections 4.2.3 and 6.4.1).
  */
 export function isDisruptive(raft: RaftState, message: Message): boolean {

@@ -31,7 +31,7 @@ export class Progress {
   pendingSnapshot = 0;
   /** In state probe: a message was sent and its response is awaited. */
   probeSent = false;
-  /** Whether the member was heard from since the last quorum check. */
+  /** Whether the member has responded since the last quorum check. */
   recentActive = false;
   /** Set with each periodic heartbeat: its response may trigger one check for lost appends. */
   recheck = false;

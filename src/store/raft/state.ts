@@ -20,7 +20,7 @@ export class RaftState {
   leader: NodeId = NONE;
   role: Role = 'follower';
 
-  /** Ticks since the leader was last heard from; on a leader, ticks since its last quorum check. */
+  /** Ticks since the leader's last message; on a leader, ticks since its last quorum check. */
   electionElapsed = 0;
   /** Chosen randomly for each term, so that split votes don't repeat (section 5.2). */
   electionTimeout: number;

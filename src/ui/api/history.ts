@@ -75,5 +75,5 @@ function toChange({
 
 function toAuthor(origin: GatewayJson<ChangeOrigin>): NamedAuthor {
   const { user = '', certificate = '', member_name, by_member: isInternal = false } = origin;
-  return { user, certificate, isInternal, member: member_name ?? 'a former member' };
+  return { user, certificate, isInternal, member: member_name ?? 'a removed member' };
 }

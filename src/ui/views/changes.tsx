@@ -39,7 +39,7 @@ export function Changes({ list }: { readonly list: readonly Change[] }) {
       <ChangeTable
         list={transactions.slice(0, count.value)}
         showsKeys
-        // An expired registration can't be undone: its service either registers again or is gone.
+        // An expired registration can't be reverted: its service either registers again or is gone.
         action={(changes) =>
           changes.some((change) => newest.get(change.key) === change) &&
           changes[0].kind !== 'lease ended' && <UndoButton change={changes[0]} isPlain />

@@ -85,8 +85,8 @@ test(`${HOSTS} hosts with ${FILES} files each: status reports add less than 5 % 
     const rig: Rig = new Rig({
       source,
       onEvent: (event) => {
-        if (event.type === 'settled' || event.type === 'ready') reporter.changed(event.revision);
-        else if (event.type === 'unsettled') reporter.expectChange();
+        if (event.type === 'processed' || event.type === 'ready') reporter.changed(event.revision);
+        else if (event.type === 'pending') reporter.expectChange();
       },
     });
     for (const file of files) rig.template(file, `$/${name}/${file}`);

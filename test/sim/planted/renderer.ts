@@ -29,9 +29,9 @@ const journalAfterRename: PlantedBug = {
         Transaction.prototype,
         'swap',
         (swap) =>
-          async function (this: Transaction, drafts, onSwapped) {
-            const failures = await swap.call(this, drafts, onSwapped);
-            await (drafts[0] && saves.get(drafts[0].desired.version)?.());
+          async function (this: Transaction, replacements, onSwapped) {
+            const failures = await swap.call(this, replacements, onSwapped);
+            await (replacements[0] && saves.get(replacements[0].desired.version)?.());
             return failures;
           },
       ),
@@ -51,10 +51,10 @@ const endJournalEarly: PlantedBug = {
       Transaction.prototype,
       'swap',
       (swap) =>
-        async function (this: Transaction, drafts, onSwapped) {
-          const failures = await swap.call(this, drafts, onSwapped);
+        async function (this: Transaction, replacements, onSwapped) {
+          const failures = await swap.call(this, replacements, onSwapped);
           if (failures.size > 0) return failures;
-          for (const { file } of drafts) this.commit(file.dest);
+          for (const { file } of replacements) this.commit(file.dest);
           await this.end();
           return failures;
         },
@@ -69,8 +69,8 @@ const ignoreFailedSwap: PlantedBug = {
       Transaction.prototype,
       'swap',
       (swap) =>
-        async function (this: Transaction, drafts, onSwapped) {
-          await swap.call(this, drafts, onSwapped);
+        async function (this: Transaction, replacements, onSwapped) {
+          await swap.call(this, replacements, onSwapped);
           return new Map();
         },
     ),

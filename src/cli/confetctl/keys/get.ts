@@ -2,7 +2,7 @@ import { type FlagValues, flag } from '../../../lib/flags/index.js';
 import {
   RangeRequest_SortOrder as Order,
   type RangeRequest,
-  RangeRequest_SortTarget as Target,
+  RangeRequest_SortTarget as SortTarget,
 } from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError } from '../../exit-error.js';
 import { CONSISTENCY_FLAG, isLinearizable, keyRange, RANGE_FLAGS, utf8 } from '../arguments.js';
@@ -36,7 +36,7 @@ export function getRequest(args: readonly Buffer[], flags: FlagValues<typeof GET
   const range = keyRange(key, end, flags);
   if (flags['keys-only'] && flags['count-only'])
     throw badArguments('`--keys-only` and `--count-only` cannot be set at the same time, choose one');
-  const sortTarget = flags['sort-by'] === '' ? Target.Key : SORT_TARGETS[flags['sort-by'].toUpperCase()];
+  const sortTarget = flags['sort-by'] === '' ? SortTarget.Key : SORT_TARGETS[flags['sort-by'].toUpperCase()];
   if (sortTarget === undefined) throw new ExitError(EXIT.badFeature, `bad sort target ${flags['sort-by']}`);
   const sortOrder = flags.order === '' ? Order.None : SORT_ORDERS[flags.order.toUpperCase()];
   if (sortOrder === undefined) throw new ExitError(EXIT.badFeature, `bad sort order ${flags.order}`);
@@ -64,12 +64,12 @@ export function getRequest(args: readonly Buffer[], flags: FlagValues<typeof GET
   };
 }
 
-const SORT_TARGETS: Readonly<Record<string, Target>> = {
-  CREATE: Target.Create,
-  KEY: Target.Key,
-  MODIFY: Target.Mod,
-  VALUE: Target.Value,
-  VERSION: Target.Version,
+const SORT_TARGETS: Readonly<Record<string, SortTarget>> = {
+  CREATE: SortTarget.Create,
+  KEY: SortTarget.Key,
+  MODIFY: SortTarget.Mod,
+  VALUE: SortTarget.Value,
+  VERSION: SortTarget.Version,
 };
 
 const SORT_ORDERS: Readonly<Record<string, Order>> = { ASCEND: Order.Ascend, DESCEND: Order.Descend };

@@ -1,9 +1,9 @@
 import { flag, parseInteger } from '../../../lib/flags/index.js';
 import {
   Compare,
+  Compare_CompareTarget as CompareTarget,
   type RequestOp,
   Compare_CompareResult as Result,
-  Compare_CompareTarget as Target,
 } from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError } from '../../exit-error.js';
 import { txnJson } from '../../output/json.js';
@@ -112,25 +112,25 @@ export function parseCompare(line: string): Compare {
     if (parsed === undefined) throw new ExitError(EXIT.invalidInput, `invalid txn compare request: ${line}`);
     return parsed;
   };
-  const build = (kind: Target, targetUnion: Compare['targetUnion']): Compare =>
+  const build = (kind: CompareTarget, targetUnion: Compare['targetUnion']): Compare =>
     Compare.fromPartial({ result, target: kind, key, targetUnion });
   switch (target) {
     case 'ver':
     case 'version':
-      return build(Target.Version, { $case: 'version', value: number() });
+      return build(CompareTarget.Version, { $case: 'version', value: number() });
     case 'c':
     case 'create':
-      return build(Target.Create, { $case: 'createRevision', value: number() });
+      return build(CompareTarget.Create, { $case: 'createRevision', value: number() });
     case 'm':
     case 'mod':
-      return build(Target.Mod, { $case: 'modRevision', value: number() });
+      return build(CompareTarget.Mod, { $case: 'modRevision', value: number() });
     case 'val':
     case 'value':
-      return build(Target.Value, { $case: 'value', value });
+      return build(CompareTarget.Value, { $case: 'value', value });
     case 'lease': {
       const hex = value.toString('utf8');
       if (!/^[0-9a-f]{1,16}$/i.test(hex)) throw malformed('expected a lease ID in hex');
-      return build(Target.Lease, { $case: 'lease', value: BigInt.asIntN(64, BigInt(`0x${hex}`)) });
+      return build(CompareTarget.Lease, { $case: 'lease', value: BigInt.asIntN(64, BigInt(`0x${hex}`)) });
     }
     default:
       throw malformed(`unknown target ${target}`);

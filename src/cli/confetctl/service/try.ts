@@ -182,7 +182,7 @@ async function compare(
 }
 
 /**
- * Checks that the proof, the evidence that a service has loaded its configuration, can be read on this host. Normally
+ * Checks that the proof that a service has loaded its configuration can be read on this host. Normally
  * it is compared with a baseline from before the reload; without one, as after a start, it must show the configuration
  * as active. A log has nothing to show before a reload, so only its baseline is captured.
  */

@@ -103,7 +103,7 @@ export class Expansion {
     return this.#isValid && [...this.#parents.values()].every(({ matches }) => matches !== undefined);
   }
 
-  /** Whether the file of a former item is still to be pruned, even if too few items prevent that for now. */
+  /** Whether the file of a deleted item is still to be pruned, even if too few items prevent that for now. */
   isOrphan(dest: string): boolean {
     return this.#parentOf(dest)?.orphans.has(dest) === true;
   }
@@ -176,7 +176,7 @@ export class Expansion {
     return { ...this.#decide([...claimed, ...released]), ...this.#problems() };
   }
 
-  /** Called when the file of a former item was removed. */
+  /** Called when the file of a deleted item was removed. */
   forget(dest: string): void {
     // The item may have come back meanwhile.
     if (this.#claims.decide(dest) !== undefined) return;
@@ -218,7 +218,7 @@ export class Expansion {
     return real.flatMap(([resource, path]) => this.#claims.add(resource, path));
   }
 
-  /** Decides what these destinations, and those of former items, are made from. Returns what has changed. */
+  /** Decides what these destinations, and those of deleted items, are made from. Returns what has changed. */
   #decide(dests: readonly string[]): Pick<ExpansionUpdate, 'resources' | 'removed'> {
     const decided = new Map([...new Set(dests)].map((dest) => [dest, this.#assign(dest)]));
     for (const parent of this.#parents.values())
@@ -260,7 +260,7 @@ export class Expansion {
 
   /**
    * The name of a resource changes with that of its file in conf.d, and with its place in that file. So the file of a
-   * former item passes to the resource that would make it from the same template and the same keys.
+   * deleted item passes to the resource that would make it from the same template and the same keys.
    */
   #followRename(dest: string): void {
     const made = this.#made.get(dest);

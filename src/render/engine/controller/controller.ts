@@ -325,11 +325,11 @@ export class Controller {
     // Files that have failed together are retried together.
     const jitter = random.float();
     const outcomes = report.files.flatMap((one) => {
-      const { file, result, draft } = one;
-      if (draft !== undefined)
+      const { file, result, replacement } = one;
+      if (replacement !== undefined)
         file.history.recordChange(
-          draft.observed.file?.content,
-          draft.desired.content,
+          replacement.observed.file?.content,
+          replacement.desired.content,
           sensitivity.isSensitive(file.resource),
           one.revision,
         );
@@ -363,7 +363,7 @@ export class Controller {
 
   #concludeFile(report: FileReport, beganAtMs: number, jitter: number): FileOutcome {
     const { clock, snapshot } = this.#deps;
-    const { file, result, dirty, draft, revision, swappedAtMs, isUsable } = report;
+    const { file, result, dirty, replacement, revision, swappedAtMs, isUsable } = report;
     const { history } = file;
     const reason = 'reason' in result ? result.reason : undefined;
     const isFirst = history.isEmpty;
@@ -375,7 +375,7 @@ export class Controller {
       file.guard.onUpToDate(revision);
     }
     if (swappedAtMs !== undefined && file.resource.service !== undefined)
-      file.loadedContent = draft?.desired.content;
+      file.loadedContent = replacement?.desired.content;
 
     const nowMs = clock.monotonicMs();
     const delayMs = this.#retryDelayMs(report, jitter);

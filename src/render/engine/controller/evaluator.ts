@@ -25,15 +25,17 @@ import {
 import { DUE, type Version } from '../disk/record.js';
 import { fingerprint } from '../file/definition.js';
 import type { Dirty } from '../file/dirty.js';
-import type { Desired, Draft } from '../file/draft.js';
 import { type ManagedFile, reloaderOf } from '../file/managed-file.js';
+import type { Desired, Replacement } from '../file/replacement.js';
 import type { Mode, RenderOptions } from '../options.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import type { Reporter } from '../status/reporter.js';
 import type { Pauses } from './pauses.js';
 
 /** `isUsable`: see `Condition`. */
-export type Evaluated = { readonly draft: Draft } | { readonly result: Result; readonly isUsable: boolean };
+export type Evaluated =
+  | { readonly replacement: Replacement }
+  | { readonly result: Result; readonly isUsable: boolean };
 
 export interface EvaluatorDeps extends ObserveDeps {
   readonly clock: Clock;
@@ -81,9 +83,9 @@ export class Evaluator {
       observed = await this.observe(file);
       const lookups = { resource, keys, dependencies: file.renderer.dependencies };
       this.#checkRetention(file, lookups, snapshot);
-      const draft = await this.#compare(file, dirty, lookups, desired, observed);
-      file.drift.version = draft === undefined ? observed.version : undefined;
-      if (draft !== undefined) return { draft };
+      const replacement = await this.#compare(file, dirty, lookups, desired, observed);
+      file.drift.version = replacement === undefined ? observed.version : undefined;
+      if (replacement !== undefined) return { replacement };
       if (observed.file === undefined || !resource.absent)
         this.#recordUnchanged(file, desired.version, isNewItem);
       return { result: { dest, type: 'unchanged' }, isUsable: true };
@@ -131,16 +133,16 @@ export class Evaluator {
   }
 
   /** Renders the same keys once more, with another value for `@revision`. Fails if the template does. */
-  async renumber(draft: Draft, snapshot: KeySnapshot, revision: number): Promise<Draft> {
-    const { file, desired } = draft;
+  async renumber(replacement: Replacement, snapshot: KeySnapshot, revision: number): Promise<Replacement> {
+    const { file, desired } = replacement;
     const { resource, template } = file.definition;
-    if (template === undefined || desired.content === undefined) return draft;
+    if (template === undefined || desired.content === undefined) return replacement;
     const keys = keysOf(file.dest, snapshot);
     const rendered = await file.renderer.renderAt(
       { resource, template, keys },
       { revision, nowMs: desired.version.nowMs },
     );
-    return { ...draft, desired: desiredOf(file, keys, rendered) };
+    return { ...replacement, desired: desiredOf(file, keys, rendered) };
   }
 
   /** Fails if the content is empty or malformed, and the resource doesn't allow that. */
@@ -204,7 +206,7 @@ export class Evaluator {
     lookups: KeyLookups,
     desired: Desired,
     observed: Observed,
-  ): Promise<Draft | undefined> {
+  ): Promise<Replacement | undefined> {
     const { clock, log, sensitivity, reporter, mode } = this.#deps;
     const { resource, record, guard, drift, dest } = file;
     this.#checkBackups(file);
@@ -259,7 +261,7 @@ export class Evaluator {
   #rejectionOf({ record }: ManagedFile, digest: string): Change['rejection'] {
     const { clock, mode } = this.#deps;
     const { rejection } = record.value;
-    // A one-shot run was told to write the file now.
+    // A one-shot run was asked to write the file now.
     if (mode !== 'daemon' || rejection?.digest !== digest || rejection.reason === undefined) return undefined;
     const { reason, count } = rejection;
     // If the wall clock was set back, the age isn't known.

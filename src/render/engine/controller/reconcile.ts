@@ -15,8 +15,8 @@ import type { RenderFiles } from '../disk/files.js';
 import { readDestination } from '../disk/observe.js';
 import { DUE } from '../disk/record.js';
 import type { Records } from '../disk/records.js';
-import type { Draft } from '../file/draft.js';
 import { type ManagedFile, reloaderOf } from '../file/managed-file.js';
+import type { Replacement } from '../file/replacement.js';
 import type { Mode, RenderOptions } from '../options.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import type { Reporter } from '../status/reporter.js';
@@ -55,7 +55,7 @@ export class Reconcile {
   readonly #transaction: Transaction;
   readonly #deps: ReconcileDeps;
   /** The files that differ, and the keys that they were rendered from. */
-  readonly drafts = new Map<string, Draft>();
+  readonly replacements = new Map<string, Replacement>();
   #snapshot: KeySnapshot | undefined;
   /** Clock.monotonicMs() of each swap. */
   readonly swappedAtMs = new Map<string, number>();
@@ -81,12 +81,12 @@ export class Reconcile {
   /** Returns the event that ends Planning, for files that were evaluated with these keys. */
   planned(
     files: readonly ManagedFile[],
-    evaluations: readonly (Draft | Result)[],
+    evaluations: readonly (Replacement | Result)[],
     snapshot: KeySnapshot,
     isForced: boolean,
   ): Event {
     this.#snapshot = snapshot;
-    for (const one of evaluations) if ('change' in one) this.drafts.set(one.file.dest, one);
+    for (const one of evaluations) if ('change' in one) this.replacements.set(one.file.dest, one);
     this.#markAffected(files);
     return {
       type: 'Planned',
@@ -108,7 +108,7 @@ export class Reconcile {
       case 'Staging':
         return this.#unlessStopping(() => this.#stage(state.work));
       case 'Journaling':
-        await this.#transaction.begin(this.#draftsOf(state.work));
+        await this.#transaction.begin(this.#replacementsOf(state.work));
         return { type: 'Journaled' };
       case 'Swapping':
         return this.#swap(state.work);
@@ -209,9 +209,9 @@ export class Reconcile {
   }
 
   async #prepare(work: Work): Promise<Event> {
-    const drafts = this.#draftsOf(work);
-    const { service, spec } = this.#reloader(drafts);
-    const files = drafts.map(({ file, resource, desired, observed }) => ({
+    const replacements = this.#replacementsOf(work);
+    const { service, spec } = this.#reloader(replacements);
+    const files = replacements.map(({ file, resource, desired, observed }) => ({
       dest: file.dest,
       role: resource.role,
       allowsRestart: resource.allowsRestart,
@@ -226,20 +226,20 @@ export class Reconcile {
 
   async #admit(work: Work): Promise<Event> {
     const { clock, slots, evaluator, stopping } = this.#deps;
-    const drafts = this.#draftsOf(work);
+    const replacements = this.#replacementsOf(work);
     const rollout = this.#rollout();
-    const spec = rollout && this.#reloader(drafts).spec;
+    const spec = rollout && this.#reloader(replacements).spec;
     const snapshot = this.#snapshot;
     // A service that has no files yet can't be harmed by its first ones.
     const isInUse = (): boolean =>
-      drafts.some(({ observed }) => observed.file !== undefined) || this.#members.hasApplied();
+      replacements.some(({ observed }) => observed.file !== undefined) || this.#members.hasApplied();
     if (!rollout || !spec || !slots || !snapshot || !isInUse())
       return { type: 'Admitted', deadlineMs: Number.POSITIVE_INFINITY };
 
     const { resources } = this.#members;
     const deadlineMs = clock.monotonicMs() + swapWithinMs(resources);
     const decision = await unlessAborted(
-      slots.acquire(slotRequest(rollout, spec, resources, drafts, snapshot.keys)),
+      slots.acquire(slotRequest(rollout, spec, resources, replacements, snapshot.keys)),
       stopping,
     );
     if (decision?.status === 'blocked')
@@ -255,22 +255,25 @@ export class Reconcile {
     // Templates that print the revision print that of the rollout, on all hosts. A file that is only repaired keeps its own.
     const { revision = 0 } = decision ?? {};
     const newest = snapshot.keys.revision;
-    for (const draft of revision === 0 || revision >= newest ? [] : drafts)
-      if (draft.desired.version.revision === newest)
-        this.drafts.set(draft.file.dest, await evaluator.renumber(draft, snapshot, revision));
+    for (const replacement of revision === 0 || revision >= newest ? [] : replacements)
+      if (replacement.desired.version.revision === newest)
+        this.replacements.set(
+          replacement.file.dest,
+          await evaluator.renumber(replacement, snapshot, revision),
+        );
     return { type: 'Admitted', deadlineMs };
   }
 
   async #stage(work: Work): Promise<Event> {
     const { pauses, sensitivity, options } = this.#deps;
-    const failures = await failuresOf(this.#draftsOf(work), async (draft) => {
-      const { file, resource } = draft;
+    const failures = await failuresOf(this.#replacementsOf(work), async (replacement) => {
+      const { file, resource } = replacement;
       const { dest } = file;
       if (file.reason !== undefined && stateOf(file.reason) === 'Pending') file.setPending();
       const isJoint = resource.jointVerifyCmd !== undefined && work.changes.length > 1;
       // The last check says nothing about this version.
       if (isJoint) file.record.update({ check: undefined });
-      await this.#transaction.stage(draft, !isJoint && !options.syncOnly);
+      await this.#transaction.stage(replacement, !isJoint && !options.syncOnly);
       // The check may have taken long.
       const pause = pauses.reason(dest);
       if (pause !== undefined) throw new ReasonError(pause);
@@ -284,14 +287,14 @@ export class Reconcile {
 
   async #swap(work: Work): Promise<Event> {
     const { clock, reporter } = this.#deps;
-    const failures = await this.#transaction.swap(this.#draftsOf(work), (draft) => {
+    const failures = await this.#transaction.swap(this.#replacementsOf(work), (replacement) => {
       const atMs = clock.monotonicMs();
-      this.swappedAtMs.set(draft.file.dest, atMs);
-      draft.file.drift.onReplaced(atMs);
-      reporter.warn(draft.file, 'drift', draft.file.drift.warning(atMs));
-      reporter.onSwapped(draft);
+      this.swappedAtMs.set(replacement.file.dest, atMs);
+      replacement.file.drift.onReplaced(atMs);
+      reporter.warn(replacement.file, 'drift', replacement.file.drift.warning(atMs));
+      reporter.onSwapped(replacement);
       // The event of a service's file also says what the service did with it.
-      if (work.policy.service === undefined) reporter.onWritten(draft, atMs, undefined);
+      if (work.policy.service === undefined) reporter.onWritten(replacement, atMs, undefined);
     });
     return { type: 'Swapped', failures };
   }
@@ -304,7 +307,7 @@ export class Reconcile {
         resource: await this.#inRole(file),
         revision: this.#transaction.entries.get(file.dest)?.after.revision ?? 0,
         // After a restart, it isn't known whether the file was checked.
-        isChecked: this.drafts.has(file.dest) && file.record.value.check !== undefined,
+        isChecked: this.replacements.has(file.dest) && file.record.value.check !== undefined,
       })),
     );
     const failure = options.syncOnly ? undefined : await checker.verify(swapped);
@@ -316,7 +319,7 @@ export class Reconcile {
 
   async #activate(work: Work): Promise<Event> {
     const changes = new Map(work.changes.map((change) => [change.dest, change]));
-    const reloader = this.#reloader(work.changes.flatMap(({ dest }) => this.drafts.get(dest) ?? []));
+    const reloader = this.#reloader(work.changes.flatMap(({ dest }) => this.replacements.get(dest) ?? []));
     const all = new Set([...this.#filesOf(work), ...this.#dueReloads()]);
     const isResumed = [...all].some(({ record }) => record.value.dueReload !== undefined);
     const files = await Promise.all(
@@ -370,37 +373,43 @@ export class Reconcile {
   /** `change` is undefined for a file that is only reloaded. */
   async #activated(file: ManagedFile, { spec }: Reloader, change: Change | undefined): Promise<Activated> {
     const { dest, record } = file;
-    const draft = change && this.drafts.get(dest);
+    const replacement = change && this.replacements.get(dest);
     const version = change === undefined ? record.value.applied : this.#transaction.entries.get(dest)?.after;
     const common = {
       file,
       dest,
       role:
-        (this.drafts.has(dest) ? undefined : record.value.notInForce?.role) ??
+        (this.replacements.has(dest) ? undefined : record.value.notInForce?.role) ??
         (await this.#inRole(file)).role,
       allowsRestart: file.resource.allowsRestart,
       revision: version?.revision ?? 0,
       restoreOnFailure: change?.restoreOnFailure === true,
     };
-    // A reload command isn't told the contents.
+    // A reload command doesn't receive the contents.
     if (spec === undefined) return { ...common, before: undefined, after: undefined };
-    if (draft === undefined)
+    if (replacement === undefined)
       return {
         ...common,
         // For a rollback, the service has last loaded the rejected content.
-        before: this.swappedAtMs.has(dest) ? this.drafts.get(dest)?.desired.content : undefined,
+        before: this.swappedAtMs.has(dest) ? this.replacements.get(dest)?.desired.content : undefined,
         after: (await readDestination(dest, this.#deps.files))?.content,
       };
     const before =
-      record.value.dueReload === undefined ? loadedContent(file, draft.observed.file) : undefined;
-    const isNew = draft.observed.file === undefined && !record.value.applied?.sha256;
-    return { ...common, before, isBeforeAssumed: isLoadAssumed(file), isNew, after: draft.desired.content };
+      record.value.dueReload === undefined ? loadedContent(file, replacement.observed.file) : undefined;
+    const isNew = replacement.observed.file === undefined && !record.value.applied?.sha256;
+    return {
+      ...common,
+      before,
+      isBeforeAssumed: isLoadAssumed(file),
+      isNew,
+      after: replacement.desired.content,
+    };
   }
 
   /** The resource of a file that is in place, with its role. A rollback has the role of the change. */
   async #inRole({ dest, resource }: ManagedFile): Promise<Resource> {
-    const drafted = this.drafts.get(dest)?.resource;
-    if (drafted !== undefined) return drafted;
+    const planned = this.replacements.get(dest)?.resource;
+    if (planned !== undefined) return planned;
     const needsContent = resource.roles?.some(({ content }) => content !== undefined) === true;
     const inPlace = needsContent ? await readDestination(dest, this.#deps.files) : undefined;
     return inRole(resource, [inPlace?.content, this.#transaction.entries.get(dest)?.previous?.content]);
@@ -430,7 +439,7 @@ export class Reconcile {
           records.of(dest).value.rejection?.digest !== digest
         )
           records.of(dest).update({ rejection: { digest, reason, at, count: rejections } });
-      } else if (type !== 'deferred' && suspect?.isRejected !== true && this.drafts.has(dest))
+      } else if (type !== 'deferred' && suspect?.isRejected !== true && this.replacements.has(dest))
         records.of(dest).update({ rejection: undefined });
     }
   }
@@ -464,9 +473,9 @@ export class Reconcile {
   }
 
   /** The probe of a file that changes takes precedence. */
-  #reloader(drafts: readonly Draft[]): Reloader {
+  #reloader(replacements: readonly Replacement[]): Reloader {
     const reloader = this.#deps.activator.reloaderOf([
-      ...drafts.map(({ file }) => file.resource),
+      ...replacements.map(({ file }) => file.resource),
       ...this.#members.resources,
     ]);
     assert(reloader !== undefined, `nothing reloads the group ${this.#key}`);
@@ -486,8 +495,8 @@ export class Reconcile {
     }
   }
 
-  #draftsOf({ changes }: Work): readonly Draft[] {
-    return changes.flatMap(({ dest }) => this.drafts.get(dest) ?? []);
+  #replacementsOf({ changes }: Work): readonly Replacement[] {
+    return changes.flatMap(({ dest }) => this.replacements.get(dest) ?? []);
   }
 
   #filesOf({ changes }: Work): readonly ManagedFile[] {

@@ -9,9 +9,9 @@ import { newGroup, step } from '../core/step.js';
 import type { Moment, Result } from '../core/types.js';
 import type { KeySnapshot } from '../desired/snapshot.js';
 import type { Dirty } from '../file/dirty.js';
-import type { Draft } from '../file/draft.js';
 import type { FileSet } from '../file/file-set.js';
 import type { ManagedFile } from '../file/managed-file.js';
+import type { Replacement } from '../file/replacement.js';
 import { describeReason } from '../status/messages.js';
 import type { FileReport, GroupReport } from '../status/reports.js';
 import { Backlog, PRIORITIES, type Priority, SLICE } from './backlog.js';
@@ -297,9 +297,9 @@ export class ReloadGroup {
     taken.revision = snapshot.keys.revision;
     const evaluations = await this.#evaluate(files, snapshot, taken);
     if (stopping.aborted) return { type: 'Cancelled' };
-    const drafts = evaluations.filter((one) => 'change' in one);
+    const replacements = evaluations.filter((one) => 'change' in one);
     const withheld = new Set(
-      drafts.map(({ file }) => file).filter((file) => candidates.get(file) !== undefined),
+      replacements.map(({ file }) => file).filter((file) => candidates.get(file) !== undefined),
     );
     for (const file of withheld) this.#withhold(file, candidates.get(file));
     // The other candidates may belong to the same change, and so into the same reload.
@@ -313,7 +313,7 @@ export class ReloadGroup {
     files: readonly ManagedFile[],
     snapshot: KeySnapshot,
     taken: Taken,
-  ): Promise<readonly (Draft | Result)[]> {
+  ): Promise<readonly (Replacement | Result)[]> {
     const { clock, evaluator, index, snapshot: currentKeys } = this.#deps;
     const forEaches = new Set(files.flatMap(({ resource }) => resource.item?.of ?? []));
     const established = new Set([...forEaches].filter((name) => this.members.hasApplied(name)));
@@ -321,21 +321,21 @@ export class ReloadGroup {
       taken.dirty.set(file, file.take());
       index.beginEvaluation(file);
     }
-    const evaluate = async ([file, dirty]: [ManagedFile, Dirty]): Promise<Draft | Result> => {
+    const evaluate = async ([file, dirty]: [ManagedFile, Dirty]): Promise<Replacement | Result> => {
       const isNewItem = established.has(file.resource.item?.of ?? '');
       const evaluated: Evaluated = await evaluator.evaluate(file, dirty, snapshot, isNewItem);
-      const result = 'draft' in evaluated ? undefined : evaluated.result;
+      const result = 'replacement' in evaluated ? undefined : evaluated.result;
       file.onEvaluated(result && 'reason' in result ? result.reason : undefined);
       index.endEvaluation(file);
       // The reconcile may take long, and if a resync has found the difference, nothing else shows it until then.
       if (result?.type !== 'unchanged' && file.reason === undefined) file.setPending();
       // The source may have caught up meanwhile.
       if (file.awaitsRevision && currentKeys() !== snapshot) this.enqueue(file);
-      if ('draft' in evaluated) return evaluated.draft;
+      if ('replacement' in evaluated) return evaluated.replacement;
       if (evaluated.isUsable) taken.usable.add(file);
       return evaluated.result;
     };
-    const evaluations: Promise<Draft | Result>[] = [];
+    const evaluations: Promise<Replacement | Result>[] = [];
     for (const entry of taken.dirty) {
       if (evaluations.length % SLICE === 0 && evaluations.length > 0) await clock.yield();
       evaluations.push(evaluate(entry));
@@ -373,22 +373,22 @@ export class ReloadGroup {
     const { isAtomic } = this.members;
     const written = new Set(results.filter(({ type }) => type === 'written').map(({ dest }) => dest));
     return [...byFile].map(([file, result]) => {
-      const draft = reconcile.drafts.get(file.dest);
+      const replacement = reconcile.replacements.get(file.dest);
       const isWithheld =
-        draft === undefined && PRIORITIES.some((priority) => this.#backlogs[priority].has(file));
+        replacement === undefined && PRIORITIES.some((priority) => this.#backlogs[priority].has(file));
       // The files of an atomic group are part of each reconcile until all can be applied.
       if ((result.type === 'deferred' && !isWithheld) || (isAtomic && 'reason' in result))
         this.#deferred.add(file);
       const isWritten = written.has(file.dest);
       const isKept =
-        draft?.observed.file !== undefined &&
+        replacement?.observed.file !== undefined &&
         (result.type !== 'suspect' ? result.type !== 'failed' : !result.wasTried);
       return {
         file,
         result,
         dirty: taken.dirty.get(file),
         revision: taken.revision,
-        draft,
+        replacement,
         swappedAtMs: isWritten ? reconcile.swappedAtMs.get(file.dest) : undefined,
         isUsable: isKept || isWritten || taken.usable.has(file),
       };

@@ -5,7 +5,7 @@ import type { ServiceSpec } from '../../service/index.js';
 import type { Reason, Warning } from '../core/reasons.js';
 import { stateOf } from '../core/status.js';
 import type { Result } from '../core/types.js';
-import type { Draft } from '../file/draft.js';
+import type { Replacement } from '../file/replacement.js';
 import { describeReason } from '../status/messages.js';
 import type { SlotRequest } from './rollout-slots.js';
 
@@ -17,26 +17,26 @@ export function swapWithinMs(resources: readonly Resource[]): number {
   return STAGING_MS + Math.max(...resources.map(({ checkTimeoutMs }) => checkTimeoutMs));
 }
 
-/** `resources` are those of the whole group, and `keys` the ones that the drafts were rendered from. */
+/** `resources` are those of the whole group, and `keys` the ones that the replacements were rendered from. */
 export function slotRequest(
   { name, parallel, healthyForMs }: Rollout,
   service: ServiceSpec,
   resources: readonly Resource[],
-  drafts: readonly Draft[],
+  replacements: readonly Replacement[],
   keys: Mirror,
 ): SlotRequest {
-  const subtrees = [...new Set(drafts.flatMap(({ file }) => file.resource.subtrees))];
+  const subtrees = [...new Set(replacements.flatMap(({ file }) => file.resource.subtrees))];
   const verifyMs = Math.max(...resources.map(({ verifyTimeoutMs }) => verifyTimeoutMs));
   const activationMs = service.reloadTimeoutMs + service.proofTimeoutMs + 2 * (service.probe?.timeoutMs ?? 0);
   return {
     rollout: name,
-    revision: drafts.reduce((newest, draft) => Math.max(newest, newestChange(draft)), 0),
+    revision: replacements.reduce((newest, replacement) => Math.max(newest, newestChange(replacement)), 0),
     observedRevision: keys.revision,
     watchedSince: keys.since,
     subtrees,
     keyCount: countStoredKeys(keys, subtrees),
-    hasKeyChange: drafts.some(
-      (draft) => newestChange(draft) > (draft.file.record.value.applied?.revision ?? 0),
+    hasKeyChange: replacements.some(
+      (replacement) => newestChange(replacement) > (replacement.file.record.value.applied?.revision ?? 0),
     ),
     parallel,
     // The service may have to load two configurations: the new one, and then the previous one.
@@ -58,7 +58,7 @@ export function slotFailure(results: readonly Result[], unverified: Warning | un
 }
 
 /** The revision of the newest change of a key that the file was made from. Deletions before the start aren't known. */
-function newestChange({ dirty, file }: Draft): number {
+function newestChange({ dirty, file }: Replacement): number {
   const keys = [...(dirty.cause?.keys ?? []), ...(file.history.cause?.keys ?? [])];
   return Math.max(file.renderer.dependencies?.newest ?? 0, ...keys.map(({ revision }) => revision));
 }

@@ -10,8 +10,8 @@ import type { Journal, JournalEntry, Journals } from '../disk/journal.js';
 import { fingerprintOf, sha256 } from '../disk/observe.js';
 import { DUE } from '../disk/record.js';
 import type { Records } from '../disk/records.js';
-import type { Draft } from '../file/draft.js';
 import { type ManagedFile, reloaderOf } from '../file/managed-file.js';
+import type { Replacement } from '../file/replacement.js';
 import type { RenderOptions } from '../options.js';
 import type { Reporter } from '../status/reporter.js';
 
@@ -62,15 +62,15 @@ export class Transaction {
   }
 
   /** Writes a temporary file, checks it unless `isChecked` is false, and backs up the destination. */
-  async stage(draft: Draft, isChecked: boolean): Promise<void> {
+  async stage(replacement: Replacement, isChecked: boolean): Promise<void> {
     const { writer, backups, reporter } = this.#deps;
-    const { file, resource, desired, observed } = draft;
+    const { file, resource, desired, observed } = replacement;
     const { dest } = file;
     const { content } = desired;
     if (content !== undefined) {
       const checked =
         isChecked && resource.checkCmd !== undefined
-          ? await this.#limited(() => this.#check(draft, content))
+          ? await this.#limited(() => this.#check(replacement, content))
           : undefined;
       this.#staged.set(dest, checked ?? (await writer.stage(resource, observed, content)));
     }
@@ -82,11 +82,11 @@ export class Transaction {
   }
 
   /** Makes the journal durable, unless nothing follows the swap that a crash could prevent. */
-  async begin(drafts: readonly Draft[]): Promise<void> {
-    this.#entries = new Map(drafts.map((draft) => [draft.file.dest, entryOf(draft)]));
-    if (!drafts.some(({ file }) => needsJournal(file))) return;
+  async begin(replacements: readonly Replacement[]): Promise<void> {
+    this.#entries = new Map(replacements.map((replacement) => [replacement.file.dest, entryOf(replacement)]));
+    if (!replacements.some(({ file }) => needsJournal(file))) return;
     // Otherwise the interruptions of an earlier reload would count against this one.
-    const interrupted = drafts
+    const interrupted = replacements
       .map(({ file }) => file)
       .filter(({ record }) => record.value.dueReload?.interruptions);
     for (const file of interrupted) file.resetReload();
@@ -97,16 +97,16 @@ export class Transaction {
 
   /** Swaps all files at once, so that they differ in age as briefly as possible. Returns the failures. */
   async swap(
-    drafts: readonly Draft[],
-    onSwapped: (draft: Draft) => void,
+    replacements: readonly Replacement[],
+    onSwapped: (replacement: Replacement) => void,
   ): Promise<ReadonlyMap<string, Reason>> {
     const { files, writer } = this.#deps;
-    return failuresOf(drafts, async (draft) => {
-      const { file, observed } = draft;
+    return failuresOf(replacements, async (replacement) => {
+      const { file, observed } = replacement;
       const staged = this.#staged.get(file.dest);
       await (staged === undefined ? writer.remove(observed.path) : writer.swap(staged));
       this.#staged.delete(file.dest);
-      onSwapped(draft);
+      onSwapped(replacement);
       const version = files.version(observed.path);
       await allEnded<unknown>([version, writer.sync(observed.path)]);
       file.drift.version = await version;
@@ -174,7 +174,10 @@ export class Transaction {
   }
 
   /** Returns the staged file if the check has seen that itself, and undefined if it has seen a copy. */
-  async #check({ file, resource, desired, observed }: Draft, content: Buffer): Promise<Staged | undefined> {
+  async #check(
+    { file, resource, desired, observed }: Replacement,
+    content: Buffer,
+  ): Promise<Staged | undefined> {
     const { writer, checker, log, options } = this.#deps;
     const copy = await writer.copyForCheck(file.resource, observed, content);
     const staged = copy === undefined ? await writer.stage(file.resource, observed, content) : undefined;
@@ -197,15 +200,15 @@ async function allEnded<T>(tasks: readonly Promise<T>[]): Promise<T[]> {
   return Promise.all(tasks);
 }
 
-/** Runs a task for all drafts at once, and returns the reasons of those for which it has failed. */
+/** Runs a task for all replacements at once, and returns the reasons of those for which it has failed. */
 export async function failuresOf(
-  drafts: readonly Draft[],
-  task: (draft: Draft) => Promise<void>,
+  replacements: readonly Replacement[],
+  task: (replacement: Replacement) => Promise<void>,
 ): Promise<ReadonlyMap<string, Reason>> {
   const failures = new Map<string, Reason>();
   await Promise.all(
-    drafts.map((draft) =>
-      task(draft).catch((error: unknown) => failures.set(draft.file.dest, reasonOf(error))),
+    replacements.map((replacement) =>
+      task(replacement).catch((error: unknown) => failures.set(replacement.file.dest, reasonOf(error))),
     ),
   );
   return failures;
@@ -235,7 +238,7 @@ export function isLoadAssumed({ record }: ManagedFile): boolean {
   );
 }
 
-function entryOf({ file, change, desired, observed }: Draft): JournalEntry {
+function entryOf({ file, change, desired, observed }: Replacement): JournalEntry {
   const { dest, stageDir, inPlace, backup, item } = file.resource;
   const found = observed.file;
   const content = file.loadedContent === undefined ? undefined : loadedContent(file, found);

@@ -180,7 +180,7 @@ export type Warning =
   | { readonly code: 'CheckSkipped'; readonly program?: string | undefined }
   /** conf.d asks for something that is ignored, such as an owner that this host doesn't have. */
   | { readonly code: 'ConfigIgnored'; readonly detail: string }
-  /** The last run of a hook was told that changes may be missing from its input. */
+  /** The last run of a hook was notified that changes may be missing from its input. */
   | { readonly code: 'HookGap'; readonly gap: 'compacted' | 'no_history' | 'replaced' }
   /** The template has left out keys that it can't use. */
   | { readonly code: 'KeysSkipped'; readonly detail: string }

@@ -1,7 +1,7 @@
 /** The states of a reload group, and the events that end them. `step.ts` has the transitions. */
 import type { Retries } from './batch.js';
-import type { LoopDetector } from './pacing.js';
 import type { BatchKind } from './plan.js';
+import type { LoopDetector } from './rate-limiter.js';
 import type { Reason } from './reasons.js';
 import type { Change, Evaluation, Failure, Policy, Result } from './types.js';
 

@@ -17,8 +17,8 @@ import {
   REJECTION_BACKOFF,
   RETRY_BACKOFF,
 } from './batch.js';
-import { countReload, detectLoop, endReload, NO_LOOP, reloadDelay } from './pacing.js';
 import { blockedBy, plan } from './plan.js';
+import { countReload, detectLoop, endReload, NO_LOOP, reloadDelay } from './rate-limiter.js';
 import type { Reason } from './reasons.js';
 import type { Activation, Event, Group, State, Unfinished, Work } from './state.js';
 import { stateOf } from './status.js';

@@ -169,7 +169,7 @@ export class KeyGuard {
     return this.#deps.acceptsSource && this.#upToDateAt === undefined;
   }
 
-  /** Whether this daemon has neither written the file nor been told to replace it. */
+  /** Whether this daemon has neither written the file nor been asked to replace it. */
   get #isUnknown(): boolean {
     const { applied, accepted } = this.#record.value;
     return applied === undefined && !accepted;

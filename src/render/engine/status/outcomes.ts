@@ -50,7 +50,7 @@ export class Outcomes {
     this.#clock = clock;
   }
 
-  /** Whether a caller is waiting, so that `settled` has to be called. */
+  /** Whether a caller is waiting, so that `processed` has to be called. */
   get isAwaited(): boolean {
     return this.#waiting.size > 0;
   }
@@ -74,16 +74,16 @@ export class Outcomes {
   }
 
   /** Everything affected by changes up to a revision has been applied or has failed. */
-  settled(revision: number): void {
+  processed(revision: number): void {
     for (const waiter of this.#waiting) if (waiter.revision <= revision) waiter.answer(false);
   }
 
   /**
-   * Resolves once the revision is settled, or after `timeoutMs` with what is known by then. `settled` is the newest
-   * settled revision.
+   * Resolves once the revision is processed, or after `timeoutMs` with what is known by then. `processed` is the newest
+   * processed revision.
    */
-  async wait(revision: number, timeoutMs: number, settled: number): Promise<RevisionOutcome> {
-    if (revision <= settled) return this.#answer(revision, false);
+  async wait(revision: number, timeoutMs: number, processed: number): Promise<RevisionOutcome> {
+    if (revision <= processed) return this.#answer(revision, false);
     if (this.#waiting.size >= MAX_WAITING) {
       throw new ConfetdError(
         'resource_exhausted',

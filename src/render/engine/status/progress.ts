@@ -37,8 +37,8 @@ export class Progress {
   readonly #deps: ProgressDeps;
   readonly #outcomes: Outcomes;
   readonly #milestones: Milestones;
-  /** The newest revision that changed a key which a template may read, until it is settled. */
-  #unsettled: number | undefined;
+  /** The newest revision that changed a key which a template may read, until it is processed. */
+  #pendingRevision: number | undefined;
 
   constructor(deps: ProgressDeps) {
     this.#deps = deps;
@@ -49,8 +49,8 @@ export class Progress {
   /** Records a commit, whose effect callers may wait for from now on. */
   onCommitted({ isOtherHistory, range, names, committedAtMs }: KeysChanged): void {
     if (names === undefined || names.size > 0) {
-      if (this.#unsettled === undefined) this.#deps.reporter.emit({ type: 'unsettled' });
-      this.#unsettled = range.to;
+      if (this.#pendingRevision === undefined) this.#deps.reporter.emit({ type: 'pending' });
+      this.#pendingRevision = range.to;
     }
     if (isOtherHistory) this.#outcomes.restart();
     this.#outcomes.committed(range.to, committedAtMs);
@@ -76,15 +76,15 @@ export class Progress {
     }
   }
 
-  /** Called when something may have been settled. Notifies callers that wait for a revision, or for all files. */
+  /** Called when something may have been processed. Notifies callers that wait for a revision, or for all files. */
   update(): void {
     const { controller, reporter, mirror } = this.#deps;
-    if (this.#outcomes.isAwaited || this.#unsettled !== undefined) {
-      const revision = this.#settledRevision();
-      this.#outcomes.settled(revision);
-      if (this.#unsettled !== undefined && this.#unsettled <= revision) {
-        this.#unsettled = undefined;
-        reporter.emit({ type: 'settled', revision });
+    if (this.#outcomes.isAwaited || this.#pendingRevision !== undefined) {
+      const revision = this.#processedRevision();
+      this.#outcomes.processed(revision);
+      if (this.#pendingRevision !== undefined && this.#pendingRevision <= revision) {
+        this.#pendingRevision = undefined;
+        reporter.emit({ type: 'processed', revision });
       }
     }
     if (this.#areFilesKnown) this.#milestones.update(controller.files, mirror.revision);
@@ -127,7 +127,7 @@ export class Progress {
     const { problems, concerned, ...progress } = await this.#outcomes.wait(
       revision,
       timeoutMs,
-      this.#settledRevision(),
+      this.#processedRevision(),
     );
     const invalid = ({ message }: ConfigError): Problem => ({
       dest: '',
@@ -167,7 +167,7 @@ export class Progress {
   }
 
   /** The newest revision up to which everything affected by changes has been applied or has failed. */
-  #settledRevision(): number {
+  #processedRevision(): number {
     const { loader, feed, mirror, controller } = this.#deps;
     const received = feed.loaded ? mirror.revision : -1;
     const pending = Math.min(

@@ -4,9 +4,9 @@ import type { Resource } from '../../confdir/index.js';
 import type { Reason, Warning } from '../core/reasons.js';
 import { stateOf } from '../core/status.js';
 import { numberOfLines } from '../file/count-lines.js';
-import type { Draft } from '../file/draft.js';
 import type { CommandKind } from '../file/history.js';
 import type { ManagedFile, Subject } from '../file/managed-file.js';
+import type { Replacement } from '../file/replacement.js';
 import type { Mode, RenderOptions } from '../options.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import { unifiedDiff } from './diff.js';
@@ -74,7 +74,7 @@ export class Reporter {
     this.emit({ type: 'original kept', dest, path });
   }
 
-  onSwapped({ file: { resource, history }, dirty, desired, isDrift }: Draft): void {
+  onSwapped({ file: { resource, history }, dirty, desired, isDrift }: Replacement): void {
     const { clock, log } = this.#deps;
     const { name, dest } = resource;
     history.totals.swaps++;
@@ -88,9 +88,9 @@ export class Reporter {
   }
 
   /** `swappedAtMs` is in terms of Clock.monotonicMs(). */
-  onWritten(draft: Draft, swappedAtMs: number, service: ServiceSummary | undefined): void {
+  onWritten(replacement: Replacement, swappedAtMs: number, service: ServiceSummary | undefined): void {
     const { sensitivity, options } = this.#deps;
-    const { file, dirty, desired, observed, isDrift } = draft;
+    const { file, dirty, desired, observed, isDrift } = replacement;
     const { content: after, revision } = desired;
     const before = observed.file?.content;
     const common = { resource: file.resource.name, dest: file.dest, revision };
@@ -119,9 +119,9 @@ export class Reporter {
     if (loop !== undefined && first !== undefined) this.#warn(first.resource, loop);
     const service = reloads.find(({ isService, failure }) => isService && failure === undefined);
     for (const outcome of outcomes) {
-      const { draft, swappedAtMs } = outcome;
-      if (service !== undefined && draft !== undefined && swappedAtMs !== undefined)
-        this.onWritten(draft, swappedAtMs, summaryOf(service, draft.file.dest));
+      const { replacement, swappedAtMs } = outcome;
+      if (service !== undefined && replacement !== undefined && swappedAtMs !== undefined)
+        this.onWritten(replacement, swappedAtMs, summaryOf(service, replacement.file.dest));
       this.#reportFile(outcome);
     }
     const unchanged = outcomes.filter(

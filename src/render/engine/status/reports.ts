@@ -3,8 +3,8 @@ import type { Health, ServiceResult } from '../../service/index.js';
 import type { Reason, ReloadLoop } from '../core/reasons.js';
 import type { Result } from '../core/types.js';
 import type { Dirty } from '../file/dirty.js';
-import type { Draft } from '../file/draft.js';
 import type { ManagedFile } from '../file/managed-file.js';
+import type { Replacement } from '../file/replacement.js';
 
 /** What a reconcile has done with one file. */
 export interface FileReport {
@@ -14,7 +14,7 @@ export interface FileReport {
   readonly dirty: Dirty | undefined;
   /** Of the keys that it was evaluated with. */
   readonly revision: number;
-  readonly draft: Draft | undefined;
+  readonly replacement: Replacement | undefined;
   /** Clock.monotonicMs() of the swap, if the new file has stayed in place. */
   readonly swappedAtMs: number | undefined;
   /** See `Condition`. */

@@ -55,8 +55,8 @@ export function terminal({ write, color, cwd }: TerminalOptions): (event: Render
       }
       case 'unchanged':
       case 'applied':
-      case 'unsettled':
-      case 'settled':
+      case 'pending':
+      case 'processed':
       case 'complete':
         // Summed up by `ready`, or shown for each file.
         return;

@@ -77,7 +77,8 @@ export function logStrategy(proof: Proof & { type: 'log' }, spec: ServiceSpec, h
         // The journal is read from the same point each time.
         const inJournal = startSearch('journal');
         inJournal.add(findEntries(await journal(sinceMs), proof));
-        // A service that logs only to its file still has its standard error in the journal, without a history to judge it by.
+        // A service that logs only to its file still has its standard error in the journal, without a history
+        // to compare it with.
         const isJournalUsed = !hasLines || inJournal.success !== undefined;
         if (isJournalUsed && inJournal.failure !== undefined) return report('rejected', inJournal.failure);
         const success = inFile.success ?? inJournal.success;

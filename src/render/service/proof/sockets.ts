@@ -4,7 +4,7 @@ import type { ProofStrategy } from './strategy.js';
 
 /**
  * Verifies the reload of a service that reopens its listening sockets when it loads a new configuration. Only TCP
- * counts: a UDP server socket can't be told from one that is waiting for a DNS response.
+ * counts: a UDP server socket can't be distinguished from one that is waiting for a DNS response.
  */
 export function socketsStrategy(host: Host): ProofStrategy {
   const tcpListeners = async (main: ProcessInfo): Promise<readonly Listener[]> =>

@@ -18,7 +18,7 @@ export interface SrvCluster {
   readonly ownUrl: string;
 }
 
-interface Target {
+interface PeerAddress {
   readonly hostPort: string;
   readonly url: string;
 }
@@ -56,14 +56,14 @@ export async function findSrvUrls(domain: string, suffix: string, dns: Dns): Pro
   return (await listTargets(domain, suffix, dns)).map(({ url }) => url);
 }
 
-async function listTargets(domain: string, suffix: string, dns: Dns): Promise<readonly Target[]> {
+async function listTargets(domain: string, suffix: string, dns: Dns): Promise<readonly PeerAddress[]> {
   const recordName = (service: string): string =>
     `_${service}${suffix === '' ? '' : `-${suffix}`}._tcp.${domain.replace(/\.$/, '')}`;
   const services = [
     { scheme: 'https', record: recordName('etcd-server-ssl') },
     { scheme: 'http', record: recordName('etcd-server') },
   ];
-  const targets: Target[] = [];
+  const targets: PeerAddress[] = [];
   for (const { scheme, record } of services) {
     for (const { host, port } of await lookupSrv(dns, record)) {
       targets.push({ hostPort: `${host}:${port}`, url: `${scheme}://${host}:${port}` });
@@ -94,10 +94,10 @@ async function lookupSrv(dns: Dns, record: string): Promise<readonly SrvTarget[]
 
 /** The target with one of this member's URLs or, failing that, with the same scheme, port and IP address. */
 async function findOwnTarget(
-  targets: readonly Target[],
+  targets: readonly PeerAddress[],
   peerUrls: readonly string[],
   dns: Dns,
-): Promise<Target | undefined> {
+): Promise<PeerAddress | undefined> {
   const listed = targets.find(({ url }) => peerUrls.includes(url));
   if (listed !== undefined) return listed;
   const ownUrls = await Promise.all(peerUrls.map((url) => resolveUrl(url, dns)));

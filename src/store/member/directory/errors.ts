@@ -15,12 +15,12 @@ export function removedError(id: bigint): ConfetdError {
 }
 
 /**
- * The error of a member whose data directory lacks something that it has acknowledged. `evidence` says how that is
+ * The error of a member whose data directory lacks something that it has acknowledged. `symptom` says how that is
  * known.
  */
-export function staleDirectoryError(id: bigint, evidence: string): ConfetdError {
+export function staleDirectoryError(id: bigint, symptom: string): ConfetdError {
   return new ConfetdError(
     'data_dir',
-    `the data directory is older than what this member (${formatId(id)}) has acknowledged: ${evidence}. It was restored from an earlier copy, or the disk has lost confirmed writes; continuing could lose data. The other members have everything: ${replacementAdvice(id)}`,
+    `the data directory is older than what this member (${formatId(id)}) has acknowledged: ${symptom}. It was restored from an earlier copy, or the disk has lost confirmed writes; continuing could lose data. The other members have everything: ${replacementAdvice(id)}`,
   );
 }

@@ -124,7 +124,7 @@ export class Membership {
         return await this.#sendToLeader(change);
       } catch (error) {
         if (codeOf(error) !== 'unavailable') throw error;
-        // After a linearizable read, whatever a former leader has proposed is either applied here or lost for good.
+        // After a linearizable read, whatever a previous leader has proposed is either applied here or lost for good.
         if (!hasTakenEffect()) await loop.readIndex().catch(() => Promise.reject(error));
         if (hasTakenEffect()) {
           const members = cluster.members();

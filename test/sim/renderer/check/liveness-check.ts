@@ -11,7 +11,7 @@ import { codeOf, describeStatus } from './answer-check.js';
 
 /** The longest backoff is an hour. */
 const RECOVERY_MS = 3 * 3_600_000;
-/** Pacing, splay and rollouts delay a change, but no backoff may. */
+/** Rate limits, splay and rollouts delay a change, but no backoff may. */
 const CHANGE_MS = 55_000;
 /** The reasons that, by design, last until an operator acts or something changes. */
 const NEED_OPERATOR: readonly ReasonName[] = [

@@ -47,7 +47,7 @@ test.each(['host', 'member'])(
       render: { status: async () => RenderStatusResponse.fromPartial({}) },
       log: silentLog,
     });
-    reports.onEvent({ type: 'settled', revision: 5 });
+    reports.onEvent({ type: 'processed', revision: 5 });
     await clock.advance(600_000);
     expect({ isPresent, reads }).toEqual({ isPresent: false, reads: 1 });
     if (other === 'host') hosts++;

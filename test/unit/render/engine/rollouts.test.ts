@@ -118,7 +118,9 @@ it.each([
     .start(resource('x', settings));
   await rig.put({ '/a': '2' });
   expect(rig.status('x')).toMatchObject({ state: 'pending', waiting });
-  expect(rig.events.filter(({ type }) => type.endsWith('settled')).at(-1)).toEqual({ type: 'unsettled' });
+  expect(rig.events.filter(({ type }) => type === 'pending' || type === 'processed').at(-1)).toEqual({
+    type: 'pending',
+  });
 });
 
 it('a file that was rejected before doesn’t halt the rollout of another one', async () => {

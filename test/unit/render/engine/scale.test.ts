@@ -49,7 +49,7 @@ async function stepsWith(items: number, more: Partial<Resource>): Promise<Record
     const revision = await rig.put({ [`/sites/${name}/port`]: value });
     const steps = total() - before;
     expect(rig.out(name)).toBe(value);
-    expect(rig.events.findLast(({ type }) => type === 'settled')).toMatchObject({ revision });
+    expect(rig.events.findLast(({ type }) => type === 'processed')).toMatchObject({ revision });
     return steps;
   };
   const steps = { changedKey: await stepsOf('s7', '81'), newItem: await stepsOf('site', '82') };

@@ -14,9 +14,9 @@ import type { StreamMethods } from '../../../methods/method.js';
 import type { OpenStream, StreamCall, StreamContext, StreamHandler } from '../../call.js';
 import { codeName, toGrpcStatus } from '../../status.js';
 import { EventCache } from './encoding.js';
-import { Pacer } from './pacing.js';
 import { PROGRESS_INTERVAL_MS, WatchProgress } from './progress.js';
 import { type SubscriptionOwner, WatchOutput, WatchSubscription } from './subscription.js';
+import { Throttle } from './throttle.js';
 
 /** The watch_id of responses that belong to no watcher. */
 const NO_WATCHER = -1n;
@@ -35,7 +35,7 @@ type CreateWatcher = Awaited<ReturnType<Authorization['authorize']>>;
 interface WatchStreamDeps {
   readonly context: StreamContext;
   readonly events: EventCache;
-  readonly pacer: Pacer;
+  readonly throttle: Throttle;
   readonly progressIntervalMs: number;
 }
 
@@ -61,7 +61,7 @@ export function watchHandler(
   const deps: WatchStreamDeps = {
     context,
     events: new EventCache(),
-    pacer: new Pacer(context.clock),
+    throttle: new Throttle(context.clock),
     progressIntervalMs: options.progressIntervalMs ?? PROGRESS_INTERVAL_MS,
   };
   return (call) => new WatchStream(deps, call, method);
@@ -71,7 +71,7 @@ export function watchHandler(
 class WatchStream implements SubscriptionOwner, StreamHandler<WatchRequest> {
   readonly output: WatchOutput;
   readonly events: EventCache;
-  readonly pacer: Pacer;
+  readonly throttle: Throttle;
   readonly #context: StreamContext;
   readonly #call: StreamCall<Buffer>;
   readonly #progress: WatchProgress;
@@ -91,7 +91,7 @@ class WatchStream implements SubscriptionOwner, StreamHandler<WatchRequest> {
     this.#context = context;
     this.#call = call;
     this.events = deps.events;
-    this.pacer = deps.pacer;
+    this.throttle = deps.throttle;
     this.output = new WatchOutput(call, context.limits.watchBufferBytes);
     this.#progress = new WatchProgress(context.clock, deps.progressIntervalMs, {
       subscriptions: () => this.#subscriptions.values(),

@@ -1,7 +1,7 @@
 import type { WatchBatch, Watcher, WatchSink, WatchSpec } from '../../../../store/mvcc/index.js';
 import type { StreamCall } from '../../call.js';
 import { type EventCache, encodeWatchId, joinResponse } from './encoding.js';
-import type { PacedWatcher, Pacer, Round } from './pacing.js';
+import type { Round, Throttle, ThrottledWatcher } from './throttle.js';
 
 /** Merged events are sent when they reach this size. */
 const MERGE_BYTES = 64 * 1024;
@@ -20,7 +20,7 @@ export interface SubscriptionSpec {
 export interface SubscriptionOwner {
   readonly output: WatchOutput;
   readonly events: EventCache;
-  readonly pacer: Pacer;
+  readonly throttle: Throttle;
   /** Returns the encoded response header for a revision. */
   header(revision: number): Buffer;
   /** The subscription has buffered events, and must be flushed before the event loop continues. */
@@ -32,10 +32,10 @@ export interface SubscriptionOwner {
 
 /**
  * One watch ID of a Watch stream: converts the revisions that the store's watcher delivers to responses. Newly
- * committed (live) revisions are sent immediately, unless the {@link Pacer} defers them. Deferred revisions, and those
+ * committed (live) revisions are sent immediately, unless the {@link Throttle} defers them. Deferred revisions, and those
  * that are replayed from history, are merged to reduce the number of responses.
  */
-export class WatchSubscription implements WatchSink, PacedWatcher {
+export class WatchSubscription implements WatchSink, ThrottledWatcher {
   readonly spec: SubscriptionSpec;
   /** Set by the stream right after the watcher has been created. */
   watcher: Watcher | undefined;
@@ -88,7 +88,7 @@ export class WatchSubscription implements WatchSink, PacedWatcher {
   #pace({ revision, committedAtMs }: WatchBatch): boolean {
     if (committedAtMs === undefined || this.#isDeferred || this.#buffered.length > 0) return false;
     this.#isDeferred = this.#round?.defer(this, committedAtMs) === true;
-    if (!this.#isDeferred) this.#round = this.#owner.pacer.join(revision, committedAtMs);
+    if (!this.#isDeferred) this.#round = this.#owner.throttle.join(revision, committedAtMs);
     return !this.#isDeferred;
   }
 

@@ -2,11 +2,11 @@ import { expect, test } from 'vitest';
 import { WatchResponse } from '../../../../../../src/proto/generated/etcd_rpc.js';
 import type { StreamCall } from '../../../../../../src/server/grpc/call.js';
 import { EventCache } from '../../../../../../src/server/grpc/services/watch/encoding.js';
-import { Pacer } from '../../../../../../src/server/grpc/services/watch/pacing.js';
 import {
   WatchOutput,
   WatchSubscription,
 } from '../../../../../../src/server/grpc/services/watch/subscription.js';
+import { Throttle } from '../../../../../../src/server/grpc/services/watch/throttle.js';
 import type { StoreEvent, WatchBatch } from '../../../../../../src/store/mvcc/types.js';
 import { ManualClock } from '../../../../render/engine/rig.js';
 
@@ -23,7 +23,7 @@ test('replays a revision with more events than a call can have arguments', () =>
     {
       output: new WatchOutput(call as StreamCall<Buffer>, 1_000),
       events: new EventCache(),
-      pacer: new Pacer(new ManualClock()),
+      throttle: new Throttle(new ManualClock()),
       header: () => Buffer.alloc(0),
       scheduleFlush() {},
       onStalled() {},

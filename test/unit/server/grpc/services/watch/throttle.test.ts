@@ -12,7 +12,7 @@ import { ManualClock } from '../../../../render/engine/rig.js';
 /** The pause after a response to each of 500 watchers. */
 const PAUSE_MS = 5;
 
-describe('the pacing of watch responses', () => {
+describe('the throttling of watch responses', () => {
   let clock: ManualClock;
   let watchers: { key: string; sink: WatchSink }[];
   let open: ReturnType<typeof watchHandler>;

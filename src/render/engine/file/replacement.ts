@@ -17,7 +17,7 @@ export interface Desired {
 }
 
 /** A file that differs, with all that is needed to replace it. */
-export interface Draft {
+export interface Replacement {
   readonly file: ManagedFile;
   /** That of the file, with the role and the checks of this change. */
   readonly resource: Resource;

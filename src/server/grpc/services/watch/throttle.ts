@@ -12,7 +12,7 @@ const MAX_PAUSE_MS = 10;
 /** A smaller round is followed by no pause, because a timer would take much longer than its responses. */
 const MIN_RESPONSES = 50;
 
-export interface PacedWatcher {
+export interface ThrottledWatcher {
   /** The pause is over: the watcher must send its deferred events, as a part of this round. */
   sendDeferred(round: Round): void;
 }
@@ -22,7 +22,7 @@ export class Round {
   readonly #clock: Clock;
   readonly #startMs: number;
   #responses = 0;
-  readonly #deferred = new Set<PacedWatcher>();
+  readonly #deferred = new Set<ThrottledWatcher>();
 
   constructor(clock: Clock, startMs: number) {
     this.#clock = clock;
@@ -36,7 +36,7 @@ export class Round {
   }
 
   /** Returns whether a watcher of this round must wait with its next response. If so, it is called at the end of the pause. */
-  defer(watcher: PacedWatcher, committedAtMs: number): boolean {
+  defer(watcher: ThrottledWatcher, committedAtMs: number): boolean {
     if (this.#responses < MIN_RESPONSES) return false;
     // A large revision is delivered some time after its commit, which may therefore precede this round.
     const elapsedMs = Math.max(0, committedAtMs - this.#startMs);
@@ -55,7 +55,7 @@ export class Round {
 }
 
 /** Groups the responses to newly committed revisions into rounds. All streams of a server share one. */
-export class Pacer {
+export class Throttle {
   readonly #clock: Clock;
   #latest: { readonly revision: number; readonly round: Round } | undefined;
 

@@ -5,7 +5,7 @@ import {
   endReload,
   NO_LOOP,
   reloadDelay,
-} from '../../../../../src/render/engine/core/pacing.js';
+} from '../../../../../src/render/engine/core/rate-limiter.js';
 import { change, NOW, POLICY } from './fixtures.js';
 
 describe('reloadDelay', () => {
