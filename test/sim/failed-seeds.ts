@@ -159,4 +159,14 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'crashes',
     bug: 'the simulated database opened with an unsynced batch, which a power loss then undid; LMDB never does',
   },
+  {
+    seed: 17_985_002_791_768,
+    profile: 'renderer',
+    bug: 'items that joined a group while it finished its journal made it reload the service of another group',
+  },
+  {
+    seed: 17_985_002_793_146,
+    profile: 'renderer',
+    bug: 'the same reload loaded a file that the other group had swapped, but not yet verified',
+  },
 ];

@@ -162,7 +162,7 @@ export class Reconcile {
     const entries = [...this.#transaction.entries.values()];
     await Promise.all(entries.map(({ dest }) => records.of(dest).load()));
     const files = entries.flatMap(({ dest }) => this.#members.get(dest) ?? []);
-    const isRegrouped = files.some(({ resource }) => groupKeyOf(resource) !== this.#key);
+    const isRegrouped = files.some(({ resource }) => !this.#owns(resource));
     const isResumable =
       files.length === entries.length &&
       !isRegrouped &&
@@ -476,7 +476,7 @@ export class Reconcile {
   #reloader(replacements: readonly Replacement[]): Reloader {
     const reloader = this.#deps.activator.reloaderOf([
       ...replacements.map(({ file }) => file.resource),
-      ...this.#members.resources,
+      ...this.#members.resources.filter((resource) => this.#owns(resource)),
     ]);
     assert(reloader !== undefined, `nothing reloads the group ${this.#key}`);
     return reloader;
@@ -484,7 +484,17 @@ export class Reconcile {
 
   /** The reload of a paused file waits until it is resumed. */
   #dueReloads(): readonly ManagedFile[] {
-    return [...this.#members.dueReloads].filter(({ dest }) => this.#deps.pauses.reason(dest) === undefined);
+    return [...this.#members.dueReloads].filter(
+      ({ dest, resource }) => this.#owns(resource) && this.#deps.pauses.reason(dest) === undefined,
+    );
+  }
+
+  /**
+   * False for a file that conf.d has moved elsewhere, and that is a member only until the journal is finished. It may
+   * join at any step of the recovery. Its reload is left to its new group, which may be reloading that service now.
+   */
+  #owns(resource: Resource): boolean {
+    return groupKeyOf(resource) === this.#key;
   }
 
   #markAffected(files: Iterable<ManagedFile>): void {
