@@ -92,6 +92,9 @@ async function startUnit(unit: Unit, task: StartTask, signal: AbortSignal): Prom
   const denial = ok ? undefined : describeDenial(output);
   if (denial !== undefined) return { ok, text: `${text}: ${denial}`, output, isDenied: true };
   if (!ok) return { ok, text, output };
+  // If the command coincides with a scheduled automatic restart, systemd counts it as one (observed with version 252).
+  // That count would be taken for a crash with the current files.
+  if (unit.state === 'activating') await resetStartLimit(unit, host, signal);
   const main = await waitForMain(task, PID_FILE_TIMEOUT_MS, signal);
   if (main !== undefined) return { ok, text, output, main };
   return { ok: (await findUnit(spec, host, signal))?.state === 'active', text, output };

@@ -139,6 +139,28 @@ describe('a service that isn’t running', () => {
     expect(steps(result)[0]).toBe('+ start: systemctl restart -- web.service: exit 0');
   });
 
+  test('isn’t blamed for an automatic restart that was already scheduled when it was started', async () => {
+    host.systemd = true;
+    setSpec({ ...webSpec, unit: 'web.service' });
+    let restarts = 0;
+    host.commands.set(
+      'systemctl show --property=LoadState,ActiveState,MainPID,PIDFile,UnitFileState,SubState,NRestarts,TriggeredBy -- web.service',
+      () => ({ output: 'MainPID=0\nLoadState=loaded\nActiveState=activating\nSubState=auto-restart\n' }),
+    );
+    host.commands.set('systemctl reset-failed -- web.service', () => {
+      restarts = 0;
+      return {};
+    });
+    host.commands.set('systemctl restart -- web.service', () => {
+      restarts++;
+      web.start();
+      return {};
+    });
+    web.crash();
+    expect(await apply('second')).toMatchObject({ status: 'active' });
+    expect(restarts).toBe(0);
+  });
+
   test('isn’t started or restarted while systemd is unresponsive', async () => {
     host.systemd = true;
     setSpec({ ...webSpec, unit: 'web.service', reload: 'restart' });
