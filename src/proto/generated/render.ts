@@ -535,7 +535,7 @@ export interface HookStatus {
   /** The number of changes that it has yet to process. */
   backlog: number;
   /**
-   * Since the renderer's start: its runs on this host, those that failed, how often it was told that changes may be
+   * Since the renderer's start: its runs on this host, those that failed, how often it learned that changes may be
    * missing, and the changes that an operator has skipped.
    */
   runs: number;

@@ -1,4 +1,4 @@
-/** A shorter value can't be told from the rest of a message. */
+/** A shorter value can't be distinguished from the rest of a message. */
 const MIN_VALUE_LENGTH = 4;
 /** From this length on, a value is found inside of a word too, and each word of a value is hidden by itself. */
 const LONG_LENGTH = 8;
