@@ -169,4 +169,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'renderer',
     bug: 'the same reload loaded a file that the other group had swapped, but not yet verified',
   },
+  {
+    seed: 17_985_034_789_247,
+    profile: 'renderer',
+    bug: 'the reload after a rollback left out a file whose edit it had dropped, and was repeated for that file',
+  },
 ];

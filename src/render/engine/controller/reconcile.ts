@@ -331,6 +331,8 @@ export class Reconcile {
   async #rollBack(dests: readonly string[]): Promise<Event> {
     const { pauses, reporter } = this.#deps;
     await this.#transaction.rollBack(dests, (dest) => pauses.reason(dest) !== undefined);
+    // A rollback that drops an edit makes a reload due. If one follows now, it must include the file, or it is repeated.
+    this.#markAffected(dests.flatMap((dest) => this.#members.get(dest) ?? []));
     if (this.#failedCommand !== undefined) reporter.emit({ type: 'restored', dests, ...this.#failedCommand });
     return { type: 'RolledBack' };
   }
