@@ -1,4 +1,4 @@
-// Turns the TLS flags into the certificates of listeners and of outgoing connections.
+// Converts the TLS flags to the certificates of listeners and of outgoing connections.
 import { parseUnixUrl } from '../../lib/index.js';
 import { nodeTlsOptions, openTls } from '../../render/backends/index.js';
 import {

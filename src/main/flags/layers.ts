@@ -1,4 +1,4 @@
-// Turns --backend, and the flags of the backends, into layers.
+// Converts --backend, and the flags of the backends, to layers.
 
 import type { FlagValues, Origin } from '../../lib/flags/index.js';
 import { ConfetdError } from '../../lib/index.js';

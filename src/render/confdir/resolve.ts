@@ -130,7 +130,7 @@ function withoutDuplicateKeys(registers: readonly Register[], problems: Problem[
 }
 
 /**
- * Turns the warning about a missing or empty conf.d into an error. If it had files before, a mistake or an unmounted
+ * Raises the warning about a missing or empty conf.d to an error. If it had files before, a mistake or an unmounted
  * volume is more likely than a request to render nothing.
  */
 function emptyDirectoryError(problem: Problem): Problem {

@@ -19,7 +19,7 @@ export interface HookFeedOptions {
 type Version = number | string;
 
 /**
- * Turns the snapshots and changes of a subscription into the events of one hook: each change after its checkpoint, once
+ * Converts the snapshots and changes of a subscription to the events of one hook: each change after its checkpoint, once
  * and in order. Where the source can't supply them, the feed reports a gap, with the changes that a snapshot reveals.
  */
 export class HookFeed implements Omit<SourceListener, 'connected' | 'disconnected'> {

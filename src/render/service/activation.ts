@@ -174,7 +174,7 @@ export class Activation {
     );
   }
 
-  /** Some services complain at a reload about a setting that takes a restart. That is no fault of the file. */
+  /** Some services log an error at a reload for a setting that takes a restart. That is no fault of the file. */
   async #isExpectedRejection(load: Load, { status, notified }: AttemptResult): Promise<boolean> {
     const isOfReload = status === 'rejected' && notified && this.steps.at(-1)?.type !== 'probe';
     return isOfReload && this.#isPartial(load) && this.#hasSurvived();

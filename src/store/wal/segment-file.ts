@@ -64,7 +64,7 @@ export interface Tail {
 }
 
 /**
- * Turns a prepared file into a segment: writes the encoder's batch as its header, then renames it, making each step
+ * Converts a prepared file to a segment: writes the encoder's batch as its header, then renames it, making each step
  * durable before the next. So a file with a segment's name always has a complete header, and all records before it are
  * durable.
  */

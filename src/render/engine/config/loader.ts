@@ -31,7 +31,7 @@ export interface LoaderDeps {
   readonly onLoaded: () => void;
 }
 
-/** Turns conf.d, and the items that the keys yield for each `for_each`, into definitions, one update at a time. */
+/** Converts conf.d, and the items that the keys yield for each `for_each`, to definitions, one update at a time. */
 export class Loader {
   readonly #deps: LoaderDeps;
   readonly #mutex = new Mutex();

@@ -7,7 +7,7 @@ import type { Range } from '../keys/changes.js';
 /** What happened to changes at one destination. */
 export interface Outcome {
   readonly dest: string;
-  /** The revisions whose changes it settles. */
+  /** The revisions whose changes it has processed. */
   readonly range: Range;
   /** Revision of the render. */
   readonly revision: number;

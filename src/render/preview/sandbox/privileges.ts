@@ -5,7 +5,7 @@ const NOT_EXECUTABLE = 126;
 
 /**
  * Whether a program has given up because the system denied it something, such as its PID file or port 80. Only the end
- * of its output counts: nginx also complains about a log that it can't open, and then goes on to find a real error.
+ * of its output counts: nginx also reports a log that it can't open, and then goes on to find a real error.
  */
 export function wasDenied(result: CommandResult): boolean {
   return endsWith(result, /Permission denied|Operation not permitted/i);

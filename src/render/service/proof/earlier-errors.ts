@@ -20,8 +20,8 @@ export function findEntries(log: string, { loaded, refused }: Proof & { type: 'l
 }
 
 /**
- * What a service complained about when it loaded its files earlier. A log doesn't show where one load ends and the next
- * begins: some services complain before the line that says that they have loaded the files, and others after it. But
+ * The errors that a service logged when it loaded its files earlier. A log doesn't show where one load ends and the next
+ * begins: some services log them before the line that says that they have loaded the files, and others after it. But
  * the same error is always on the same side of that line, so it is looked for only there.
  */
 export class EarlierErrors {

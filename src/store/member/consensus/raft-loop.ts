@@ -229,7 +229,7 @@ export class RaftLoop {
     this.#idleIfPossible(nowMs);
   }
 
-  /** Postpones the next tick to the first deadline of a task, if the loop itself needs none. */
+  /** Delays the next tick until the first deadline of a task, if the loop itself needs none. */
   #idleIfPossible(nowMs: number): void {
     const { options, store } = this.#deps;
     // The log can be truncated only when the state is on disk.

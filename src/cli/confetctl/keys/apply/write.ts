@@ -32,7 +32,7 @@ export function transactionLimits(maxOps: number, maxRequestBytes: number): Tran
   return { maxOps, maxBytes: (maxRequestBytes || DEFAULT_REQUEST_BYTES) - REQUEST_OVERHEAD_BYTES };
 }
 
-/** Turns a plan into transactions. Fails if its changes need more than one, unless `allowsBatches`. */
+/** Converts a plan to transactions. Fails if its changes need more than one, unless `allowsBatches`. */
 export function toTransactions(plan: Plan, limits: TransactionLimits, allowsBatches: boolean): Transactions {
   const noneAdded = plan.pruned.map(({ key, rangeEnd }) =>
     condition({ ...createdAt(key, plan.revision + 1), rangeEnd, result: Compare_CompareResult.Less }),
