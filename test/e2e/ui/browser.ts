@@ -51,6 +51,8 @@ export async function openPage(url: string, options: BrowserContextOptions = {})
   return {
     page,
     async [Symbol.asyncDispose]() {
+      // A route handler that is still running when the page closes would fail with an unhandled rejection.
+      await page.unrouteAll({ behavior: 'wait' });
       await context.close();
       expect(errors).toEqual([]);
     },
