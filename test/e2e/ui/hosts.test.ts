@@ -101,15 +101,18 @@ describe.skipIf(CHROMIUM === undefined)('the page of a single member', () => {
     await reconnect();
     let loads = 0;
     page.on('load', () => loads++);
+    // This comes first, because an earlier request for the script may still be on its way.
+    await page.evaluate("document.body.append(document.createElement('textarea'))");
     await page.route('**/ui/page.js', async (route) => {
       const response = await route.fetch();
       await route.fulfill({ response, headers: { ...response.headers(), etag: '"newer"' } });
     });
-    await page.evaluate("document.body.append(document.createElement('textarea'))");
+    await reconnect();
+    // The page may not have handled the first response yet.
     await reconnect();
     expect(loads).toBe(0);
-    await page.evaluate("document.querySelector('textarea').remove()");
-    await reconnect();
+    // One call, because the page may reload at any time once the textarea is gone.
+    await page.evaluate("document.querySelector('textarea').remove(); dispatchEvent(new Event('online'))");
     await expect.poll(() => loads, POLL_OPTIONS).toBe(1);
   });
 
