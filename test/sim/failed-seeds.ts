@@ -174,4 +174,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'renderer',
     bug: 'the reload after a rollback left out a file whose edit it had dropped, and was repeated for that file',
   },
+  {
+    seed: 17_985_184_412_771,
+    profile: 'renderer',
+    bug: 'the backoff grew only with each round of batches, so five files kept reloading a service that was down',
+  },
 ];

@@ -5,8 +5,8 @@
  * 1. New changes are tried without the suspects, so that a broken file delays no other.
  * 2. If they fail too, all suspects are tried together at once. That applies a certificate and its key.
  * 3. After that, a round of retries bisects the suspects, and then leaves out one at a time.
- * 4. Rounds are repeated with a backoff, but a file that the service has rejected gets another round only after
- *    something else has changed.
+ * 4. Rounds are repeated, and from the second one on the backoff grows with each batch: the cause is then probably not
+ *    in the files. A file that the service has rejected gets another round only after something else has changed.
  */
 import { type Backoff, backoffMs } from '../../../lib/index.js';
 import type { Reason } from './reasons.js';
@@ -32,8 +32,8 @@ export interface Retries {
   /** The batches that the round has tried, and whether it has come to leaving out one suspect at a time. */
   readonly tried: number;
   readonly isBisected: boolean;
-  /** Rounds since the last progress. */
-  readonly rounds: number;
+  /** The batches that have failed in repeated rounds since the last progress. Undefined during the first round. */
+  readonly repeats: number | undefined;
   /** Rejections since the last one of a new change, and the time of the latest. */
   readonly rejections: number;
   readonly rejectedAtMs: number;
@@ -61,7 +61,7 @@ export const NO_RETRIES: Retries = {
   dueAtMs: Number.POSITIVE_INFINITY,
   tried: 0,
   isBisected: false,
-  rounds: 0,
+  repeats: undefined,
   rejections: 0,
   rejectedAtMs: Number.NEGATIVE_INFINITY,
 };
@@ -97,14 +97,15 @@ export function afterFailure(known: Retries, attempt: Attempt, failure: Failure,
   if (isRetry && !known.isJointDue) {
     const [head, ...rest] = known.queue;
     const queue = head?.splits === true ? [...rest, ...halves] : rest;
-    return schedule({ ...retries, queue, tried: known.tried + 1 }, 'backoff', at);
+    const repeats = known.repeats === undefined ? undefined : known.repeats + 1;
+    return schedule({ ...retries, queue, tried: known.tried + 1, repeats }, 'backoff', at);
   }
   if (!isRetry && suspects.size > changes.length) return { ...retries, isJointDue: true };
 
   // A round that has begun keeps its place and its time, or a file that keeps changing would starve the others.
   const begun = known.queue.filter(({ dests }) => dests.length < changes.length);
   const queue = distinct([...begun, ...halves]).slice(0, MAX_BATCHES);
-  const next = schedule({ ...retries, ...newRound(queue), rounds: 0 }, 'backoff', at);
+  const next = schedule({ ...retries, ...newRound(queue), repeats: undefined }, 'backoff', at);
   return begun.length === 0 ? next : { ...next, dueAtMs: Math.min(next.dueAtMs, known.dueAtMs) };
 }
 
@@ -112,7 +113,7 @@ export function afterSuccess(known: Retries, { changes, isRetry }: Attempt, at: 
   if (known.suspects.size === 0) return known;
   const dests = changes.map(({ dest }) => dest);
   const remaining = forget(
-    isRetry ? { ...known, isJointDue: false, tried: known.tried + 1, rounds: 0 } : known,
+    isRetry ? { ...known, isJointDue: false, tried: known.tried + 1, repeats: undefined } : known,
     dests,
     at,
   );
@@ -169,11 +170,10 @@ function reconsider(known: Retries, at: Moment): Retries {
 /** Moves on to the next part of the round, or to the next round, if the queue is empty. Sets the time of its head. */
 function schedule(known: Retries, when: 'now' | 'backoff', at: Moment): Retries {
   const retries = known.queue.length > 0 && known.tried < MAX_BATCHES ? known : refill(known);
-  const { suspects, queue, rounds, rejections, rejectedAtMs } = retries;
+  const { suspects, queue, repeats, rejections, rejectedAtMs } = retries;
   const [head] = queue;
   if (head === undefined) return { ...retries, dueAtMs: Number.POSITIVE_INFINITY };
-  const delayMs =
-    when === 'now' ? 0 : backoffMs(Math.max(0, rounds - 1), RETRY_BACKOFF, { float: () => at.random });
+  const delayMs = when === 'now' ? 0 : backoffMs(repeats ?? 0, RETRY_BACKOFF, { float: () => at.random });
   const isDisruptive = head.dests.some((dest) => suspects.get(dest)?.isRejected);
   const earliestMs = isDisruptive ? rejectedAtMs + backoffMs(rejections - 1, REJECTION_BACKOFF) : 0;
   return { ...retries, dueAtMs: Math.max(at.nowMs + delayMs, earliestMs) };
@@ -189,7 +189,7 @@ function refill(known: Retries): Retries {
   }
   const dests = all.filter((dest) => known.suspects.get(dest)?.isRejected === false);
   if (dests.length === 0) return { ...known, queue: [], isBisected: true };
-  return { ...known, ...newRound([{ dests, splits: true }]), rounds: known.rounds + 1 };
+  return { ...known, ...newRound([{ dests, splits: true }]), repeats: known.repeats ?? 0 };
 }
 
 function newRound(queue: readonly Batch[]): Pick<Retries, 'queue' | 'tried' | 'isBisected' | 'isJointDue'> {

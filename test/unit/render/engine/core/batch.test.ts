@@ -119,6 +119,25 @@ it('a failed verification is repeated after 1 to 60 s', () => {
   expect(new Search(isValid).change('bad').run(200_000).seconds).toEqual([0, 1, 3, 7, 15, 31, 63, 123, 183]);
 });
 
+it.each([
+  { files: 2, firstRound: 2 },
+  { files: 5, firstRound: 13 },
+  { files: 1_000, firstRound: 64 },
+])('after the first round, $files files that all fail back off as one does', ({ files, firstRound }) => {
+  const names = Array.from({ length: files }, (_, index) => `bad${index}`);
+  const { seconds } = new Search(isValid).change(...names).run(HOUR);
+  const delays = seconds.slice(1).map((second, index) => second - (seconds[index] ?? 0));
+  expect(delays.slice(0, firstRound + 8)).toEqual([...Array(firstRound).fill(1), 1, 2, 4, 8, 16, 32, 60, 60]);
+});
+
+it('a batch that succeeds after an outage resets the backoff', () => {
+  let isDown = true;
+  const search = new Search((files) => !isDown && isValid(files)).change('a', 'b', 'c', 'd', 'bad').run(HOUR);
+  isDown = false;
+  for (let second = 0; second < 600 && search.applied.size === 0; second++) search.run(1_000);
+  expect([...search.run(20_000).applied].sort()).toEqual(['a', 'b', 'c', 'd']);
+});
+
 it('a rejection is repeated only after another change, and a backoff', () => {
   const search = new Search(isValid, REJECTION).change('bad').run(HOUR);
   expect(search.tried).toEqual(['bad']);
