@@ -179,4 +179,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'renderer',
     bug: 'the backoff grew only with each round of batches, so five files kept reloading a service that was down',
   },
+  {
+    seed: 17_985_214_851_928,
+    profile: 'renderer',
+    bug: 'a shutdown did not wait until the end of an expired pause was saved',
+  },
 ];

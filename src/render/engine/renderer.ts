@@ -373,7 +373,7 @@ export class Renderer {
     const timer = this.#deps.clock.schedule(reloadTimeoutMs, () => this.#stopped.abort());
     await this.#feed.close();
     await this.idle();
-    await Promise.all([this.#retention.idle(), this.#poll]);
+    await Promise.all([this.#retention.idle(), this.#parts.pauses.idle(), this.#poll]);
     timer.cancel();
     this.#progress.close();
   }

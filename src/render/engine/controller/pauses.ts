@@ -97,6 +97,11 @@ export class Pauses {
     return true;
   }
 
+  /** Resolves when all changes so far are saved, or have failed to be. */
+  idle(): Promise<void> {
+    return this.#saving.idle();
+  }
+
   #save(): Promise<void> {
     return this.#saving.run(() =>
       this.#deps.directory.saveNote(NOTE, JSON.stringify(Object.fromEntries(this.#until))),

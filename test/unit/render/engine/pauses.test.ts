@@ -1,3 +1,4 @@
+import { EventEmitter, once } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { Rig, resource, sourceOf } from './rig.js';
 
@@ -47,6 +48,23 @@ describe('a paused destination', () => {
     await rig.clock.yield();
     await rig.renderer.idle();
     expect(both(rig)).toEqual(['2', '2']);
+  });
+
+  it('has the end of its pause saved before a shutdown resolves', async () => {
+    const rig = await rigOf();
+    await rig.renderer.pause('/out/x', 1_000);
+    await rig.renderer.idle();
+    const disk = new EventEmitter();
+    const rename = rig.files.rename.bind(rig.files);
+    rig.files.rename = async (from, to) => {
+      if (to === '/state/pauses') await once(disk, 'ready');
+      return rename(from, to);
+    };
+    await rig.advance(1_000);
+    const saved = rig.renderer.shutdown().then(() => rig.files.read('/state/pauses'));
+    await rig.clock.yield();
+    disk.emit('ready');
+    expect(String((await saved)?.content)).toBe('{}');
   });
 
   it('stays paused across a restart, and in a one-shot of the same state directory', async () => {
