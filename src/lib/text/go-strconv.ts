@@ -1,4 +1,4 @@
-import { byteText } from './byte-text.js';
+import { byteText, wellFormed } from './byte-text.js';
 /**
  * Go's strconv.Quote: a double-quoted Go literal with non-printable characters escaped. `ascii` also escapes all
  * non-ASCII characters.
@@ -57,10 +57,13 @@ export function parseBool(text: string): boolean | undefined {
   return undefined;
 }
 
-/** Go's strconv.Unquote, for double-quoted and raw literals; undefined if the escapes are malformed. */
+/**
+ * Go's strconv.Unquote, for double-quoted and raw literals; undefined if the escapes are malformed. Unescaped bytes
+ * that aren't UTF-8 are kept only in a raw literal, and otherwise become U+FFFD.
+ */
 export function unquote(literal: string): string | undefined {
-  const inner = literal.slice(1, -1);
-  if (literal.startsWith('`')) return inner.replaceAll('\r', '');
+  if (literal.startsWith('`')) return literal.slice(1, -1).replaceAll('\r', '');
+  const inner = wellFormed(literal.slice(1, -1));
   if (!inner.includes('\\')) return inner;
   let text = '';
   let bytes: number[] = [];
@@ -80,7 +83,7 @@ export function unquote(literal: string): string | undefined {
 
 /** Returns the code point of a Go character constant. */
 export function unquoteChar(literal: string): number | 'invalid syntax' | 'malformed' {
-  const char = readChar(literal, 1, "'");
+  const char = readChar(wellFormed(literal), 1, "'");
   if (char === undefined) return 'invalid syntax';
   return char.end === literal.length - 1 && literal.endsWith("'") ? char.code : 'malformed';
 }

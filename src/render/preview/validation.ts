@@ -1,5 +1,6 @@
 import { basename, extname, join } from 'node:path';
 import { messageOf, positionOf, systemCode } from '../../lib/index.js';
+import { byteText } from '../../lib/text/index.js';
 import { fileProblem, type Problem, type Resource } from '../confdir/index.js';
 import type { RenderDeps, RenderFiles } from '../engine/index.js';
 import { Templates } from '../engine/index.js';
@@ -75,7 +76,7 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
   for (const [file, includers] of resourcesByFile) {
     const content = (await files.read(file).catch(() => undefined))?.content;
     if (content !== undefined) {
-      const text = content.toString('utf8');
+      const text = byteText(content);
       const delimiters = includers.length > 0 ? includers[0]?.delimiters : likelyDelimiters(text, resources);
       problems.push(...(await referenceProblems(file, text, delimiters, includers)));
     } else if (includers.some(({ srcPath }) => srcPath !== file) && (await files.version(file)) === 'missing')

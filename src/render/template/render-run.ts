@@ -1,3 +1,4 @@
+import { byteLength } from '../../lib/text/index.js';
 import { isStoredPair, withKeys } from './error-keys.js';
 import { type FunctionContext, FunctionError } from './function.js';
 import { LookupTracker } from './lookups.js';
@@ -56,7 +57,7 @@ export abstract class RenderRun implements FunctionContext {
     try {
       const text = produce();
       // Earlier checks counted UTF-16 code units, each of which can take up to three bytes.
-      if (text.length * 3 > this.maxSize && Buffer.byteLength(text) > this.maxSize)
+      if (text.length * 3 > this.maxSize && byteLength(text) > this.maxSize)
         this.abort(this.#outputLimitMessage());
       // Callers keep the output in buffers, which V8's limit doesn't count.
       if (text.length > LARGE_VALUE_LENGTH) this.checkLimits();

@@ -59,15 +59,10 @@ async function badDirectory(directory: string): Promise<Readonly<Record<string, 
       templates: { 'pa.hbs': '{{> pb}}', 'pb.hbs': '{{> pa}}' },
       expected: /p[ab]\.hbs:1:\d+: .*(?:itself|nested partials)/,
     },
-    'not-utf8-go': {
-      lines: ['src = "latin1.tmpl"', out('not-utf8-go')],
-      templates: { 'latin1.tmpl': Buffer.from('one\ncaf\xe9', 'latin1') },
-      expected: /latin1\.tmpl, is not UTF-8: see line 2/,
-    },
-    'not-utf8-hbs': {
-      lines: ['src = "latin1.hbs"', out('not-utf8-hbs')],
-      templates: { 'latin1.hbs': Buffer.from('one\ncaf\xe9', 'latin1') },
-      expected: /latin1\.hbs:2:4: not UTF-8 text/,
+    'utf16-hbs': {
+      lines: ['src = "utf16.hbs"', out('utf16-hbs')],
+      templates: { 'utf16.hbs': Buffer.from('\ufeffone', 'utf16le') },
+      expected: /utf16\.hbs:1:4: .*zero byte/,
     },
     'src-outside': {
       lines: ['src = "../../etc/passwd"', out('src-outside')],

@@ -1,5 +1,5 @@
-import { isUtf8 } from 'node:buffer';
 import { systemError } from '../../../lib/index.js';
+import { bytesOf, byteText } from '../../../lib/text/index.js';
 import type { TemplateDisk } from '../../template/index.js';
 import type { RenderFiles } from '../disk/files.js';
 
@@ -24,7 +24,7 @@ export class TextDisk implements TemplateDisk {
   async open(path: string): ReturnType<TemplateDisk['open']> {
     const text = this.#texts.get(path);
     if (text === undefined) throw systemError('ENOENT', path);
-    const bytes = Buffer.from(text);
+    const bytes = bytesOf(text);
     return {
       size: async () => bytes.length,
       read: async (position, length) => bytes.subarray(position, position + length),
@@ -34,8 +34,8 @@ export class TextDisk implements TemplateDisk {
 }
 
 /**
- * Reads the files of a template. Directories, missing files and files that aren't text are omitted: a template may
- * list them without needing them. `known` caches what was read, by path.
+ * Reads the files of a template. Directories and missing files are omitted: a template may list them without needing
+ * them. `known` caches what was read, by path.
  */
 export async function readTexts(
   paths: readonly string[],
@@ -46,7 +46,7 @@ export async function readTexts(
   for (const path of paths) {
     if (!known.has(path)) {
       const content = (await files.read(path).catch(() => undefined))?.content;
-      known.set(path, content === undefined || !isUtf8(content) ? undefined : content.toString('utf8'));
+      known.set(path, content && byteText(content));
     }
     const text = known.get(path);
     if (text !== undefined) texts.set(path, text);

@@ -1,5 +1,6 @@
 import { messageOf, systemCode } from '../../../lib/index.js';
 import { readFile } from '../../../lib/io/index.js';
+import { byteText } from '../../../lib/text/index.js';
 import type { TemplateDisk } from '../types.js';
 
 /** Maximum number of files per template, counting all included files. */
@@ -7,18 +8,18 @@ export const MAX_FILES = 256;
 const MAX_FILE_BYTES = 4 * 1024 * 1024;
 
 /**
- * Reads a template file of at most 4 MiB. `createError` builds the error to throw from a reason that continues a
- * sentence after the file's path, such as "is larger than 4194304 bytes".
+ * Reads a template file of at most 4 MiB, in any encoding: see {@link byteText}. `createError` builds the error to throw
+ * from a reason that continues a sentence after the file's path, such as "is larger than 4194304 bytes".
  */
 export async function readTemplateFile(
   disk: TemplateDisk,
   path: string,
   createError: (reason: string, cause?: unknown) => Error,
-): Promise<Buffer> {
+): Promise<string> {
   const bytes = await readFile(disk, path).catch((error: unknown) => {
     const reason = systemCode(error) === 'ENOENT' ? 'there is no such file' : messageOf(error);
     throw createError(`can't be read: ${reason}`, error);
   });
   if (bytes.length > MAX_FILE_BYTES) throw createError(`is larger than ${MAX_FILE_BYTES} bytes`);
-  return bytes;
+  return byteText(bytes);
 }

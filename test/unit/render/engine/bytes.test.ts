@@ -28,7 +28,11 @@ beforeEach(() => {
 afterEach(() => rmSync(directory, { recursive: true }));
 
 /** What a template's file holds, by way of the real engines and the whole pipeline. */
-async function fileOf(extension: 'tmpl' | 'hbs', text: string, more: { outputFormat?: OutputFormat } = {}) {
+async function fileOf(
+  extension: 'tmpl' | 'hbs',
+  text: string | Buffer,
+  more: { outputFormat?: OutputFormat } = {},
+) {
   const source = new ManualSource();
   source.revision = 1;
   for (const [key, value] of Object.entries(VALUES)) source.keys.set(key, byteText(value));
@@ -42,7 +46,7 @@ async function fileOf(extension: 'tmpl' | 'hbs', text: string, more: { outputFor
   Object.assign(rig.deps, { engine: async () => engine });
   const resolver = nodeResolver;
   rig.resolve = (lookup) => resolver.resolve(lookup, new AbortController().signal);
-  rig.files.put(path, text);
+  rig.files.put(path, String(text));
   await rig.start(resource('t', { srcPath: path, src: `t.${extension}`, ...more }));
   const file = await rig.files.read('/out/t');
   return file?.content ?? rig.status('t').lastError;
@@ -106,6 +110,40 @@ describe('a key that isn’t UTF-8', () => {
     ['tmpl', '{{range ls "/odd"}}{{.}}={{getv (printf "/odd/%s" .)}}{{end}}'],
   ] as const)('is found, and printed byte for byte (.%s: %s)', async (extension, text) => {
     expect(await fileOf(extension, text)).toEqual(Buffer.from('\xff\xfe=odd', 'latin1'));
+  });
+});
+
+describe('a template that isn’t UTF-8', () => {
+  const latin1 = (text: string): Buffer => Buffer.from(text, 'latin1');
+
+  it.each([
+    ['tmpl', BYTES],
+    ['hbs', BYTES.subarray(1)],
+  ] as const)('has its text copied byte for byte (.%s)', async (extension, text) => {
+    expect(await fileOf(extension, text)).toEqual(text);
+  });
+
+  // The results for .tmpl are those of Go's text/template.
+  it.each([
+    ['tmpl', 'caf\xe9 {{/* \xe9 */}}\xa0 {{- 1}}', 'caf\xe9 \xa01'],
+    ['tmpl', '{{`caf\xe9`}} {{eq (getv "/latin1") `caf\xe9`}}', 'caf\xe9 true'],
+    ['tmpl', '{{"caf\xe9"}}', 'caf\xef\xbf\xbd'],
+    ['tmpl', '{{"\xe9\\n\\xe9"}}', '\xef\xbf\xbd\n\xe9'],
+    ['tmpl', "{{'\xe9'}}", '65533'],
+    ['tmpl', '\xe9{{include "part.tmpl"}}{{include (print "part" ".tmpl")}}', '\xe9\xfc\xfc'],
+    ['hbs', 'caf\xe9 {{! \xe9 }}\xa0 {{~getv "/none" "\xe8"}}', 'caf\xe9 \xa0\xe8'],
+    ['hbs', '\xe9{{> part}}', '\xe9\xfc'],
+  ] as const)('is rendered (.%s: %s)', async (extension, text, expected) => {
+    writeFileSync(join(directory, `part.${extension}`), latin1('\xfc'));
+    expect(await fileOf(extension, latin1(text))).toEqual(latin1(expected));
+  });
+
+  it.each([
+    ['\xe9\xe9{{index 1 1}}', 't.tmpl:1:4: executing'],
+    ['{{\xe9}}', "unrecognized character in action: U+FFFD '\ufffd'"],
+    ['{{end `\xe9\xe9\xe9\xe9`}}', 'unexpected "`\\xe9\\xe9\\xe9\\xe9`" in end'],
+  ])('has Go’s errors (%s)', async (text, expected) => {
+    expect(await fileOf('tmpl', latin1(text))).toContain(expected);
   });
 });
 

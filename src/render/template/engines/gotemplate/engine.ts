@@ -1,7 +1,5 @@
-import { isUtf8 } from 'node:buffer';
 import { basename } from 'node:path';
 import { ConfetdError, isWithin, messageOf, systemCode } from '../../../../lib/index.js';
-import { invalidUtf8Position } from '../../../../lib/text/index.js';
 import type { CompileOptions, Delimiters, Template, TemplateDisk, TemplateEngine } from '../../types.js';
 import { MAX_FILES, readTemplateFile } from '../files.js';
 import {
@@ -134,14 +132,12 @@ export class GoTemplateEngine implements TemplateEngine {
     }
   }
 
-  async #read(path: string, includedAt: IncludeCall | undefined): Promise<string> {
+  #read(path: string, includedAt: IncludeCall | undefined): Promise<string> {
     const createError = (reason: string, cause?: unknown): ConfetdError =>
       includedAt === undefined
         ? confdError(path, reason, cause)
         : includeError(includedAt, `${path} ${reason}`, cause);
-    const bytes = await readTemplateFile(this.#disk, path, createError);
-    if (!isUtf8(bytes)) throw createError(`is not UTF-8: see line ${invalidUtf8Position(bytes).line}`);
-    return bytes.toString('utf8');
+    return readTemplateFile(this.#disk, path, createError);
   }
 }
 

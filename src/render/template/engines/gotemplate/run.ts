@@ -1,5 +1,12 @@
 import type { ErrorPosition } from '../../../../lib/index.js';
-import { bytesOf, byteText, goQuote, hasLoneBytes, truncated } from '../../../../lib/text/index.js';
+import {
+  byteLength,
+  bytesOf,
+  byteText,
+  goQuote,
+  hasLoneBytes,
+  truncated,
+} from '../../../../lib/text/index.js';
 import { summaryAt } from '../../function.js';
 import { RenderRun } from '../../render-run.js';
 import type { RenderContext } from '../../types.js';
@@ -90,9 +97,7 @@ export class GoRun extends RenderRun {
     if (node === undefined) return new ExecError(`template: ${name}`, shown, cause);
     const { offset } = node;
     // The column counts bytes, starting at 0.
-    const column = Buffer.byteLength(
-      source.text.slice(source.text.lastIndexOf('\n', offset - 1) + 1, offset),
-    );
+    const column = byteLength(source.text.slice(source.text.lastIndexOf('\n', offset - 1) + 1, offset));
     const position = {
       file: source.name,
       line: lineAt(source.text, offset),

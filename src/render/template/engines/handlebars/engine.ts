@@ -1,5 +1,3 @@
-import { isUtf8 } from 'node:buffer';
-import { invalidUtf8Position } from '../../../../lib/text/index.js';
 import type { CompileOptions, Template, TemplateDisk, TemplateEngine } from '../../types.js';
 import { MAX_FILES, readTemplateFile } from '../files.js';
 import { LocationTable, type PartialReference, type SourceLocation, templateError } from './locations.js';
@@ -52,13 +50,10 @@ export class HandlebarsEngine implements TemplateEngine {
   }
 
   /** `includedAt` is the position that includes this file; undefined for the main file. */
-  async #read(path: string, includedAt: SourceLocation | undefined): Promise<string> {
+  #read(path: string, includedAt: SourceLocation | undefined): Promise<string> {
     const location = includedAt ?? { file: path, line: 1, column: 1, text: '' };
-    const bytes = await readTemplateFile(this.#disk, path, (reason, cause) =>
+    return readTemplateFile(this.#disk, path, (reason, cause) =>
       templateError(location, `${path} ${reason}`, cause),
     );
-    if (isUtf8(bytes)) return bytes.toString('utf8');
-    const invalidByte = { file: path, ...invalidUtf8Position(bytes), text: '' };
-    throw templateError(invalidByte, 'not UTF-8 text: save the template in that encoding');
   }
 }

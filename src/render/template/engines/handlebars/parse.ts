@@ -8,6 +8,13 @@ import { templateError } from './locations.js';
  * @throws {ConfetdError} `template`, with the position of the syntax error.
  */
 export function parseHandlebars(source: string, file: string): hbs.AST.Program {
+  // Handlebars' lexer rejects it without a reason.
+  const zeroAt = source.indexOf('\0');
+  if (zeroAt >= 0)
+    throw templateError(
+      { file, ...positionAt(source, zeroAt), text: '' },
+      "a Handlebars template can't contain a zero byte: if it is UTF-16, save it as UTF-8",
+    );
   const tooDeepAt = findExcessiveNesting(source);
   if (tooDeepAt !== undefined)
     throw templateError(

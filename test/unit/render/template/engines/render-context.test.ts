@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import type { Disk } from '../../../../../src/lib/io/disk.js';
 import { GoTemplateEngine } from '../../../../../src/render/template/engines/gotemplate/engine.js';
 import { HandlebarsEngine } from '../../../../../src/render/template/engines/handlebars/engine.js';
 import { readOnlyDisk, render, renderContext, renderError } from '../support.js';
@@ -51,21 +50,4 @@ describe('the item of a for_each', () => {
   it('is an error without a for_each', async () => {
     expect(await renderError('x {{@item}}')).toContain('t.hbs:1:5: @item is absent');
   });
-});
-
-it('a template that isn’t UTF-8 is rejected at its first invalid byte', async () => {
-  const bytes = Buffer.concat([Buffer.from('é\nab'), Buffer.from([0xff]), Buffer.from('{{x}}')]);
-  const disk: Disk = readOnlyDisk({ 't.hbs': '' });
-  const file = await disk.open('t.hbs', 'read');
-  const binary: Disk = {
-    ...disk,
-    open: async () => ({
-      ...file,
-      size: async () => bytes.length,
-      read: async (position, length) => bytes.subarray(position, position + length),
-    }),
-  };
-  await expect(new HandlebarsEngine(binary).compile('t.hbs', 'templates')).rejects.toThrow(
-    't.hbs:2:3: not UTF-8 text: save the template in that encoding',
-  );
 });

@@ -1,4 +1,4 @@
-import { goQuote } from '../../../../../lib/text/index.js';
+import { goQuote, wellFormed } from '../../../../../lib/text/index.js';
 import { sprintf } from '../../../fmt/printf.js';
 import type { Delimiters } from '../../../types.js';
 import { isKeyword, type Token, type TokenType } from './tokens.js';
@@ -212,5 +212,5 @@ function trimsRight(text: string, offset: number, closer: string): boolean {
 
 /** Formats a character like Go's %#U, such as `U+0040 '@'`. */
 function formatRune(char: string): string {
-  return sprintf('%#U', [char.codePointAt(0)]).text;
+  return sprintf('%#U', [wellFormed(char).codePointAt(0)]).text;
 }

@@ -1,4 +1,4 @@
-import { goQuote } from '../../../../../lib/text/index.js';
+import { byteLength, goQuote } from '../../../../../lib/text/index.js';
 
 /** Token types inside an action. Each keyword is a type of its own. */
 export type TokenType =
@@ -63,6 +63,6 @@ export function formatToken({ type, value }: Token): string {
   if (type === 'error') return value;
   if (isKeyword(type)) return `<${value}>`;
   // As in Go, the length is checked in bytes, but the text is truncated by code points.
-  if (Buffer.byteLength(value) > 10) return `${goQuote(Array.from(value).slice(0, 10).join(''))}...`;
+  if (byteLength(value) > 10) return `${goQuote(Array.from(value).slice(0, 10).join(''))}...`;
   return goQuote(value);
 }

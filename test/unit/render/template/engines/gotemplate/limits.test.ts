@@ -161,15 +161,6 @@ describe('files', () => {
     const file = { size: async () => bytes.length, read: async () => bytes, close: async () => {} };
     return new GoTemplateEngine({ open: async () => file } as unknown as Disk);
   };
-  test('a file that is not UTF-8 is rejected with its line', async () => {
-    const compiled = engineWithFile(Buffer.from('a\nb\nc\xff\n', 'latin1')).compile(
-      'templates/t.tmpl',
-      'templates',
-    );
-    await expect(compiled).rejects.toThrow(
-      'Unable to process template templates/t.tmpl, is not UTF-8: see line 3',
-    );
-  });
   test('a file that is too large is rejected', async () => {
     const compiled = engineWithFile(Buffer.alloc(5 * 1024 * 1024, 'x')).compile(
       'templates/t.tmpl',
