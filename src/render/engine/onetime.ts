@@ -4,6 +4,8 @@ import { type Resource, reservedDirectories } from '../confdir/index.js';
 import { assemble } from './assembly.js';
 import { Templates } from './config/templates.js';
 import { Controller } from './controller/controller.js';
+import { groupKeyOf } from './controller/members.js';
+import { type OrderedFile, orderOf } from './core/order.js';
 import { type State, stateOf } from './core/status.js';
 import type { RenderDeps } from './deps.js';
 import type { ManagedFile } from './file/managed-file.js';
@@ -80,14 +82,19 @@ export async function renderOnce(
   reporter.activity({ type: 'files', count: expanded.resources.length });
 
   const keys = { keys: mirror, outages: [] };
+  const deferred = new Set<string>();
   const controller = new Controller({
     ...parts,
     snapshot: () => keys,
     covers: () => true,
+    defersReload: (group) => deferred.has(group),
     onReconciled: () => {},
   });
-  controller.update(await definitions.replace(expanded.resources), undefined);
-  await controller.idle();
+  await reconcileInOrder(
+    controller,
+    controller.define(await definitions.replace(expanded.resources)),
+    deferred,
+  );
   // The service may have been restarted since an earlier run.
   await Promise.all([...controller.serviceGroups].map((group) => group.reviewNotInForce()));
   const managed = [...controller.files];
@@ -99,6 +106,62 @@ export async function renderOnce(
     ok: !hasProblems && files.every(({ state }) => state === 'UpToDate'),
     revision: snapshot.revision,
     files,
+  };
+}
+
+/** Takes the steps of {@link orderOf}. Keeps in `deferred` the groups whose reload has a step of its own, until then. */
+async function reconcileInOrder(
+  controller: Controller,
+  files: readonly ManagedFile[],
+  deferred: Set<string>,
+): Promise<void> {
+  let writes = 0;
+  /** The files whose check has failed, each with the number of writes before that. */
+  const failed = new Map<ManagedFile, number>();
+  const reconcile = async (batch: readonly ManagedFile[], request?: 'retry'): Promise<void> => {
+    controller.markDirty(batch, { trigger: 'configuration', request });
+    await controller.idle();
+    for (const file of batch) {
+      if (file.reason?.code === 'CheckFailed') failed.set(file, writes);
+      else failed.delete(file);
+    }
+    writes += batch.filter(({ history }) => history.entries[0]?.written).length;
+  };
+  // A check may have lacked a file that was written after it. Each round but the last has to write another one.
+  const repeatChecks = async (group?: string): Promise<void> => {
+    for (;;) {
+      const stale = [...failed].filter(([, before]) => before < writes).map(([file]) => file);
+      const due = stale.filter(({ resource }) => group === undefined || groupKeyOf(resource) === group);
+      if (due.length === 0) return;
+      await reconcile(due, 'retry');
+    }
+  };
+
+  const steps = orderOf(files.map((file) => ({ file, ...orderedFile(file.resource) })));
+  for (const step of steps) if (step.type === 'reload') deferred.add(step.group);
+  for (const step of steps) {
+    if (step.type === 'reconcile') {
+      await reconcile(step.files.map(({ file }) => file));
+      continue;
+    }
+    await repeatChecks(step.group);
+    deferred.delete(step.group);
+    controller.wake(step.group);
+    await controller.idle();
+  }
+  await repeatChecks();
+}
+
+function orderedFile(resource: Resource): OrderedFile {
+  const { name, item, checkCmd, verifyCmd, reloadCmd, service, groupName } = resource;
+  return {
+    resource: item?.of ?? name,
+    group: groupKeyOf(resource),
+    hasCommands: (checkCmd ?? verifyCmd ?? reloadCmd ?? service) !== undefined,
+    isSeparable:
+      (verifyCmd ?? service ?? groupName) === undefined &&
+      !resource.rollbackOnReloadFailure &&
+      resource.reloadSplayMs === 0,
   };
 }
 

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Rpc } from '../../compat/etcd/rpc.js';
 import { KINDS, type Server, startServer } from '../../compat/etcd/servers.js';
 import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { peer } from '../../support/peers.js';
 
 const TEMPLATE = `# {{#each (gets "/app/*") as |pair|}}{{base pair.key}}={{pair.value}} {{/each}}\n`;
 
@@ -150,3 +151,28 @@ describe('confetd --onetime', () => {
     expect(performance.now() - startMs).toBeLessThan(6_000);
   });
 });
+
+test.skipIf(peer('nginx') === undefined)(
+  'the first run of a confd setup succeeds, although the check of a file needs an earlier one',
+  async () => {
+    const directory = scratch();
+    const resource = (name: string, more = '') =>
+      `[template]\nsrc = "${name}.tmpl"\ndest = "${directory}/${name}"\nkeys = ["/app"]\nreload_cmd = "echo reload >> reloads"\n${more}`;
+    writeFiles(directory, {
+      'templates/events.conf.tmpl': 'events { worker_connections {{getv "/app/connections"}}; }\n',
+      'templates/nginx.conf.tmpl': 'pid nginx.pid;\nerror_log stderr;\ninclude events.conf;\n',
+      'conf.d/1-events.toml': resource('events.conf'),
+      'conf.d/2-main.toml': resource(
+        'nginx.conf',
+        `check_cmd = "${peer('nginx')} -t -p . -e stderr -c {{.src}}"`,
+      ),
+    });
+    const result = await runConfetd(['-onetime', '-backend', 'env', '-confdir', directory], {
+      cwd: directory,
+      env: { APP_CONNECTIONS: '64' },
+    });
+    expect(result.code, result.stderr).toBe(0);
+    expect(existsSync(join(directory, 'nginx.conf'))).toBe(true);
+    expect(readFileSync(join(directory, 'reloads'), 'utf8')).toBe('reload\n');
+  },
+);

@@ -92,7 +92,17 @@ export class Controller {
   }
 
   /** Adds, redefines and removes files. Callers that wait for a revision in `range` wait for them too. */
-  update({ changed, removed }: DefinitionUpdate, range: Range | undefined): void {
+  update(update: DefinitionUpdate, range: Range | undefined): void {
+    const known = new Set(update.changed.flatMap(({ resource }) => this.files.get(resource.dest) ?? []));
+    this.markDirty(
+      this.define(update),
+      { trigger: 'configuration', range },
+      (file) => !known.has(file) && this.#seemsCurrent(file),
+    );
+  }
+
+  /** Like {@link update}, but returns the changed files instead of marking them dirty. */
+  define({ changed, removed }: DefinitionUpdate): readonly ManagedFile[] {
     const touched = new Set<ReloadGroup>();
     const redefine = (file: ManagedFile, definition: Definition | undefined): void => {
       const group = this.#groupOf.get(file) as ReloadGroup;
@@ -105,7 +115,6 @@ export class Controller {
       const file = this.files.get(dest);
       if (file !== undefined) redefine(file, undefined);
     }
-    const added = new Set<ManagedFile>();
     const files = changed.map((definition) => {
       const { dest } = definition.resource;
       const known = this.files.get(dest);
@@ -113,19 +122,20 @@ export class Controller {
       const key = groupKeyOf(definition.resource);
       // A journal is finished by the group that has begun it. Only then does the file move.
       const owner = this.#deps.journals.ownerOf(dest) ?? key;
-      if (known === undefined) {
-        this.#join(file, owner);
-        added.add(file);
-      }
+      if (known === undefined) this.#join(file, owner);
       if (known !== undefined || owner !== key) redefine(file, definition);
       return file;
     });
     for (const group of touched) this.#redefine(group, files.length > SLICE ? 'change' : undefined);
-    this.markDirty(
-      files,
-      { trigger: 'configuration', range },
-      (file) => added.has(file) && this.#seemsCurrent(file),
-    );
+    return files;
+  }
+
+  /** Runs a reconcile of a group, even if none of its files is dirty. */
+  wake(key: string): void {
+    const group = this.#groups.get(key);
+    if (group === undefined) return;
+    group.wake();
+    this.#start(group);
   }
 
   /** From a change to its render there is no timer, unless `wait` is set. */
@@ -305,8 +315,7 @@ export class Controller {
     const byTrigger = new Map<Trigger, ManagedFile[]>();
     for (const task of tasks) {
       if (task.type === 'wake') {
-        task.group.wake();
-        this.#start(task.group);
+        this.wake(task.group.key);
         continue;
       }
       const files = byTrigger.get(task.trigger) ?? [];

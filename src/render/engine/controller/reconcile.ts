@@ -42,6 +42,8 @@ export interface ReconcileDeps {
   readonly reporter: Reporter;
   readonly mode: Mode;
   readonly options: Pick<RenderOptions, 'syncOnly'>;
+  /** See `Policy.defersReload`. By default, no group does. */
+  readonly defersReload?: (group: string) => boolean;
   readonly stopping: AbortSignal;
 }
 
@@ -123,7 +125,7 @@ export class Reconcile {
         this.#updateRecords(state.work.results, retries);
         return this.#reload(state.isRollback);
       case 'Recording':
-        return this.#record(state.work.results, retries, state.keepsJournal);
+        return this.#record(state.work, retries, state.keepsJournal);
     }
   }
 
@@ -417,8 +419,10 @@ export class Reconcile {
     return inRole(resource, [inPlace?.content, this.#transaction.entries.get(dest)?.previous?.content]);
   }
 
-  async #record(results: readonly Result[], retries: Retries, keepsJournal: boolean): Promise<Event> {
+  async #record({ results, policy }: Work, retries: Retries, keepsJournal: boolean): Promise<Event> {
     this.#updateRecords(results, retries);
+    for (const { dest, type } of policy.reloads && policy.defersReload ? results : [])
+      if (type === 'written') this.#deps.records.of(dest).update({ dueReload: DUE });
     const save = ({ dest, record }: ManagedFile): Promise<unknown> =>
       record.save().catch((error: unknown) => this.unsaved.set(dest, reasonOf(error)));
     await Promise.all([...this.#affected].map(save));
@@ -461,6 +465,7 @@ export class Reconcile {
     return {
       isAtomic,
       reloads: !options.syncOnly && resources.some((resource) => reloaderOf(resource) !== undefined),
+      defersReload: this.#deps.defersReload?.(this.#key) === true,
       service: options.syncOnly ? undefined : resources[0]?.service?.name,
       minIntervalMs: intervals.length === 0 ? undefined : Math.max(...intervals),
       // A one-shot run has no later chance.

@@ -22,7 +22,7 @@ import { countReload, detectLoop, endReload, NO_LOOP, reloadDelay } from './rate
 import type { Reason } from './reasons.js';
 import type { Activation, Event, Group, State, Unfinished, Work } from './state.js';
 import { stateOf } from './status.js';
-import type { Failure, Moment } from './types.js';
+import type { Failure, Moment, Policy } from './types.js';
 import { type Change, destsOf, type Result } from './types.js';
 
 const APPLYING: Reason = { code: 'Applying' };
@@ -108,7 +108,7 @@ function onPlanned(group: Group, { retry: due }: In<'Planning'>, event: On<'Plan
   const next = { ...group, retries, reload, loop: detectLoop(group.loop, batch.changes, policy) };
   const work = { ...batch, policy, isReloadDue, isNotified: false };
   if (work.changes.length === 0) return reloadIfDue({ ...next, splayEndsAtMs: undefined }, work, at);
-  if (policy.reloads) return enter(next, { is: 'Preparing', work });
+  if (reloadsNow(policy)) return enter(next, { is: 'Preparing', work });
   return stage(next, work, Number.POSITIVE_INFINITY);
 }
 
@@ -196,7 +196,9 @@ function onSwapped(group: Group, work: Work, failures: ReadonlyMap<string, Reaso
 
 function onVerified(group: Group, work: Work, reason: Reason | undefined, at: Moment): Group {
   if (reason !== undefined) return rollBack(group, work, { reason, blame: 'content' });
-  return work.policy.reloads ? enter(group, { is: 'Activating', work }) : record(...commit(group, work, at));
+  return reloadsNow(work.policy)
+    ? enter(group, { is: 'Activating', work })
+    : record(...commit(group, work, at));
 }
 
 function onActivated(group: Group, before: Work, activation: Activation, at: Moment): Group {
@@ -266,9 +268,13 @@ function commit(group: Group, work: Work, at: Moment): [Group, Work] {
 
 // Reloads
 
+function reloadsNow({ reloads, defersReload }: Policy): boolean {
+  return reloads && !defersReload;
+}
+
 /** Continues a reconcile that has no changes left. */
 function reloadIfDue(group: Group, work: Work, at: Moment): Group {
-  if (!work.isReloadDue || !work.policy.reloads) return record(group, { ...work, isReloadDue: false });
+  if (!work.isReloadDue || !reloadsNow(work.policy)) return record(group, { ...work, isReloadDue: false });
   const delay = reloadDelay([], work.policy, undefined, group.loop, at.nowMs);
   const retryAtMs = Math.max(group.reload.retryAtMs, delay?.untilMs ?? at.nowMs);
   if (retryAtMs <= at.nowMs) return enter(group, { is: 'Reloading', work, isRollback: false });

@@ -44,6 +44,8 @@ export interface Policy {
   readonly isAtomic: boolean;
   /** Whether a service or a command is notified of changes. */
   readonly reloads: boolean;
+  /** Files are replaced now, but their reload stays due, because more files of the group follow in this run. */
+  readonly defersReload: boolean;
   /** The name of the service; undefined for a `reload_cmd`. */
   readonly service: string | undefined;
   /** `min_reload_interval`; undefined if it isn't configured. */

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { Resource } from '../../../../src/render/confdir/types.js';
 import { renderOnce } from '../../../../src/render/engine/onetime.js';
 import type { RenderOptions } from '../../../../src/render/engine/options.js';
 import { Rig, resource, sourceOf } from './rig.js';
@@ -90,5 +91,80 @@ describe('a one-shot run', () => {
     await once(rig, resources, { syncOnly: true });
     expect(rig.commands).toEqual(['check']);
     expect(rig.files.paths('/out')).toEqual(['/out/x']);
+  });
+});
+
+describe('the order of a one-shot run', () => {
+  /** The check of `main` fails unless `up` is in place. Returns the commands, each with the files that it has found. */
+  async function run(...resources: readonly Resource[]) {
+    const rig = new Rig({ source: sourceOf({ '/a': '1' }) });
+    const names = resources.map(({ name }) => name);
+    for (const name of names) rig.template(name, '$/a');
+    const seen: string[] = [];
+    let running = 0;
+    rig.onRun = async (command) => {
+      expect(++running, 'commands that run at once').toBe(1);
+      await rig.clock.yield();
+      running--;
+      seen.push(`${command}: ${names.filter((name) => rig.out(name) !== undefined).join(' ')}`);
+      return command === 'check' && rig.out('up') === undefined ? 1 : 0;
+    };
+    return { ok: (await once(rig, resources)).ok, seen };
+  }
+  const up = resource('up', { reloadCmd: 'reload' });
+  const main = resource('main', { checkCmd: 'check', reloadCmd: 'reload' });
+
+  it('lets a check see the earlier files, and runs a shared reload once', async () => {
+    expect(await run(up, main)).toEqual({ ok: true, seen: ['check: up', 'reload: up main'] });
+  });
+
+  it('repeats a check that has lacked a later file, before the reload', async () => {
+    expect(await run(main, up)).toEqual({ ok: true, seen: ['check: ', 'check: up', 'reload: main up'] });
+  });
+
+  it('repeats it for a file of another group too', async () => {
+    expect(await run(main, resource('up'))).toEqual({
+      ok: true,
+      seen: ['check: ', 'check: up', 'reload: main up'],
+    });
+  });
+
+  it('gives up a check once no other file has been written since', async () => {
+    expect(await run(main, resource('other'))).toEqual({ ok: false, seen: ['check: ', 'check: other'] });
+  });
+
+  it('ends the commands of one resource before it touches the next', async () => {
+    const [first, last] = ['first', 'last'].map((name) => resource(name, { reloadCmd: name })) as [
+      Resource,
+      Resource,
+    ];
+    expect(await run(first, up, resource('plain'), last, main)).toEqual({
+      ok: true,
+      seen: [
+        'first: first',
+        'last: first up plain last',
+        'check: first up plain last',
+        'reload: first up plain last main',
+      ],
+    });
+  });
+
+  it('keeps files together that are verified together', async () => {
+    const [a, b] = ['a', 'b'].map((name) => resource(name, { verifyCmd: 'verify', reloadCmd: 'reload' })) as [
+      Resource,
+      Resource,
+    ];
+    expect(await run(a, resource('own', { reloadCmd: 'own' }), b)).toEqual({
+      ok: true,
+      seen: ['own: own', 'verify: a own b', 'reload: a own b'],
+    });
+  });
+
+  it('fails all files of a shared reload that fails', async () => {
+    const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('up', '$/a').template('main', '$/a');
+    rig.onRun = (command) => (command === 'reload' ? 1 : 0);
+    const { files } = await once(rig, [up, main]);
+    expect(files.map(({ error }) => error)).toEqual(['reload failed: exit 1', 'reload failed: exit 1']);
+    expect(rig.commands).toEqual(['check', 'reload']);
   });
 });

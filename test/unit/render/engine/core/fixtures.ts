@@ -8,6 +8,7 @@ export const at = (nowMs = NOW): Moment => ({ nowMs, random: 1 });
 export const POLICY: Policy = {
   isAtomic: false,
   reloads: true,
+  defersReload: false,
   service: 'web',
   minIntervalMs: undefined,
   reloadedAtMs: Number.NEGATIVE_INFINITY,

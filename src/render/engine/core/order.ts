@@ -1,0 +1,57 @@
+/** The order in which a one-shot run handles its files. Like confd, it follows conf.d, which setups rely on. */
+
+export interface OrderedFile {
+  /** Its resource in conf.d. The items of a `for_each` share one. */
+  readonly resource: string;
+  /** The key of its reload group. */
+  readonly group: string;
+  /** Whether a command or a service has to do with it, and so may depend on earlier files or affect later ones. */
+  readonly hasCommands: boolean;
+  /** Whether it may be replaced before the rest of its group, because nothing would roll it back with them. */
+  readonly isSeparable: boolean;
+}
+
+export type OrderStep<File> =
+  /** Reconciles the files at the same time. */
+  | { readonly type: 'reconcile'; readonly files: readonly File[] }
+  /** Runs the one reload of a group whose files were replaced in earlier steps. */
+  | { readonly type: 'reload'; readonly group: string };
+
+/**
+ * Returns the steps for `files`, which are in the order of conf.d. Each resource is checked and replaced at its own
+ * position, and a shared reload follows the last one. A group that can't be separated is handled at its last resource.
+ */
+export function orderOf<File extends OrderedFile>(files: readonly File[]): readonly OrderStep<File>[] {
+  const groups = new Map<string, File[]>();
+  for (const file of files) {
+    const members = groups.get(file.group) ?? [];
+    members.push(file);
+    groups.set(file.group, members);
+  }
+  const isSplit = (members: readonly File[]): boolean =>
+    members.every(({ isSeparable }) => isSeparable) &&
+    new Set(members.map(({ resource }) => resource)).size > 1;
+  const split = new Set([...groups].filter(([, members]) => isSplit(members)).map(([group]) => group));
+
+  const steps: OrderStep<File>[] = [];
+  let batch: { readonly type: 'reconcile'; readonly files: File[] } | undefined;
+  for (const file of files) {
+    const members = groups.get(file.group) ?? [];
+    const isLast = members.at(-1) === file;
+    if (!isLast && !split.has(file.group)) continue;
+    if (batch === undefined || !mayOverlap(batch.files.at(-1), file)) {
+      batch = { type: 'reconcile', files: [] };
+      steps.push(batch);
+    }
+    for (const member of split.has(file.group) ? [file] : members) batch.files.push(member);
+    if (isLast && split.has(file.group)) {
+      steps.push({ type: 'reload', group: file.group });
+      batch = undefined;
+    }
+  }
+  return steps;
+}
+
+function mayOverlap(earlier: OrderedFile | undefined, later: OrderedFile): boolean {
+  return earlier?.resource === later.resource || (earlier?.hasCommands === false && !later.hasCommands);
+}
