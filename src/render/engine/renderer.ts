@@ -33,6 +33,7 @@ import type { Range } from './keys/changes.js';
 import { type KeyEvent, KeyFeed } from './keys/feed.js';
 import { KeyRetention } from './keys/retention.js';
 import type { RenderOptions } from './options.js';
+import { originsOf } from './sensitive/origins.js';
 import { Redactions } from './sensitive/redactions.js';
 import type { RenderEvent } from './status/events.js';
 import { Progress } from './status/progress.js';
@@ -236,6 +237,14 @@ export class Renderer {
   status(): RenderStatusResponse {
     const sensitiveSubtrees = this.#parts.sensitivity.subtrees(this.#loader.generation ?? NO_DEFINITIONS);
     return { ...this.#progress.status(), sensitiveSubtrees };
+  }
+
+  origins(): ReturnType<typeof originsOf> {
+    return originsOf(
+      [...this.#controller.files],
+      this.#loader.generation?.resources ?? [],
+      this.#parts.sensitivity,
+    );
   }
 
   /** `status` is the renderer's own, with the hooks added. */

@@ -90,6 +90,8 @@ export async function checkProposedKeys(
     .filter(({ resource }) => !newFiles.has(resource.dest) && pruning.has(resource.item?.of))
     .map((file) => ({ ...file, content: undefined }));
   const files = [...[...newFiles.values()].filter((file) => problemOf(file) === undefined), ...removed];
+  // As in the daemon's status, a `for_each` stands for all of its items: the files of earlier ones may still be on the disk.
+  const isDeclaredReadable = await mayRead(related.map(({ subtrees }) => subtrees));
   const verdicts = options.syncOnly
     ? undefined
     : await previewer.check({
@@ -100,6 +102,7 @@ export async function checkProposedKeys(
           ? all
           : [
               ...hidden,
+              ...related.filter((_resource, index) => isDeclaredReadable[index] !== true),
               ...[...newFiles.values()].filter((one) => one.isSensitive).map((one) => one.resource),
             ],
         redact,

@@ -6,6 +6,7 @@ import type {
   RenderWaitResponse,
   RenderWhyResponse,
 } from '../../proto/generated/render.js';
+import type { Origin } from '../authorization/visibility.js';
 
 /** The interface of the daemon's renderer for the API; the renderer itself runs in a worker thread. */
 export interface RenderControl {
@@ -21,6 +22,7 @@ export interface RenderControl {
     reveal?: boolean,
     texts?: boolean,
   ): Promise<RenderWhyResponse>;
+  origins(): Promise<FileOrigins>;
   /** Pauses a file, or all files for '', for `forMs` milliseconds; 0 pauses until it is resumed. */
   pause(dest: string, forMs: number): Promise<void>;
   /** Ends the pause of a file, or of all files for ''. */
@@ -43,6 +45,14 @@ export interface RenderControl {
   preview(request: RenderPreviewRequest): Promise<RenderPreviewResponse>;
   /** Also runs the services' checks on those files, in a sandbox. One check runs at a time. */
   check(request: CheckRequest): Promise<RenderPreviewResponse>;
+}
+
+/** What the daemon's files are made from, which decides who may see them and the output of their commands. */
+export interface FileOrigins {
+  /** By destination. A command that runs for a file may quote every file in its `groups`. */
+  readonly files: ReadonlyMap<string, Origin & { readonly groups: readonly string[] }>;
+  /** By the name of a group, the subtrees of each resource in it. A group of one item of a `for_each` is left out. */
+  readonly groups: ReadonlyMap<string, readonly (readonly string[])[]>;
 }
 
 export interface CheckRequest {

@@ -56,6 +56,7 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
         commands.push(`retry ${dest}`);
         return [dest];
       },
+      origins: () => Promise.reject(new Error('not used')),
       preview: () => Promise.reject(new Error('not used')),
       check: () => Promise.reject(new Error('not used')),
     },

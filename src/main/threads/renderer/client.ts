@@ -77,6 +77,7 @@ export class RendererClient implements RenderControl {
     await this.#requireConnection().call('wait', ...args);
   readonly why: RenderControl['why'] = async (...args) =>
     await this.#requireConnection().call('why', ...args);
+  readonly origins: RenderControl['origins'] = async () => await this.#requireConnection().call('origins');
   readonly pause: RenderControl['pause'] = async (...args) =>
     await this.#requireConnection().call('pause', ...args);
   readonly resume: RenderControl['resume'] = async (dest) =>

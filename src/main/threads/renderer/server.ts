@@ -68,6 +68,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
       return withHookOutcomes(...results);
     },
     why: async (...args) => (await refreshedSession()).renderer.why(...args),
+    origins: async () => (await session()).renderer.origins(),
     accept: async (dest) => {
       const { renderer, hooks } = await session();
       if (!hooks.has(dest)) return await renderer.accept(dest);

@@ -52,6 +52,10 @@ const render: RenderControl = {
     if (subtrees === undefined) throw new ConfetdError('not_found', `no resource has dest ${dest}`);
     return RenderWhyResponse.fromPartial({ subtrees });
   },
+  origins: async () => ({
+    files: new Map(Object.entries(FILES).map(([dest, subtrees]) => [dest, { subtrees, groups: [] }])),
+    groups: new Map(),
+  }),
   async pause(dest) {
     paused.push(dest);
   },
@@ -60,10 +64,11 @@ const render: RenderControl = {
   retry: async (dest) => [dest],
   async check({ mayRead, requester }) {
     const isReadable = mayRead(Object.values(FILES));
-    const files = Object.keys(FILES)
-      .filter((_dest, index) => isReadable[index])
-      .map((dest) => ({
+    const files = Object.entries(FILES)
+      .filter((_file, index) => isReadable[index])
+      .map(([dest, subtrees]) => ({
         dest,
+        subtrees,
         diff: '+secret',
         diffIsPrivate: dest === '/etc/db',
         check: { result: FileCheck_Result.FAILED, detail: 'secret' },
@@ -136,6 +141,75 @@ describe('in a cluster with users', () => {
       methods.why({ dest: '/etc/db', resource: '', limit: 1, reveal: false, texts: false }, as('web')),
     ).rejects.toThrow(DENIED);
     await methods.why({ dest: '/etc/web', resource: '', limit: 1, reveal: false, texts: false }, as('web'));
+  });
+
+  describe('no method shows output that may quote', () => {
+    const reason = {
+      code: Reason_Code.SERVICE_REJECTED,
+      message: 'secret',
+      output: 'secret',
+      rolledBack: true,
+    };
+    const service = { reason: 'secret', output: 'secret', steps: [{ text: 'secret' }] };
+    const file = ResourceStatus.fromPartial({
+      dest: '/etc/web',
+      subtrees: ['/web'],
+      status: {
+        reason: { ...reason, cause: reason },
+        warnings: [{ ...reason, code: Reason_Code.UNVERIFIED }],
+      },
+      reload: { outcome: 'secret' },
+      service: { ...service, restored: service },
+    });
+    const problems = [{ dest: file.dest, reason }];
+    const control = (isPrivate: boolean, members: readonly (readonly string[])[]): RenderControl => ({
+      ...render,
+      status: async () => RenderStatusResponse.fromPartial({ resources: [file] }),
+      wait: async () => RenderWaitResponse.fromPartial({ problems, notices: problems }),
+      why: async () =>
+        RenderWhyResponse.fromPartial({
+          status: file,
+          subtrees: file.subtrees,
+          caused: { problem: reason },
+          reconciles: [{ problem: reason }],
+        }),
+      origins: async () => ({
+        files: new Map([[file.dest, { subtrees: file.subtrees, isPrivate, groups: ['nginx'] }]]),
+        groups: new Map([['nginx', members]]),
+      }),
+    });
+    /** For `status`, `wait` and `why`, whether the response has the output. */
+    const shown = async (served: RenderControl, by: FakeMember, caller: Caller) => {
+      const gate = new MemberGate(by, new NodeClock(), 1_000);
+      const { status, wait, why } = renderMethods(served, memberRenderAuthorizer(gate, by));
+      const waited = await wait({ revision: 1, timeoutMs: 1, key: Buffer.alloc(0), reveal: false }, caller);
+      expect(waited.problems).toMatchObject([{ reason: { code: reason.code, rolledBack: true } }]);
+      const explained = await why(
+        { dest: file.dest, resource: '', limit: 1, reveal: false, texts: false },
+        caller,
+      );
+      return [await status({}, caller), waited, explained].map((one) =>
+        JSON.stringify(one).includes('"secret"'),
+      );
+    };
+
+    test('a hidden file of the same service', async () => {
+      const shared = control(false, [['/web'], ['/db']]);
+      expect(await shown(shared, member, as('web'))).toEqual([false, false, false]);
+      expect(await shown(shared, member, as('root'))).toEqual([true, true, true]);
+      expect(await shown(control(false, [['/web']]), member, as('web'))).toEqual([true, true, true]);
+    });
+
+    test('what a template reads on the host, except to a user or to root on that host', async () => {
+      const [served, open] = [control(true, [['/web']]), new FakeMember()];
+      expect(await shown(served, open, ANONYMOUS_CALLER)).toEqual([false, false, false]);
+      expect(await shown(served, open, { ...ANONYMOUS_CALLER, account: async () => 0 })).toEqual([
+        true,
+        true,
+        true,
+      ]);
+      expect(await shown(served, member, as('web'))).toEqual([true, true, true]);
+    });
   });
 
   test('users resume, accept and retry only the files whose keys they may write', async () => {

@@ -54,6 +54,7 @@ beforeEach(async () => {
       resume: unused,
       accept: unused,
       retry: unused,
+      origins: unused,
       preview: unused,
       check: unused,
     },

@@ -23,6 +23,7 @@ function setup() {
       resume: () => Promise.reject(new Error('not used')),
       accept: () => Promise.reject(new Error('not used')),
       retry: () => Promise.reject(new Error('not used')),
+      origins: () => Promise.reject(new Error('not used')),
       preview: () => Promise.reject(new Error('not used')),
       check: () => Promise.reject(new Error('not used')),
     },

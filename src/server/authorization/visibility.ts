@@ -1,0 +1,86 @@
+import type { Caller, Principal } from '../../store/auth/index.js';
+import { isPageToken } from './page-token.js';
+import { isRootOrOwnAccount, type RenderAuthorizer } from './render-authorizer.js';
+
+/** Who asks about the renderer's files, for the duration of one request. */
+export interface Viewer {
+  /** Whether the caller may read all keys of these subtrees; '' is every key. */
+  mayRead(subtrees: readonly string[]): boolean;
+  /** False if the caller may be anyone who reaches the port. */
+  readonly isUser: boolean;
+  /** The caller is root or the daemon's account on this host, and may read all keys. */
+  readonly isOperator: boolean;
+  /** The caller has the link of `--demo`. */
+  readonly hasPageToken: boolean;
+  /** The request asks for secrets. An operator's account alone isn't enough: a program may forward what others send. */
+  readonly asksForSecrets: boolean;
+}
+
+/** What a file or a hook is made from. */
+export interface Origin {
+  readonly subtrees: readonly string[];
+  /** Whether it may contain more than keys: variables or files of this host, or values of other backends. */
+  readonly isPrivate?: boolean;
+}
+
+/** Stands for conf.d, the templates and whatever else belongs to no single file. */
+export const WHOLE_HOST: Origin = { subtrees: [''] };
+
+export type Part =
+  /** That it exists, its state and its counters. */
+  | 'status'
+  /** Text that may quote it: errors, and the output of commands and services. */
+  | 'quote'
+  /** The keys, variables and lookups that it depends on. */
+  | 'dependencies'
+  | 'diff'
+  /** The whole file and its templates, which may have a password in their text. */
+  | 'text'
+  /** What is redacted because the file is sensitive. */
+  | 'secrets';
+
+/** Decides what a caller may see of a file or a hook. Every method of the Render service asks here. */
+export function maySee(viewer: Viewer, part: Part, { subtrees, isPrivate = false }: Origin): boolean {
+  const { isUser, isOperator, hasPageToken, asksForSecrets } = viewer;
+  if (isOperator && asksForSecrets) return true;
+  switch (part) {
+    case 'status':
+      return viewer.mayRead(WHOLE_HOST.subtrees) || viewer.mayRead(subtrees);
+    case 'quote':
+      return maySee(viewer, 'status', { subtrees }) && (!isPrivate || isUser || isOperator);
+    case 'dependencies':
+      return viewer.mayRead(subtrees);
+    case 'diff':
+      return viewer.mayRead(subtrees) && (!isPrivate || isUser);
+    case 'text':
+      return maySee(viewer, 'diff', { subtrees, isPrivate }) && (isUser || hasPageToken);
+    case 'secrets':
+      return false;
+  }
+}
+
+/** `pageToken` is that of the daemon, if it has one. */
+export async function viewerOf(
+  {
+    authorizer,
+    pageToken,
+  }: { readonly authorizer: RenderAuthorizer; readonly pageToken: string | undefined },
+  principal: Principal,
+  caller: Caller,
+): Promise<Viewer> {
+  // A `for_each` may have thousands of files with the same subtrees, and each decision reads the store.
+  const decisions = new Map<string, boolean>();
+  const mayRead = (subtrees: readonly string[]): boolean => {
+    const name = JSON.stringify(subtrees);
+    const isAllowed = decisions.get(name) ?? authorizer.allows(principal, subtrees, 'read');
+    decisions.set(name, isAllowed);
+    return isAllowed;
+  };
+  return {
+    mayRead,
+    isUser: authorizer.authenticatesCallers(),
+    isOperator: mayRead(WHOLE_HOST.subtrees) && (await isRootOrOwnAccount(caller)),
+    hasPageToken: isPageToken(pageToken, caller.pageToken),
+    asksForSecrets: false,
+  };
+}

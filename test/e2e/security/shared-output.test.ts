@@ -1,0 +1,39 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
+
+test('no method shows a user the output of a command that also reads a file of others', async () => {
+  const cwd = scratch();
+  const resource = (name: string, reload: string) =>
+    `[[template]]\nsrc = "value"\ndest = "${name}.out"\nprefix = "/${name}"\nkeys = ["/"]\nreload_cmd = "${reload}"\n` +
+    `check_cmd = "! grep bad {{.src}} || ! cat ${cwd}/b.out"\n`;
+  writeFiles(cwd, {
+    'templates/value': '{{getv "/value" ""}}\n',
+    'conf.d/all.toml': resource('a', 'true') + resource('b', 'true') + resource('alone', ':'),
+  });
+  const daemon = await Daemon.start({ cwd, args: ['--confdir', cwd] });
+  onTestFinished(async () => void (await daemon.stop()));
+  for (const command of [
+    'put --wait /b/value hunter2',
+    'user add root:r',
+    'user grant-role root root',
+    'user add ann:a',
+    'role add app',
+    'user grant-role ann app',
+    'role grant-permission app readwrite --prefix /a',
+    'auth enable',
+  ])
+    expect((await daemon.confetctl(...command.split(' '))).code).toBe(0);
+  const as = async (user: string, command: string) => {
+    const { stdout, stderr } = await daemon.confetctl('--user', user, ...command.split(' '));
+    return stdout + stderr;
+  };
+  for (const command of ['put --wait /a/value bad', 'render status', `render why ${cwd}/a.out -w json`]) {
+    const shown = await as('ann:a', command);
+    expect(shown).toContain('check failed: [redacted, because it may quote a file that is hidden');
+    expect(shown).not.toContain('hunter2');
+  }
+  expect(await as('ann:a', 'put --check /a/value bad2')).not.toContain('hunter2');
+  expect(await as('root:r', 'render status')).toContain('hunter2');
+  // Nothing in conf.d says that this command reads another file.
+  expect(await as('ann:a', 'put --wait /alone/value bad')).toContain('Config check failed');
+});
