@@ -168,8 +168,11 @@ export class Client {
 
   /** Downloads a snapshot of the member at this endpoint. The blobs form etcd's database file, followed by its SHA-256. */
   async *snapshot(endpoint: string, signal?: AbortSignal): AsyncGenerator<SnapshotResponse, void, undefined> {
-    const connection = await this.#pool.connection(parseEndpoint(endpoint));
-    await connection.ready(this.#pool.options.requestTimeoutMs, signal);
+    const connection = await this.#pool.readyAt(
+      parseEndpoint(endpoint),
+      this.#pool.options.requestTimeoutMs,
+      signal,
+    );
     yield* connection.stream(MaintenanceService.snapshot, {}, signal);
   }
 
@@ -185,8 +188,7 @@ export class Client {
    */
   async renderWait(revision: number, timeoutMs: number, key: Buffer): Promise<RenderWaitResponse> {
     const { RenderService } = await import('../proto/generated/render.js');
-    const connection = await this.#pool.connection(this.#pool.current);
-    await connection.ready(this.#pool.options.requestTimeoutMs);
+    const connection = await this.#pool.readyAt(this.#pool.current, this.#pool.options.requestTimeoutMs);
     // The client waits longer than the daemon, so that the daemon can report what is still pending.
     const options = { timeoutMs: timeoutMs + this.#pool.options.requestTimeoutMs };
     return await connection.unary(RenderService.wait, { revision, timeoutMs, key, reveal: true }, options);
@@ -195,8 +197,7 @@ export class Client {
   /** Has the daemon at the current endpoint render its files with proposed keys, and run their checks. Never retried. */
   async renderCheck(keys: readonly ProposedKey[]): Promise<RenderPreviewResponse> {
     const { RenderService } = await import('../proto/generated/render.js');
-    const connection = await this.#pool.connection(this.#pool.current);
-    await connection.ready(this.#pool.options.requestTimeoutMs);
+    const connection = await this.#pool.readyAt(this.#pool.current, this.#pool.options.requestTimeoutMs);
     const options = { timeoutMs: CHECK_TIMEOUT_MS };
     return await connection.unary(RenderService.check, { keys: [...keys], revision: 0 }, options);
   }
@@ -222,8 +223,7 @@ export class Client {
     request: Request,
     timeoutMs = this.#pool.options.requestTimeoutMs,
   ): Promise<Response> {
-    const connection = await this.#pool.connection(parseEndpoint(endpoint));
-    await connection.ready(timeoutMs);
+    const connection = await this.#pool.readyAt(parseEndpoint(endpoint), timeoutMs);
     return connection.unary(method, request, { timeoutMs });
   }
 }

@@ -19,6 +19,11 @@ export interface ClientOptions extends Pick<ConnectionOptions, 'maxSendBytes' | 
   readonly random: Random;
   /** Timeout for finding an endpoint that accepts a connection; 2 s by default. Each one is tried at least once. */
   readonly dialTimeoutMs?: number;
+  /**
+   * For a server that may still be starting: how long the first connection is waited for, in place of `dialTimeoutMs`.
+   * The timeout of a call starts only afterwards. By default, connecting counts toward the timeout of each call.
+   */
+  readonly startTimeoutMs?: number;
   /** Timeout for each call; 5 s by default. */
   readonly requestTimeoutMs?: number;
   /** Called before each call. A different object means that the certificates were renewed. */
@@ -40,6 +45,8 @@ interface PoolState {
   readonly connections: Map<string, Connection>;
   /** The index of the endpoint that receives the calls. */
   current: number;
+  /** The texts of the endpoints that have accepted a connection at some time. */
+  readonly reached: Set<string>;
   isClosed: boolean;
 }
 
@@ -53,7 +60,9 @@ export class Pool {
   /** With `shared`, which must have the same endpoints and credentials, both pools use the same connections. */
   constructor(options: ClientOptions, shared?: Pool) {
     this.#state =
-      shared === undefined ? { connections: new Map(), current: 0, isClosed: false } : shared.#state;
+      shared === undefined
+        ? { connections: new Map(), current: 0, reached: new Set(), isClosed: false }
+        : shared.#state;
     this.options = { ...options, requestTimeoutMs: options.requestTimeoutMs ?? 5_000 };
     const parsed = options.endpoints.filter((text) => text.trim() !== '').map(parseEndpoint);
     // Duplicate endpoints are removed, so that the next one is always a different one.
@@ -84,7 +93,7 @@ export class Pool {
   /** Returns an established connection. Rejects with `unavailable` and lists the endpoints that were tried. */
   async ready(timeoutMs: number, signal?: AbortSignal): Promise<Connection> {
     const { clock, random, dialTimeoutMs = 2_000, connectAdvice } = this.options;
-    const connectTimeoutMs = Math.min(dialTimeoutMs, timeoutMs);
+    const connectTimeoutMs = this.#startTimeoutMs ?? Math.min(dialTimeoutMs, timeoutMs);
     const startMs = clock.monotonicMs();
     const failures = new Map<string, string>();
     const describeFailures = (): string =>
@@ -94,6 +103,7 @@ export class Pool {
       const connection = await this.connection(endpoint);
       try {
         await connection.ready(connectTimeoutMs, signal);
+        this.#state.reached.add(endpoint.text);
         return connection;
       } catch (error) {
         if (isRejection(error)) throw error;
@@ -109,6 +119,24 @@ export class Pool {
         throw new ConfetdError('unavailable', describeFailures());
       }
       if (triedAll) await sleep(clock, backoffMs(attempt, CONNECT_BACKOFF, random), signal);
+    }
+  }
+
+  /** Like {@link ready}, for one endpoint and without failover. It is tried again only within `startTimeoutMs`. */
+  async readyAt(endpoint: Endpoint, timeoutMs: number, signal?: AbortSignal): Promise<Connection> {
+    const { clock, random, startTimeoutMs = 0 } = this.options;
+    const waitMs = this.#state.reached.has(endpoint.text) ? 0 : startTimeoutMs;
+    const deadlineMs = clock.monotonicMs() + waitMs;
+    for (let attempt = 0; ; attempt++) {
+      const connection = await this.connection(endpoint);
+      try {
+        await connection.ready(waitMs || timeoutMs, signal);
+        this.#state.reached.add(endpoint.text);
+        return connection;
+      } catch (error) {
+        if (isRejection(error) || signal?.aborted === true || clock.monotonicMs() >= deadlineMs) throw error;
+      }
+      await sleep(clock, backoffMs(attempt, CONNECT_BACKOFF, random), signal);
     }
   }
 
@@ -145,6 +173,7 @@ export class Pool {
   ): Promise<Response> {
     const { clock, random, requestTimeoutMs } = this.options;
     const { timeoutMs = requestTimeoutMs, signal } = options;
+    if (this.#startTimeoutMs !== undefined) await this.ready(timeoutMs, signal);
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     const remainingMs = (): number => deadlineMs - clock.monotonicMs();
     /** Kept because "no leader" is more helpful than the timeout of the last, shorter attempt. */
@@ -175,6 +204,11 @@ export class Pool {
     this.#state.isClosed = true;
     for (const connection of this.#state.connections.values()) connection.close();
     this.#state.connections.clear();
+  }
+
+  /** Undefined once any endpoint has been reached. */
+  get #startTimeoutMs(): number | undefined {
+    return this.#state.reached.size === 0 ? this.options.startTimeoutMs : undefined;
   }
 
   #advancePast(endpoint: Endpoint): void {

@@ -53,11 +53,11 @@ export class Invocation {
     return await (await this.client()).call(method, request, kind);
   }
 
-  /** Creates an additional client for these endpoints. */
-  async createClient(
-    endpoints: readonly string[],
-    requestTimeoutMs = this.globals['command-timeout'],
-  ): Promise<Client> {
+  /**
+   * Creates an additional client for these endpoints. It waits --dial-timeout for its first connection, and
+   * --command-timeout for each request. `requestTimeoutMs` limits both together, for a caller that retries by itself.
+   */
+  async createClient(endpoints: readonly string[], requestTimeoutMs?: number): Promise<Client> {
     const tls = await loadTlsOptions(
       await withHostCertificate(this.globals, endpoints, this.deps),
       this.deps,
@@ -75,12 +75,15 @@ export class Invocation {
     }
     // Imported on demand, because loading the protocol takes 20 ms, which `version` and `--help` don't need.
     const { Client } = await importClient();
+    const { 'dial-timeout': dialTimeoutMs, 'command-timeout': commandTimeoutMs } = this.globals;
     const client = new Client({
       endpoints,
       clock,
       random,
-      dialTimeoutMs: this.globals['dial-timeout'],
-      requestTimeoutMs,
+      dialTimeoutMs,
+      ...(requestTimeoutMs === undefined
+        ? { startTimeoutMs: dialTimeoutMs, requestTimeoutMs: commandTimeoutMs }
+        : { requestTimeoutMs }),
       tls: async () => tls,
       maxSendBytes: this.globals['max-request-bytes'] || undefined,
       maxReceiveBytes: this.globals['max-recv-bytes'] || undefined,

@@ -1,7 +1,7 @@
 import { importTlsOptions, type TlsOptions } from '../../client/index.js';
 import { type FlagValues, flag } from '../../lib/flags/index.js';
 import { messageOf, systemCode } from '../../lib/index.js';
-import type { Dns } from '../../lib/io/index.js';
+import { retryFor } from '../../lib/io/index.js';
 import { EXIT, ExitError } from '../exit-error.js';
 import { srvEndpoints } from '../srv-discovery.js';
 import type { CliDeps } from './deps.js';
@@ -21,7 +21,9 @@ export const GLOBAL_FLAGS = {
     suggestions: ['simple', 'fields', 'json', 'table'],
   }),
   hex: flag.boolean('show keys and values as hex'),
-  'dial-timeout': flag.duration('timeout for connecting to an endpoint', { default: 2_000 }),
+  'dial-timeout': flag.duration('how long to wait until an endpoint accepts a connection', {
+    default: 2_000,
+  }),
   'command-timeout': flag.duration('timeout for each request', {
     default: 5_000,
     synonyms: ['read-timeout'],
@@ -61,10 +63,16 @@ export const GLOBAL_FLAGS = {
 
 export type Globals = FlagValues<typeof GLOBAL_FLAGS>;
 
-/** Returns the endpoints from --discovery-srv or --endpoints. Rejects as {@link srvEndpoints} does. */
-export async function resolveEndpoints(globals: Globals, dns: Dns): Promise<readonly string[]> {
+/** Returns the endpoints from --discovery-srv or --endpoints. After --dial-timeout, rejects as {@link srvEndpoints} does. */
+export async function resolveEndpoints(
+  globals: Globals,
+  { clock, dns }: Pick<CliDeps, 'clock' | 'dns'>,
+): Promise<readonly string[]> {
   const { endpoints, 'discovery-srv': domain } = globals;
-  const resolved = domain === '' ? endpoints : await srvEndpoints(globals, dns);
+  const resolved =
+    domain === ''
+      ? endpoints
+      : await retryFor(clock, globals['dial-timeout'], () => srvEndpoints(globals, dns));
   if (globals['insecure-transport']) return resolved;
   return resolved.map((endpoint) => (endpoint.includes('://') ? endpoint : `https://${endpoint}`));
 }

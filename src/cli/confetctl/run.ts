@@ -77,7 +77,7 @@ async function run(argv: readonly string[], deps: CliDeps): Promise<void> {
   for (const warning of warnings) await deps.stderr(`warning: ${warning}\n`);
   // Checked before the command runs, so that it doesn't change a key and then fail to print the response.
   if (globals['write-out'] === 'protobuf') throw onlyInEtcdctl('`-w protobuf`');
-  const endpoints = await resolveEndpoints(globals, deps.dns);
+  const endpoints = await resolveEndpoints(globals, deps);
   const invocation = new Invocation(given.rest, given.restBeforeDashes, { ...globals, endpoints }, deps);
   try {
     await command.start(invocation, given);

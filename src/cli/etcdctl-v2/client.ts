@@ -1,5 +1,5 @@
 import type { TlsOptions } from '../../client/index.js';
-import type { Clock, HttpResponse } from '../../lib/io/index.js';
+import { type Clock, type HttpResponse, retryFor } from '../../lib/io/index.js';
 import type { HttpTransport } from '../../lib/node/index.js';
 import { goQuote } from '../output/text.js';
 import { badArguments, RequestError } from './errors.js';
@@ -66,6 +66,27 @@ export class V2Client {
     this.#endpoints = [...this.#endpoints, ...added.map((text) => ({ text, url: new URL(text) }))];
   }
 
+  /**
+   * Waits until an endpoint responds, which then is the first to be tried. Also resolves after `timeoutMs`: the next
+   * request reports why each endpoint fails.
+   */
+  async waitForEndpoint(timeoutMs: number): Promise<void> {
+    const { clock, tls, totalTimeoutMs } = this.#options;
+    const probeAll = async (remainingMs: number): Promise<void> => {
+      const done = new AbortController();
+      const timeouts = { total: Math.min(remainingMs, totalTimeoutMs) };
+      const options = { transport: this.#transport, clock, tls, timeouts, signal: done.signal };
+      const probes = this.#endpoints.map(async (endpoint) => {
+        await sendHttp(requestUrl(endpoint.url, { method: 'GET', path: '/version' }), options);
+        return endpoint;
+      });
+      this.#prefer(await Promise.any(probes));
+      done.abort();
+      await Promise.allSettled(probes);
+    };
+    await retryFor(clock, timeoutMs, probeAll).catch(() => undefined);
+  }
+
   /** Resolves with the first response that isn't a server error. Rejects with a {@link RequestError}. */
   async send(request: ApiRequest): Promise<HttpResponse> {
     const deadlineMs = this.#options.clock.monotonicMs() + this.#options.totalTimeoutMs;
@@ -73,7 +94,7 @@ export class V2Client {
     for (const endpoint of this.#endpoints) {
       try {
         const response = await this.#sendTo(endpoint, request, deadlineMs);
-        this.#endpoints = [endpoint, ...this.#endpoints.filter((other) => other !== endpoint)];
+        this.#prefer(endpoint);
         return response;
       } catch (error) {
         if (!(error instanceof RequestError) || error.info.isFinal === true || request.atMostOnce === true)
@@ -98,6 +119,10 @@ export class V2Client {
       timeouts: { total },
     });
     return response.text;
+  }
+
+  #prefer(endpoint: V2Endpoint): void {
+    this.#endpoints = [endpoint, ...this.#endpoints.filter((other) => other !== endpoint)];
   }
 
   /** Sends a request to one endpoint and follows its redirects. */

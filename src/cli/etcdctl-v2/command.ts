@@ -1,4 +1,5 @@
 import { messageOf } from '../../lib/index.js';
+import { retryFor } from '../../lib/io/index.js';
 import { type Command as CommandFor, commandsFor } from '../command-set.js';
 import { promptPassword } from '../confetctl/access/password.js';
 import type { CliDeps } from '../confetctl/deps.js';
@@ -57,8 +58,10 @@ export class Invocation {
     const fail = (error: unknown): never => {
       throw failure(messageOf(error));
     };
-    return new V2Client({
-      endpoints: domain === '' ? globals.endpoints : await srvEndpoints(globals, deps.dns).catch(fail),
+    const dialTimeoutMs = globals['dial-timeout'];
+    const discover = () => retryFor(deps.clock, dialTimeoutMs, () => srvEndpoints(globals, deps.dns));
+    const client = new V2Client({
+      endpoints: domain === '' ? globals.endpoints : await discover().catch(fail),
       clock: deps.clock,
       timeoutMs: globals.timeout,
       totalTimeoutMs: globals['total-timeout'],
@@ -66,6 +69,8 @@ export class Invocation {
       credentials: await this.#credentials,
       trace: this.#trace,
     });
+    if (dialTimeoutMs > 0) await client.waitForEndpoint(dialTimeoutMs);
+    return client;
   }
 
   /** Prints a response in the format of --output. */

@@ -13,6 +13,9 @@ export const GLOBAL_FLAGS = {
     oneOf: ['simple', 'extended', 'json'],
   }),
   'no-sync': flag.boolean('use only the given endpoints, and not those that the members publish'),
+  'dial-timeout': flag.duration(
+    'how long to wait until an endpoint accepts a connection; 0 means no waiting',
+  ),
   timeout: flag.duration('timeout for the response of one endpoint', { default: 2_000 }),
   'total-timeout': flag.duration('timeout for a request to all endpoints; watches have none', {
     default: 5_000,

@@ -57,6 +57,9 @@ export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Prom
 /** Sleeps for the given number of milliseconds, or less if the operation is aborted or reaches its deadline. */
 export type Delay = (ms: number) => Promise<void>;
 
+/** The reason with which {@link withDeadline} aborts its task. */
+export class DeadlineError extends Error {}
+
 /** Runs `task` with a signal that aborts when the outer one does, or after `timeoutMs`. */
 export async function withDeadline<Result>(
   clock: Clock,
@@ -71,12 +74,35 @@ export async function withDeadline<Result>(
   if (outer !== undefined) setMaxListeners(0, outer);
   outer?.addEventListener('abort', onAbort);
   const timer = clock.schedule(timeoutMs, () =>
-    abort.abort(new Error(`no response within ${timeoutMs / 1000} s`)),
+    abort.abort(new DeadlineError(`no response within ${timeoutMs / 1000} s`)),
   );
   try {
     return await task(abort.signal);
   } finally {
     timer.cancel();
     outer?.removeEventListener('abort', onAbort);
+  }
+}
+
+const RETRY_DELAY_MS = 250;
+
+/**
+ * Repeats `attempt` while it rejects, for something that doesn't exist yet. The last attempt starts after `timeoutMs`,
+ * and its error is passed on. `attempt` has to limit its own duration.
+ */
+export async function retryFor<Result>(
+  clock: Clock,
+  timeoutMs: number,
+  attempt: (remainingMs: number) => Promise<Result>,
+): Promise<Result> {
+  const deadlineMs = clock.monotonicMs() + timeoutMs;
+  const remainingMs = (): number => Math.max(0, deadlineMs - clock.monotonicMs());
+  for (;;) {
+    try {
+      return await attempt(remainingMs());
+    } catch (error) {
+      if (remainingMs() === 0) throw error;
+    }
+    await sleep(clock, Math.min(RETRY_DELAY_MS, remainingMs()));
   }
 }

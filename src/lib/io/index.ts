@@ -7,7 +7,9 @@
 export { BlockingWritePolicy } from './blocking-writes.js';
 export {
   type Clock,
+  DeadlineError,
   type Delay,
+  retryFor,
   sleep,
   type Timer,
   unlessAborted,

@@ -9,10 +9,9 @@ import type { OnceFile, OnceResult, OnceSettings } from '../../render/index.js';
 import { usesColor } from '../../render/index.js';
 import { type Config, confdirOptions, renderOptions } from '../flags/config.js';
 import { logSource, onetimeSourceSpec } from '../flags/source-spec.js';
-import { withSrvNodes } from '../flags/srv.js';
 import { execAtExit } from './exec.js';
 import { commandLog } from './log.js';
-import { abortOnSignals, abortOnTimeout, openCommandSource } from './source.js';
+import { abortOnSignals, abortOnTimeout, openCommandSource, waitForSrvNodes } from './source.js';
 
 /**
  * Renders everything once. Returns the exit code: 1 if any resource or any file of conf.d failed; the others are still
@@ -30,7 +29,7 @@ async function renderAll(config: Config): Promise<number> {
   const progress = new OnetimeProgress(clock, config.flags['log-format']);
   const log = progress.log(commandLog(config));
   for (const warning of config.warnings) log.warn({}, warning);
-  const flags = await withSrvNodes(config.flags, log);
+  const flags = await waitForSrvNodes(config.flags, log);
   const spec = onetimeSourceSpec(flags);
   logSource(flags, spec, log);
   const [source, generation] = await Promise.all([

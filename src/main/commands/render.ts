@@ -26,12 +26,11 @@ import { confdirOptions } from '../flags/config.js';
 import type { PreviewCommandLine } from '../flags/preview-flags.js';
 import { parseRevisionRange, RENDER_FLAGS } from '../flags/preview-flags.js';
 import { mockSourceSpec, onetimeSourceSpec } from '../flags/source-spec.js';
-import { withSrvNodes } from '../flags/srv.js';
 import type { Subcommand } from '../subcommands.js';
 import { messageLog } from './log.js';
 import { runPreviewCommand } from './preview-command.js';
 import { writeOutputs } from './render-outputs.js';
-import { abortOnSignals, abortOnTimeout, openCommandSource } from './source.js';
+import { abortOnSignals, abortOnTimeout, openCommandSource, waitForSrvNodes } from './source.js';
 
 const USAGE = `confetd render previews the files that conf.d describes, without writing them.
 
@@ -91,7 +90,7 @@ export async function runRender(
   const progress = new OnetimeProgress(clock, commandFlags.output);
   const log = progress.log(messageLog());
   for (const warning of commandLine.warnings) log.warn({}, warning);
-  const flags = mock === '' ? await withSrvNodes(commandLine.flags, log) : commandLine.flags;
+  const flags = mock === '' ? await waitForSrvNodes(commandLine.flags, log) : commandLine.flags;
   const loadConfdir = async () => {
     const generation = await load(flags.confdir, confdirOptions(flags));
     if (!commandFlags['exit-code']) return generation;

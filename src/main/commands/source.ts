@@ -1,10 +1,22 @@
 import { ConfetdError } from '../../lib/index.js';
-import type { Clock, Timer } from '../../lib/io/index.js';
-import { silentLog } from '../../lib/io/index.js';
+import type { Clock, Log, Timer } from '../../lib/io/index.js';
+import { retryFor, silentLog } from '../../lib/io/index.js';
 import { NodeClock, NodeRandom } from '../../lib/node/index.js';
 import type { Source, SourceSpec } from '../../render/backends/index.js';
 import { openSource, type SourceDeps } from '../../render/backends/index.js';
 import { watchPaths } from '../../render/confdir/index.js';
+import type { DaemonFlags } from '../flags/flags.js';
+import { withSrvNodes } from '../flags/srv.js';
+
+/** Like {@link withSrvNodes}, but waits --timeout for records that don't exist yet. */
+export function waitForSrvNodes(
+  flags: DaemonFlags,
+  log: Log,
+  clock: Clock = new NodeClock(),
+): Promise<DaemonFlags> {
+  let attempts = 0;
+  return retryFor(clock, flags.timeout, () => withSrvNodes(flags, attempts++ === 0 ? log : silentLog));
+}
 
 /** Opens the backend of a command that runs once, and so has no member of its own. */
 export function openCommandSource(

@@ -15,11 +15,10 @@ import { confdirOptions } from '../flags/config.js';
 import type { PreviewCommandLine } from '../flags/preview-flags.js';
 import { VALIDATE_FLAGS } from '../flags/preview-flags.js';
 import { mockSourceSpec, onetimeSourceSpec } from '../flags/source-spec.js';
-import { withSrvNodes } from '../flags/srv.js';
 import type { Subcommand } from '../subcommands.js';
 import { messageLog } from './log.js';
 import { runPreviewCommand } from './preview-command.js';
-import { abortOnSignals, abortOnTimeout, openCommandSource } from './source.js';
+import { abortOnSignals, abortOnTimeout, openCommandSource, waitForSrvNodes } from './source.js';
 
 const USAGE = `confetd validate checks conf.d and all templates and reports problems, without writing anything.
 
@@ -62,7 +61,7 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
   const deps = { ...renderDeps(clock, log), env };
 
   const checkBackend = async (resources: readonly Resource[]) => {
-    const source = await openCommandSource(onetimeSourceSpec(await withSrvNodes(flags, log), env), env);
+    const source = await openCommandSource(onetimeSourceSpec(await waitForSrvNodes(flags, log), env), env);
     const abort = new AbortController();
     const timeout = abortOnTimeout(abort, clock, flags.timeout);
     try {

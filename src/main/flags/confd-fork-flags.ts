@@ -27,19 +27,17 @@ export const CONFD_FORK_FLAGS = {
     30,
   ),
   'reload-cmd-timeout': flag.seconds('time limit for reload commands, unless the resource sets one', 60),
-  'dial-timeout': flag.seconds(
-    'time limit for connecting to a backend node; 0: 2 s (etcd; 1 s with --onetime) or 5 s',
-  ),
+  'dial-timeout': flag.seconds('time limit for connecting to a backend node; 0: 2 s (etcd) or 5 s'),
   'read-timeout': flag.seconds(
     'time limit for a request to etcd, or for reading all keys of another backend; 0: 15 s',
     0,
     { synonyms: ['command-timeout'] },
   ),
   'write-timeout': flag.seconds('no effect', 0, { hidden }),
-  'retry-max-attempts': flag.integer('connection attempts with --onetime; a daemon retries forever', {
-    min: 1,
-    default: 3,
-  }),
+  'retry-max-attempts': flag.integer(
+    'connection attempts with --onetime; 0: as many as fit into --timeout; a daemon retries forever',
+    { min: 0 },
+  ),
   'retry-base-delay': flag.seconds(
     'delay before the first retry of the backend; doubles with each retry',
     0.1,

@@ -11,7 +11,7 @@ import type {
   VaultAuth,
 } from '../../render/backends/index.js';
 import { consulVariables, layersOf, sourceAddresses, vaultVariables } from '../../render/backends/index.js';
-import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
+import type { DaemonFlags } from './flags.js';
 import { backendNames, type Layer, withMemberAsEtcd } from './layers.js';
 
 /** Default addresses of the backends if --node isn't given. */
@@ -73,14 +73,13 @@ function sourceTiming(flags: DaemonFlags, defaults: SourceTiming = {}): SourceTi
     'read-timeout': readTimeoutMs,
     'retry-max-attempts': attempts,
   } = flags;
-  const isDefault = attempts === DAEMON_FLAGS['retry-max-attempts'].default;
   return {
     ...defaults,
     ...(dialTimeoutMs === 0 ? {} : { dialTimeoutMs }),
     ...(readTimeoutMs === 0 ? {} : { readTimeoutMs }),
     initialRetryMs: flags['retry-base-delay'],
     maxRetryMs: flags['retry-max-delay'],
-    loadAttempts: isDefault ? (defaults.loadAttempts ?? attempts) : attempts,
+    ...(attempts === 0 ? {} : { loadAttempts: attempts }),
   };
 }
 
@@ -186,19 +185,17 @@ function vaultSpec(flags: LayerFlags, env: NodeJS.ProcessEnv): BackendSpec {
 
 /**
  * Like {@link sourceSpec}, for a one-shot run. It opens no data directory, so its default is the member on this
- * machine.
+ * machine. Unless the attempts are limited, a load is retried until its signal aborts.
  */
 export function onetimeSourceSpec(flags: DaemonFlags, env: NodeJS.ProcessEnv = process.env): SourceSpec {
   const layers = withMemberAsEtcd(flags).layers.map((layer) => {
-    const isEtcd = layer.backend === 'etcd' || layer.backend === 'etcdv3';
-    // Three attempts with this timeout take as long as confd waits for an etcd that is down.
-    const dialTimeoutMs = flags['dial-timeout'] || (isEtcd ? ONETIME_DIAL_TIMEOUT_MS : 0);
-    return layerSpec({ ...flags, ...layer, 'dial-timeout': dialTimeoutMs }, env);
+    const spec = layerSpec({ ...flags, ...layer }, env);
+    return spec.timing
+      ? { ...spec, timing: { loadAttempts: Number.POSITIVE_INFINITY, ...spec.timing } }
+      : spec;
   });
   return layeredSpec(layers);
 }
-
-const ONETIME_DIAL_TIMEOUT_MS = 1_000;
 
 function backendNodes({ backend, node }: Layer, env: NodeJS.ProcessEnv, address?: string): readonly string[] {
   if (node.length > 0) return node;

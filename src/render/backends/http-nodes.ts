@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { diagnoseTlsFailure, type UserCredentials } from '../../client/index.js';
-import { messageOf, systemCode } from '../../lib/index.js';
+import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
 import type { Clock, HttpResponse } from '../../lib/io/index.js';
 import { HttpTransport } from '../../lib/node/index.js';
 import { parseJson } from '../../lib/text/index.js';
@@ -80,6 +80,7 @@ export class HttpNodes {
   async send(request: NodeRequest, signal: AbortSignal): Promise<NodeResponse> {
     const failures: string[] = [];
     let networkError: unknown;
+    let serverError: unknown;
     // Concurrent requests move `#current`, and each of them has to try every node.
     const first = this.#current;
     for (const node of [...this.#nodes.slice(first), ...this.#nodes.slice(0, first)]) {
@@ -88,6 +89,7 @@ export class HttpNodes {
         const reason = request.failoverReason?.(response);
         if (reason === undefined) return response;
         failures.push(`${node.host}: ${reason}`);
+        if (response.status >= 500) serverError = new ConfetdError('unavailable', reason);
       } catch (error) {
         if (signal.aborted) throw signal.reason instanceof Error ? signal.reason : error;
         const tlsProblem = await this.#diagnoseTls(node, error);
@@ -98,7 +100,7 @@ export class HttpNodes {
       this.#current = (this.#nodes.indexOf(node) + 1) % this.#nodes.length;
     }
     const hint = networkError === undefined ? '' : ': start it, or name another with --node or in --backend';
-    throw new Error(failures.join('; ') + hint, { cause: networkError });
+    throw new Error(failures.join('; ') + hint, { cause: networkError ?? serverError });
   }
 
   close(): void {

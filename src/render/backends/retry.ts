@@ -1,20 +1,24 @@
 import { type Backoff, backoffMs, ConfetdError, systemCode } from '../../lib/index.js';
-import { sleep } from '../../lib/io/index.js';
+import { DeadlineError, sleep } from '../../lib/io/index.js';
 import type { RetryDeps } from './polling.js';
-import { configuredBackoff, type Snapshot, type Source, type SourceTiming, type Subtree } from './source.js';
+import { configuredBackoff, type Source, type SourceTiming } from './source.js';
 
 const LOAD_BACKOFF: Backoff = { initialMs: 50, maxMs: 5_000 };
+/** If only time limits the attempts, a longer delay would miss a store that starts shortly before the time is up. */
+const MAX_WAITING_DELAY_MS = 500;
 
-/** Wraps a source so that `load` is retried if the store can't be reached. Subscriptions always retry by themselves. */
+/** Wraps a source so that loads are retried if the store can't be reached. Subscriptions always retry by themselves. */
 export function withRetries(source: Source, timing: SourceTiming, { clock, random }: RetryDeps): Source {
   const { loadAttempts = 1 } = timing;
-  const backoff = configuredBackoff(timing, LOAD_BACKOFF);
+  const { initialMs, maxMs } = configuredBackoff(timing, LOAD_BACKOFF);
+  const limitMs = Number.isFinite(loadAttempts) ? maxMs : Math.max(initialMs, MAX_WAITING_DELAY_MS);
+  const backoff = { initialMs, maxMs: Math.min(maxMs, limitMs) };
 
-  async function load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {
+  async function retried<Result>(load: () => Promise<Result>, signal: AbortSignal): Promise<Result> {
     let previousError: unknown;
     for (let attempt = 1; ; attempt++) {
       try {
-        return await source.load(subtrees, signal);
+        return await load();
       } catch (error) {
         // An attempt that was aborted halfway has a less useful error than the one before it.
         if (signal.aborted) throw previousError ?? error;
@@ -26,25 +30,30 @@ export function withRetries(source: Source, timing: SourceTiming, { clock, rando
     }
   }
 
+  const { history } = source;
   return {
     name: source.name,
-    history: source.history,
+    history: history && {
+      loadAt: (subtrees, revision, signal) =>
+        retried(() => history.loadAt(subtrees, revision, signal), signal),
+      deletedAt: (...args) => history.deletedAt(...args),
+    },
     canResume: source.canResume,
-    load,
+    load: (subtrees, signal) => retried(() => source.load(subtrees, signal), signal),
     subscribe: (subtrees, listener) => source.subscribe(subtrees, listener),
     close: () => source.close(),
   };
 }
 
 /**
- * Whether an error means that the store can't be reached. Failed authentication isn't retried, because some stores lock
- * the account after a few attempts.
+ * Whether an error means that the store can't be reached, or doesn't serve yet. Failed authentication isn't retried,
+ * because some stores lock the account after a few attempts.
  */
 export function isUnreachable(error: unknown): boolean {
   for (let cause = error; cause instanceof Error; cause = cause.cause) {
     if (cause instanceof ConfetdError && (cause.code === 'unavailable' || cause.code === 'deadline_exceeded'))
       return true;
-    if (UNREACHABLE_CODES.has(systemCode(cause) ?? '')) return true;
+    if (cause instanceof DeadlineError || UNREACHABLE_CODES.has(systemCode(cause) ?? '')) return true;
   }
   return false;
 }
@@ -52,6 +61,7 @@ export function isUnreachable(error: unknown): boolean {
 const UNREACHABLE_CODES: ReadonlySet<string> = new Set([
   'ECONNREFUSED',
   'ECONNRESET',
+  'EADDRNOTAVAIL',
   'EHOSTUNREACH',
   'ENETUNREACH',
   'ENOTFOUND',

@@ -163,7 +163,7 @@ export interface SourceTiming {
   /** Delay before the first retry, and the maximum to which it is doubled. */
   readonly initialRetryMs?: number;
   readonly maxRetryMs?: number;
-  /** Number of attempts for a `load` if the store can't be reached; 1 by default. */
+  /** Number of attempts for a `load` if the store can't be reached; 1 by default. Infinity: until its signal aborts. */
   readonly loadAttempts?: number;
 }
 

@@ -139,16 +139,14 @@ describe('confetd --onetime', () => {
     expect(rendered(directory)).toBe('# port=1 \n');
   });
 
-  test('waits three seconds for an unreachable etcd, as confd does', async () => {
+  test('gives up on an unreachable etcd after --retry-max-attempts, even if --timeout is longer', async () => {
     const directory = confdir({});
     writeFiles(directory, {
       'conf.d/app.toml': `[template]\nsrc = "app.hbs"\ndest = "${directory}/app.out"\n`,
     });
-    const startMs = performance.now();
-    const { code, stderr } = await once(directory, '--backend', 'etcdv3', '--node', 'http://127.0.0.1:1');
+    const source = ['--backend', 'etcdv3', '--node', 'http://127.0.0.1:1'];
+    const { code, stderr } = await once(directory, ...source, '--retry-max-attempts=2', '--timeout=1h');
     expect([code, stderr]).toEqual([1, expect.stringMatching(/ECONNREFUSED.*with --backend/)]);
-    expect(performance.now() - startMs).toBeGreaterThan(2_500);
-    expect(performance.now() - startMs).toBeLessThan(6_000);
   });
 });
 

@@ -235,7 +235,9 @@ function isFiltered({ headers }: NodeResponse): boolean {
 }
 
 function unexpectedStatus({ node, status, text }: NodeResponse): Error {
-  return new Error(`${node} responded with status ${status}: ${text.trim().slice(0, 200)}`);
+  const message = `${node} responded with status ${status}: ${text.trim().slice(0, 200)}`;
+  // Consul responds with 500 until it has a leader.
+  return status >= 500 ? new ConfetdError('unavailable', message) : new Error(message);
 }
 
 function decodePairs(response: NodeResponse): ReadonlyMap<string, string> {

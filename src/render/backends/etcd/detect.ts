@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import type { UserCredentials } from '../../../client/index.js';
-import { messageOf, SHARED_KEYS_HEADER } from '../../../lib/index.js';
+import { ConfetdError, messageOf, SHARED_KEYS_HEADER } from '../../../lib/index.js';
 import { withDeadline } from '../../../lib/io/index.js';
 import { basicAuthorization, HttpNodes, type HttpNodesOptions, parseBody } from '../http-nodes.js';
 import { describeResponse, isV2, lacksV2 } from './v2-store.js';
@@ -77,7 +77,6 @@ async function probe(
   const keys = await http.send({ path: '/v2/keys/', headers }, signal);
   if (isV2(keys)) return major >= 3 ? 'both' : 'v2';
   if (lacksV2(keys)) return major > 3 || minor >= 6 ? 'v3' : 'v2 disabled';
-  throw new Error(
-    `${keys.node} doesn't say whether it has v2 keys (${describeResponse(keys)}): if the keys are in the v3 API, use --backend etcdv3`,
-  );
+  const message = `${keys.node} doesn't say whether it has v2 keys (${describeResponse(keys)}): if the keys are in the v3 API, use --backend etcdv3`;
+  throw keys.status >= 500 ? new ConfetdError('unavailable', message) : new Error(message);
 }

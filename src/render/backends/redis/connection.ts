@@ -1,5 +1,11 @@
-import { createClient, RESP_TYPES } from '@redis/client';
+import {
+  ConnectionTimeoutError,
+  createClient,
+  RESP_TYPES,
+  SocketClosedUnexpectedlyError,
+} from '@redis/client';
 import type { TlsOptions } from '../../../client/index.js';
+import { messageOf, systemCode } from '../../../lib/index.js';
 import { unlessAborted } from '../../../lib/io/index.js';
 import { bytesOf, byteText, withoutUserinfo } from '../../../lib/text/index.js';
 import { ChangeSignal } from '../change-signal.js';
@@ -193,6 +199,19 @@ function parseAddress(node: string, secure: boolean) {
 function* hashEntries(flat: readonly Buffer[]): Generator<readonly [Buffer, Buffer]> {
   for (let index = 0; index + 1 < flat.length; index += 2)
     yield [flat[index] as Buffer, flat[index + 1] as Buffer];
+}
+
+/**
+ * Whether an error of the client is one that a server causes while it starts: it has no socket file yet, a proxy in
+ * front of it closes the connection, or it is loading its data.
+ */
+export function isStarting(error: unknown): boolean {
+  return (
+    systemCode(error) === 'ENOENT' ||
+    error instanceof ConnectionTimeoutError ||
+    error instanceof SocketClosedUnexpectedlyError ||
+    /^(?:LOADING|MASTERDOWN) /.test(messageOf(error))
+  );
 }
 
 /** A key may have been replaced by one of another type since its type was read. */

@@ -1,10 +1,10 @@
-import { messageOf } from '../../../lib/index.js';
+import { ConfetdError, messageOf } from '../../../lib/index.js';
 import { withoutUserinfo } from '../../../lib/text/index.js';
 import type { KeyStore, Listing } from '../relisting.js';
 import type { Subtree } from '../source.js';
 import { cleanKey } from '../subtree.js';
 import type { TlsProvider } from '../tls.js';
-import { orAborted, RedisConnection, type RedisSpec } from './connection.js';
+import { isStarting, orAborted, RedisConnection, type RedisSpec } from './connection.js';
 
 /** Number of keys that one SCAN step examines, and that are read at a time. */
 const SCAN_COUNT = 1_000;
@@ -47,7 +47,7 @@ export class RedisStore implements KeyStore {
         (connection) => connection.destroy(),
         () => undefined,
       );
-      throw signal.aborted ? error : new Error(describeError(error), { cause: error });
+      throw signal.aborted ? error : storeError(describeError(error), error);
     }
   }
 
@@ -114,7 +114,7 @@ export class RedisStore implements KeyStore {
         this.#current = (this.#current + 1) % nodes.length;
       }
     }
-    throw new Error(failures.join('; '), { cause: lastError });
+    throw storeError(failures.join('; '), lastError);
   }
 
   /** Returns the name of a key in Redis. */
@@ -136,6 +136,12 @@ export class RedisStore implements KeyStore {
 /** Escapes a name for MATCH and PSUBSCRIBE, whose patterns are globs. */
 function escapeGlob(name: string): string {
   return name.replace(/[\\*?[\]^]/g, '\\$&');
+}
+
+function storeError(message: string, cause: unknown): Error {
+  return isStarting(cause)
+    ? new ConfetdError('unavailable', message, { cause })
+    : new Error(message, { cause });
 }
 
 function describeError(error: unknown): string {

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import * as v from 'valibot';
-import { formatDuration } from '../../../lib/index.js';
+import { ConfetdError, formatDuration } from '../../../lib/index.js';
 import { type Log, withDeadline } from '../../../lib/io/index.js';
 import { ChangeSignal } from '../change-signal.js';
 import {
@@ -159,7 +159,7 @@ export class VaultSession {
     );
     const token = parseBody(AUTH_RESPONSE, response)?.auth.client_token;
     if (response.status !== 200 || token === undefined) {
-      throw new Error(`the login with --auth-type ${login.type} was rejected: ${describeError(response)}`);
+      throw responseError(`the login with --auth-type ${login.type} was rejected`, response);
     }
     return token;
   }
@@ -190,6 +190,14 @@ async function credentials(login: Exclude<VaultAuth, { readonly type: 'token' }>
     case 'cert':
       return {};
   }
+}
+
+/** The error for a failed request. Its code is `unavailable` while Vault is sealed, or a proxy can't reach it. */
+export function responseError(context: string, response: NodeResponse): Error {
+  const message = `${context}: ${describeError(response)}`;
+  return [502, 503, 504].includes(response.status)
+    ? new ConfetdError('unavailable', message)
+    : new Error(message);
 }
 
 /** Formats the status and Vault's error messages, which never contain a secret. */

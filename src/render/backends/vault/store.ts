@@ -6,7 +6,7 @@ import type { KeyStore, Listing, Version } from '../relisting.js';
 import type { Subtree } from '../source.js';
 import { inSubtree } from '../subtree.js';
 import type { TlsProvider } from '../tls.js';
-import { describeError, type VaultDeps, VaultSession, type VaultSpec } from './session.js';
+import { describeError, responseError, type VaultDeps, VaultSession, type VaultSpec } from './session.js';
 
 /** Limits for nested directories and for the total number of secrets. */
 const MAX_DEPTH = 64;
@@ -125,7 +125,7 @@ export class VaultStore implements KeyStore {
     if (response.status === 200)
       return await this.#readFromMount(parseMount(subtree, response), subtree, signal);
     if (response.status !== 403 && response.status !== 404)
-      throw new Error(`can't look up ${subtree}: ${describeError(response)}`);
+      throw responseError(`can't look up ${subtree}`, response);
     // A proxy may allow nothing but the secrets themselves. The mount is then the one in which they are found.
     const known = this.#known.get(subtree)?.mount;
     if (known !== undefined && known.id === undefined)
@@ -265,6 +265,6 @@ function possibleMounts(subtree: Subtree): readonly Mount[] {
 
 /** `policyAdvice` says how to change the policy, in case that is the reason. */
 function requestError(context: string, response: NodeResponse, policyAdvice: string): Error {
-  const message = `${context}: ${describeError(response)}`;
-  return response.status === 403 ? new ForbiddenError(`${message}: ${policyAdvice}`) : new Error(message);
+  const error = responseError(context, response);
+  return response.status === 403 ? new ForbiddenError(`${error.message}: ${policyAdvice}`) : error;
 }

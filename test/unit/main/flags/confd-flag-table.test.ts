@@ -78,7 +78,7 @@ const TABLE: readonly [
   ['dial-timeout', 'dial_timeout', 0, '1s', 1_000, 'own'],
   ['read-timeout', 'read_timeout', 0, '1s', 1_000, 'own'],
   ['write-timeout', 'write_timeout', 0, '1s', 1_000, 'own'],
-  ['retry-max-attempts', 'retry_max_attempts', 3, '5', 5],
+  ['retry-max-attempts', 'retry_max_attempts', 0, '5', 5],
   ['retry-base-delay', 'retry_base_delay', 100, '200ms', 200],
   ['retry-max-delay', 'retry_max_delay', 5_000, '10s', 10_000],
   ['watch-error-backoff', 'watch_error_backoff', 0, '2s', 2_000, 'own'],
@@ -237,6 +237,5 @@ test('flags set the defaults of resources and the timing of the backend', () => 
   expect(layersOf(sourceSpec(read(['--backend=etcdv3']).flags, {}))[0]?.timing).toEqual({
     initialRetryMs: 100,
     maxRetryMs: 5_000,
-    loadAttempts: 3,
   });
 });

@@ -1,5 +1,6 @@
-import { createServer } from 'node:net';
-import { describe, expect, it } from 'vitest';
+import { once } from 'node:events';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ConfetdError } from '../../../../src/lib/errors.js';
 import { openSource } from '../../../../src/render/backends/registry.js';
 import { isUnreachable, withRetries } from '../../../../src/render/backends/retry.js';
@@ -52,6 +53,16 @@ describe('a load from an unreachable store', () => {
     expect([count(), delays]).toEqual([4, [100, 150, 150]]);
   });
 
+  it('is retried twice a second if only time limits the attempts', async () => {
+    const clock = new ManualClock();
+    const { source } = failing(6, unreachable);
+    const timing = { loadAttempts: Number.POSITIVE_INFINITY, initialRetryMs: 100, maxRetryMs: 5_000 };
+    const schedule = vi.spyOn(clock, 'schedule');
+    const load = withRetries(source, timing, { ...deps, clock }).load([], signal);
+    expect(await settled(load, clock)).toMatchObject({ origin: 'c1' });
+    expect(schedule.mock.calls.map(([delayMs]) => delayMs)).toEqual([100, 200, 400, 500, 500, 500]);
+  });
+
   it('returns the first successful attempt', async () => {
     const { source, count } = failing(2, unreachable);
     const retrying = withRetries(source, { loadAttempts: 3 }, deps);
@@ -95,30 +106,64 @@ describe('isUnreachable', () => {
     return port;
   }
 
-  const relisting = { intervalMs: 1000, watch: false };
-  it.each(['etcdv3', 'consul', 'redis', 'vault'] as const)(
-    'is true for a refused connection to %s',
-    async (type) => {
-      const node = `127.0.0.1:${await refusingPort()}`;
-      const specs = {
-        etcdv3: { type: 'etcdv3', endpoints: [node] },
-        consul: { type: 'consul', nodes: [node], scheme: 'http', token: '', ...relisting },
-        redis: { type: 'redis', nodes: [node], username: '', password: '', separator: '/', ...relisting },
-        vault: {
-          type: 'vault',
-          nodes: [`http://${node}`],
-          login: { type: 'token', token: 't' },
-          ...relisting,
-        },
-      } as const;
-      const timing = { dialTimeoutMs: 300, readTimeoutMs: 2_000 };
-      const source = await openSource({ ...specs[type], timing }, networkPorts);
-      const error: unknown = await source
-        .load(['/'], AbortSignal.timeout(5_000))
-        .catch((reason: unknown) => reason);
-      await source.close();
-      expect(error).toMatchObject({ code: 'source' });
-      expect(isUnreachable(error), String(error)).toBe(true);
-    },
-  );
+  /** Returns the address of a server that does this with each request. */
+  async function serve(onRequest: (socket: Socket) => void): Promise<string> {
+    const server = createServer((socket) =>
+      socket.on('error', () => {}).once('data', () => onRequest(socket)),
+    );
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void server.close());
+    return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  }
+
+  const BACKENDS = ['etcdv3', 'etcd', 'consul', 'redis', 'vault'] as const;
+
+  async function loadError(backend: (typeof BACKENDS)[number], node: string, readTimeoutMs = 30_000) {
+    const relisting = { intervalMs: 1000, watch: false };
+    const specs = {
+      etcdv3: { type: 'etcdv3', endpoints: [node] },
+      etcd: { type: 'etcdv3', endpoints: [node], v2: relisting },
+      consul: { type: 'consul', nodes: [node], scheme: 'http', token: '', ...relisting },
+      redis: { type: 'redis', nodes: [node], username: '', password: '', separator: '/', ...relisting },
+      vault: { type: 'vault', nodes: [`http://${node}`], login: { type: 'token', token: 't' }, ...relisting },
+    } as const;
+    const timing = { dialTimeoutMs: backend === 'etcdv3' ? 100 : 30_000, readTimeoutMs };
+    const source = await openSource({ ...specs[backend], timing }, networkPorts);
+    const error: unknown = await source.load(['/a'], signal).catch((reason: unknown) => reason);
+    await source.close();
+    expect(error).toMatchObject({ code: 'source' });
+    return error;
+  }
+
+  it.each(BACKENDS)('is true for a refused connection to %s', async (backend) => {
+    expect(await loadError(backend, `127.0.0.1:${await refusingPort()}`)).toSatisfy(isUnreachable);
+  });
+
+  it.each(BACKENDS)('is true if a proxy in front of %s closes the connection', async (backend) => {
+    expect(await loadError(backend, await serve((socket) => socket.end()))).toSatisfy(isUnreachable);
+  });
+
+  it.each(['consul', 'redis', 'vault'] as const)('is true if %s doesn’t respond', async (backend) => {
+    expect(await loadError(backend, await serve(() => {}), 100)).toSatisfy(isUnreachable);
+  });
+
+  it.each([
+    ['etcdv3', 'unix:///nonexistent/socket'],
+    ['redis', '/nonexistent/socket'],
+  ] as const)('is true if the socket of %s doesn’t exist', async (backend, node) => {
+    expect(await loadError(backend, node)).toSatisfy(isUnreachable);
+  });
+
+  it.each([
+    ['consul', 500, true],
+    ['consul', 403, false],
+    ['vault', 503, true],
+    ['vault', 403, false],
+    ['etcd', 503, true],
+    ['etcd', 400, false],
+  ] as const)('for %s and status %i is %s', async (backend, status, expected) => {
+    const response = `HTTP/1.1 ${status} X\r\nconnection: close\r\ncontent-length: 0\r\n\r\n`;
+    const error = await loadError(backend, await serve((socket) => socket.end(response)));
+    expect(isUnreachable(error), String(error)).toBe(expected);
+  });
 });
