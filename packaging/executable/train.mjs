@@ -1,15 +1,17 @@
 // Runs what most starts of confetd run, so that the executable has those functions compiled. Compiling all of them in
 // advance would cost a daemon 16 MB, and compiling none would make a one-shot a third slower.
-import { execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { execFile } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 
 const TEMPLATES = {
   'a.tmpl': '{{range gets "/web/*"}}{{base .Key}} {{.Value}}\n{{end}}{{getv "/web/a" "none"}}\n',
   'b.hbs': '{{#each (gets "/web/*")}}{{base key}} {{value}}\n{{/each}}{{getv "/web/a" "none"}}\n',
 };
-const TIMEOUT_MS = 120_000;
+/** Only a limit for what hangs: the machine may be busy. */
+const TIMEOUT = '5m';
+const KILL_AFTER_MS = 15 * 60_000;
 
 /** `node` is the runtime with its flags. Fills the code caches that sea.json in `directory` names. */
 export async function train([node, ...flags], directory) {
@@ -27,24 +29,29 @@ export async function train([node, ...flags], directory) {
     join(import.meta.dirname, 'loader.cjs'),
   ];
   const env = { PATH: process.env.PATH, SEA_CONFIG: join(directory, 'sea.json'), WEB_A: '1' };
-  const options = { cwd, env, timeout: TIMEOUT_MS, killSignal: 'SIGKILL' };
-  const confetd = (line) =>
-    execFileSync(node, [...program, ...line.split(' ')], { ...options, stdio: 'pipe', encoding: 'utf8' });
+  const ended = new AbortController();
+  const options = { cwd, env, timeout: KILL_AFTER_MS, killSignal: 'SIGKILL', signal: ended.signal };
+  /** Rejects with the standard error of the process. */
+  const confetd = (line) => promisify(execFile)(node, [...program, ...line.split(' ')], options);
 
-  confetd('env --onetime --confdir .');
   // A socket in the directory, so that the build needs no free port.
   const url = 'unix://client.sock';
-  const flagsOfMember = `--confdir . --data-dir data --listen-client-urls ${url} --advertise-client-urls ${url} --listen-peer-urls unix://peer.sock`;
-  const member = spawn(node, [...program, ...flagsOfMember.split(' ')], { ...options, stdio: 'ignore' });
-  const exited = once(member, 'exit');
-  try {
-    confetd(`ctl --endpoints ${url} --dial-timeout 60s --command-timeout 60s put --wait /web/a 2`);
-    confetd(`ctl --endpoints ${url} put /web/b 3`);
-    confetd(`ctl --endpoints ${url} get --prefix /web`);
-    confetd('env --onetime --confdir .');
-    confetd(`--onetime --confdir . --backend etcdv3 --node ${url}`);
-  } finally {
-    member.kill();
-    await exited;
-  }
+  const renderer = `--confdir . --render-timeout ${TIMEOUT}`;
+  const onetime = `--onetime ${renderer} --timeout ${TIMEOUT}`;
+  const ctl = `ctl --endpoints ${url} --dial-timeout ${TIMEOUT} --command-timeout ${TIMEOUT}`;
+
+  await confetd(`env ${onetime}`);
+  const member = confetd(
+    `${renderer} --data-dir data --listen-client-urls ${url} --advertise-client-urls ${url} --listen-peer-urls unix://peer.sock`,
+  );
+  const useMember = async () => {
+    await confetd(`${ctl} put --wait --wait-timeout ${TIMEOUT} /web/a 2`);
+    await confetd(`${ctl} put /web/b 3`);
+    await confetd(`${ctl} get --prefix /web`);
+    await confetd(`env ${onetime}`);
+    await confetd(`${onetime} --backend etcdv3 --node ${url}`);
+    member.child.kill();
+  };
+  // If the member fails, its error is reported, and not that of a command that waits for it.
+  await Promise.all([member, useMember()]).finally(() => ended.abort());
 }
