@@ -1,9 +1,11 @@
-# Sourced by .ci/run and .ci/nightly. Every step runs, even if an earlier one has failed.
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+# shellcheck shell=bash
+# Sourced by .ci/run and by each script in .ci/parts. Every step runs, even if an earlier one has failed.
+cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit
 export CI=1
-rm -rf out/ci
-mkdir -p out/ci
-: >out/ci/failed-steps
+REPORTS=out/ci/$(basename "$0")
+rm -rf "$REPORTS"
+mkdir -p "$REPORTS"
+touch "$REPORTS"/{passed,failed}-steps
 
 # step NAME COMMAND…
 step() {
@@ -12,9 +14,10 @@ step() {
   echo "::: $name: $*"
   if "$@"; then
     echo "::: $name: passed in $((SECONDS - start)) s"
+    echo "$name" >>"$REPORTS/passed-steps"
   else
     echo "::: $name: FAILED after $((SECONDS - start)) s"
-    echo "$name" >>out/ci/failed-steps
+    echo "$name" >>"$REPORTS/failed-steps"
   fi
 }
 
@@ -22,26 +25,45 @@ step() {
 tests() {
   local name=$1
   shift
-  step "$name" npx vitest run --outputFile.json="out/ci/$name.json" "$@"
+  # For the command that repeats a failed file.
+  env | sed -nE '/^TEST_(NIGHTLY|SEED|E2E_PEER|EXECUTABLE)=/p' | sort >"$REPORTS/$name.env"
+  step "$name" npx vitest run --outputFile.json="$REPORTS/$name.json" "$@"
 }
 
-# Debian's packages that the tests use. Its etcd is the last one with the v2 API.
+build() {
+  step install npm ci
+  step build npm run --silent build
+}
+
+# The nightly run divides the test files among its parts: each of these prints its share.
+system_tests() { find test/e2e test/compat -name '*.test.ts' | sort; }
+# Those with random inputs, apart from the unit tests and the simulator.
+seeded_tests() { system_tests | xargs grep -lE "\bSEED\b|'fast-check'"; }
+# Those that run confetd with each version in TEST_NODES.
+node_tests() { system_tests | xargs grep -l TEST_NODES; }
+# All others. The comparison with the branches of HAProxy has random inputs, and also runs here, with a fixed seed.
+trial_tests() { system_tests | grep -vxFf <(seeded_tests | grep -v ^test/compat/haproxy/ && node_tests); }
+
+# Debian's packages that the unit tests use.
+UNIT_PACKAGES=(acl attr haproxy nginx-light)
+# Those that all tests use. Debian's etcd is the last one with the v2 API.
 PACKAGES=(
-  acl attr bindfs chromium curl debhelper debootstrap iproute2 systemd-container
+  "${UNIT_PACKAGES[@]}"
+  bindfs chromium curl debhelper debootstrap iproute2 systemd-container
   etcd-client etcd-server patroni postgresql python3-etcd python3-etcd3 redis-server
-  apache2 bind9 bird2 caddy dnsmasq haproxy keepalived knot libfcgi-bin lighttpd mosquitto nginx-light nsd openssh-server
+  apache2 bind9 bird2 caddy dnsmasq keepalived knot libfcgi-bin lighttpd mosquitto nsd openssh-server
   pgbouncer php-fpm prometheus rsyslog squid stunnel4 supervisor unbound varnish
 )
 
-# install_peers [PACKAGE…]: installs the programs that the tests use, and makes a test fail if its program is missing.
-install_peers() {
+# install_packages PACKAGE…: installs those that are missing, and makes a test fail if its program is missing.
+install_packages() {
   if [ "$(id -u)" -ne 0 ]; then
     echo "$0 needs root: it installs packages, and tests with other accounts. Without root, run: npm run test:all" >&2
     exit 2
   fi
   export TEST_REQUIRE_PEERS=1
   local missing=() package
-  for package in "${PACKAGES[@]}" "$@"; do
+  for package in "$@"; do
     [ "$(dpkg-query -Wf '${db:Status-Status}' "$package" 2>/dev/null)" = installed ] || missing+=("$package")
   done
   if [ ${#missing[@]} -gt 0 ]; then
@@ -51,21 +73,32 @@ install_peers() {
     apt-get update -qq
     DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}"
   fi
+}
+
+# Builds the etcd that confetd is compared with. Needs Go.
+install_etcd() {
   local built
   built=$(test/support/peers/build.sh)
   echo "$built"
   PATH="${built##* is in }:$PATH"
-  test/support/peers/hashicorp.sh
+}
+
+install_nodes() {
   TEST_NODES=$(test/support/peers/nodes.sh)
   export TEST_NODES
 }
 
-# Prints the total of all reports as the last line, and exits.
+# Installs the programs that all tests use. Needs Go and micromamba.
+install_peers() {
+  install_packages "${PACKAGES[@]}"
+  install_etcd
+  test/support/peers/hashicorp.sh
+}
+
+# Prints the failures and, as the last line, the total of all reports. Exits with 1 if a step has failed.
 finish() {
-  local failed_steps
-  mapfile -t failed_steps <out/ci/failed-steps
   echo "::: $SECONDS s in all"
-  node .ci/report.mjs "${failed_steps[@]}"
-  [ ${#failed_steps[@]} -eq 0 ]
+  node .ci/report.mjs "$REPORTS" | tee "$REPORTS/summary"
+  [ ! -s "$REPORTS/failed-steps" ]
   exit
 }

@@ -11,22 +11,28 @@ on:
       script:
         description: The script in .ci/ to run
         type: choice
-        options: [run, nightly]
+        options: [run, nightly, parts/benchmark, parts/nodes, parts/packaging, parts/trials, parts/seeds]
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.event_name }}-${{ github.ref }}
+  group: ${{ github.event_name }}-${{ github.ref }}-${{ inputs.script }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
-
-env:
-  SCRIPT: ${{ inputs.script || (github.event_name == 'schedule' && 'nightly' || 'run') }}
 
 jobs:
   test:
+    name: ${{ matrix.script }}
+    # Each part of the nightly run is a job with its own result.
+    strategy:
+      fail-fast: false
+      matrix:
+        script: >-
+          ${{ fromJSON((github.event_name == 'schedule' || inputs.script == 'nightly')
+          && '["parts/benchmark", "parts/nodes", "parts/packaging", "parts/trials", "parts/seeds"]'
+          || format('["{0}"]', inputs.script || 'run')) }}
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ (inputs.script == 'nightly' || github.event_name == 'schedule') && 360 || 60 }}
+    timeout-minutes: ${{ matrix.script == 'run' && 60 || 360 }}
     # The tests use the services of Debian 12. They create namespaces and boot systemd, which needs a privileged
     # container, and mount overlays, which can't be stacked on the container's own.
     container:
@@ -38,20 +44,24 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - uses: actions/setup-go@v5
+      - if: matrix.script != 'parts/nodes'
+        uses: actions/setup-go@v5
         with:
           go-version-file: test/support/peers/go.mod
           cache-dependency-path: test/support/peers/go.sum
-      - uses: mamba-org/setup-micromamba@v2
+      - if: contains(fromJSON('["run", "parts/packaging", "parts/trials"]'), matrix.script)
+        uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - name: Run .ci/${{ env.SCRIPT }}
+      - name: Run .ci/${{ matrix.script }}
+        env:
+          SCRIPT: ${{ matrix.script }}
         run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           ".ci/$SCRIPT"
-      - if: failure()
+      - if: failure() || matrix.script == 'parts/benchmark'
         uses: actions/upload-artifact@v4
         with:
-          name: reports
+          name: reports-${{ strategy.job-index }}
           path: out/ci

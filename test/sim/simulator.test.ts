@@ -2,13 +2,13 @@ import { execFile } from 'node:child_process';
 import { delimiter } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { NIGHTLY } from '../support/nightly.js';
+import { NIGHTLY, SEED } from '../support/nightly.js';
 import { FAILED_SEEDS } from './failed-seeds.js';
 import { PLANTED_BUGS } from './planted/all.js';
 
 const SEEDS = NIGHTLY ? 200 : 40;
 /** New ones each night: add a seed that fails to failed-seeds.ts. */
-const FROM = NIGHTLY ? Math.floor(Date.now() / 1_000) * SEEDS : 0;
+const FROM = NIGHTLY ? SEED * SEEDS : 0;
 const REPEATED = 20;
 /** One for each kind of check, all found by one of their first seeds; at night, every bug is planted. */
 const PLANTED_ALWAYS = [
@@ -24,7 +24,7 @@ const ROLLOUTS = NIGHTLY ? 60 : 4;
 const STALLS = NIGHTLY ? 60 : 4;
 const REPLACEMENTS = NIGHTLY ? 60 : 2;
 const RENDERER_SEEDS = NIGHTLY ? 10_000 : 300;
-const RENDERER_FROM = NIGHTLY ? Math.floor(Date.now() / 1_000) * RENDERER_SEEDS : 0;
+const RENDERER_FROM = NIGHTLY ? SEED * RENDERER_SEEDS : 0;
 const TIMEOUT_MS = NIGHTLY ? 3_600_000 : 900_000;
 
 const run = promisify(execFile);

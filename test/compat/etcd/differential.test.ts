@@ -3,7 +3,7 @@ import { status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { Prng } from '../../../src/lib/prng.js';
 import type { RealEtcd } from '../../support/etcd.js';
-import { NIGHTLY } from '../../support/nightly.js';
+import { NIGHTLY, SEED } from '../../support/nightly.js';
 import { etcdVersion, peer } from '../../support/peers.js';
 import { avoidExceptions, EXCEPTIONS, ROWS } from './exceptions.js';
 import { format, History } from './history.js';
@@ -16,8 +16,7 @@ const SEEDS = process.env.TEST_SEEDS?.split(',').map(Number) ?? (NIGHTLY ? newSe
 const STEPS = Number(process.env.TEST_STEPS ?? (NIGHTLY ? '1500' : '600'));
 
 function newSeeds(count: number): number[] {
-  const first = Math.floor(Math.random() * 1e9);
-  return Array.from({ length: count }, (_, at) => first + at);
+  return Array.from({ length: count }, (_, at) => SEED * count + at);
 }
 
 test('each exception is a row of the table of differences', () => {
