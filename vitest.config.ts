@@ -11,12 +11,42 @@ process.env.CONFETD_BCRYPT_COST = '4';
 
 const UNIT = 'test/unit/**/*.test.ts';
 
-/** Unit tests that try thousands of crashes, histories or broken inputs. `npm test` leaves them to CI and `test:all`. */
+/** Unit tests that try thousands of crashes, histories or broken inputs. */
 const EXHAUSTIVE = [
   'test/unit/**/{*crash,*fuzz,chaos,malformed,store-model}.test.ts',
   'test/unit/store/member/{durability,interrupted-start,long-entries,directory/state-directory}.test.ts',
   'test/unit/{render/engine/groups,render/engine/scale,store/mvcc/backend/lmdb-file,store/mvcc/backend/full-disk,lib/node/directory-lock}.test.ts',
 ];
+
+/** Unit tests that take seconds, because of large inputs, many keys to generate or many files to sync. */
+const LARGE = [
+  'cli/confetctl/{run,certificates/commands,files/status,hosts/commands}',
+  'main/flags/{confd,etcd}-flag-table',
+  'render/confdir/{resolve,problems,schema/schema,toml/positions}',
+  'render/engine/{converge,for-each,loops,config/expansion,controller/{backlog,controller}}',
+  'render/template/{engines/*/limits,functions/validation}',
+  'server/{malformed-input,authorization/client-certificates,methods/txn-conflicts}',
+  'store/auth/simple-tokens',
+  'store/member/{apply/permissions,directory/{state-directory-lmdb,wal-directory},peers/admission}',
+  'store/mvcc/{etcd-bugs,versions,backend/{contract,flipped-bits,long-batch}}',
+  'store/wal/recovery',
+].map((files) => `test/unit/${files}.test.ts`);
+
+/** Unit tests that wait for real timers or processes, so that a busy machine can disturb them. */
+const REAL_TIME = [
+  'client/{client,connection,keepalive,watch}',
+  'lib/{node/http,subprocess/run}',
+  'main/threads/renderer/server',
+  'render/backends/{http-nodes,retry,tls}',
+  'render/confdir/watch',
+  'render/service/{regex-search,supervisor/supervisor}',
+  'render/template/engines/samples',
+  'server/{peer-api,grpc/services/watch/stream,listener/{listener,http-over-http2},proxy/*-forwarder}',
+  'store/transport/{disconnects,invalid-input,network,snapshots}',
+].map((files) => `test/unit/${files}.test.ts`);
+
+/** `npm test` aims at a minute on two cores, and leaves these to `npm run test:all` and CI. */
+const NOT_QUICK = [...EXHAUSTIVE, ...LARGE, ...REAL_TIME];
 
 /** The files that take longest. */
 const SLOW = [
@@ -59,8 +89,8 @@ export default defineConfig({
     reporters: process.env.CI === undefined ? ['default'] : ['default', 'json'],
     outputFile: { json: 'out/vitest.json' },
     projects: [
-      { extends: true, test: { name: 'unit', include: [UNIT], exclude: EXHAUSTIVE } },
-      { extends: true, test: { name: 'exhaustive', include: EXHAUSTIVE } },
+      { extends: true, test: { name: 'unit', include: [UNIT], exclude: NOT_QUICK } },
+      { extends: true, test: { name: 'slow-unit', include: NOT_QUICK } },
       {
         extends: true,
         test: {

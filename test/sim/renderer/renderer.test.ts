@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { describeViolation } from '../report.js';
 import { runRendererSeed } from './run.js';
 
-// A few seeds for `npm test`. ../simulator.test.ts runs many more, and plants bugs.
+// A few seeds, without the simulator's build. ../simulator.test.ts runs many more, and plants bugs.
 const SEEDS = Array.from({ length: 12 }, (_, at) => at + 1);
 
 test.each(SEEDS)('the renderer violates no invariant with seed %i', async (seed) => {

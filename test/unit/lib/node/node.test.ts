@@ -157,7 +157,9 @@ describe('NodeClock', () => {
       expect(now).toBeGreaterThanOrEqual(last);
       last = now;
     }
-    expect(Math.abs(clock.wallMs() - Date.now())).toBeLessThan(1000);
+    const [before, wallMs, after] = [Date.now(), clock.wallMs(), Date.now()];
+    expect(wallMs).toBeGreaterThanOrEqual(before);
+    expect(wallMs).toBeLessThanOrEqual(after);
   });
 
   it('has the same time in all threads', async () => {

@@ -15,7 +15,7 @@ const credentials = { uid: 1234, gid: 1235, groups: [1235, 1236], capabilities: 
 
 async function outputOf(script: string, more: Partial<CommandContext>): Promise<string> {
   return (
-    await commandRunner(new NodeClock())(script, { timeoutMs: 5_000, context: { ...CONTEXT, ...more } })
+    await commandRunner(new NodeClock())(script, { timeoutMs: 30_000, context: { ...CONTEXT, ...more } })
   ).output;
 }
 

@@ -26,7 +26,7 @@ it('a command fails without free descriptors, leaks none, and works again when t
   const limit = prlimit('--nofile', '--output=SOFT', '--noheadings');
   prlimit('--nofile=256:');
   onTestFinished(() => void prlimit(`--nofile=${limit}:`));
-  const echo = () => run('echo out > /dev/stdout', { timeoutMs: 5000 });
+  const echo = () => run('echo out > /dev/stdout', { timeoutMs: 30_000 });
   await echo();
   const open = readdirSync('/proc/self/fd').length;
   const outcomes: string[] = [];

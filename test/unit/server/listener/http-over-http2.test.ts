@@ -174,7 +174,7 @@ describe('a request over HTTP/2', () => {
     first.close(NGHTTP2_CANCEL);
     await once(responses[0] as OutgoingResponse, 'close');
     session.request();
-    await vi.waitFor(() => expect(responses).toHaveLength(2));
+    await expect.poll(() => responses).toHaveLength(2);
   });
 
   it('arrives only as fast as it is read', async () => {
@@ -182,7 +182,7 @@ describe('a request over HTTP/2', () => {
     const session = await startHandler((incoming) => requests.push(incoming));
     const body = Buffer.alloc(8 * STREAM_WINDOW, 'abc');
     session.request(PUT).end(body);
-    await vi.waitFor(() => expect(requests[0]?.readableLength).toBeGreaterThan(0));
+    await expect.poll(() => requests[0]?.readableLength).toBeGreaterThan(0);
     await roundTrips(session);
     expect(requests[0]?.readableLength).toBeLessThanOrEqual(STREAM_WINDOW);
     expect((await buffer(requests[0] as IncomingRequest)).equals(body)).toBe(true);

@@ -34,7 +34,7 @@ test('unfinished requests over HTTP/1 and HTTP/2 share the budget, and give way 
   });
 
   socket.write(`POST /v3/kv/put HTTP/1.1\r\nHost: h\r\nContent-Length: 99999\r\n\r\n${' '.repeat(60_000)}`);
-  await vi.waitFor(() => expect(recorded.mock.lastCall?.[1]).toBeGreaterThan(60_000), 5_000);
+  await expect.poll(() => recorded.mock.lastCall?.[1]).toBeGreaterThan(60_000);
   const call = session.request({
     ':method': 'POST',
     ':path': KVService.put.path,

@@ -18,9 +18,9 @@ test('a client that cancels its connection attempt is no reason for a warning, b
   const { port } = await harness.api.listen('https://127.0.0.1:0', '');
 
   await once(connect(port, '127.0.0.1').end().resume(), 'close');
-  await vi.waitFor(() => expect(debug).toHaveBeenCalled());
+  await expect.poll(() => debug).toHaveBeenCalled();
   expect(log.lines).toEqual([]);
 
   await expect(fetch(`http://127.0.0.1:${port}/version`)).rejects.toThrow();
-  await vi.waitFor(() => expect(log.lines).toEqual([expect.stringContaining('the client does not use TLS')]));
+  await expect.poll(() => log.lines).toEqual([expect.stringContaining('the client does not use TLS')]);
 });

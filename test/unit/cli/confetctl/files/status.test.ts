@@ -8,16 +8,18 @@ import {
 } from '../../../../../src/proto/generated/render.js';
 import { confetctl } from '../../../../support/confetctl.js';
 import { blocked, failed, paused, pending, UNVERIFIED, upToDate } from '../../../../support/file-status.js';
+import { freezeDate } from '../../../../support/frozen-date.js';
 import { type FakeServer, serve, UNREACHABLE } from '../../../client/servers.js';
+
+const NOW = freezeDate();
 
 /** A daemon with a source that was seen 90 s ago, and has been in its state for 30 s. */
 async function daemon(source: Partial<RenderStatusResponse>): Promise<FakeServer> {
-  const now = Date.now();
   const status = RenderStatusResponse.fromPartial({
     source: 'etcdv3',
     sourceRevision: 57,
-    sourceRevisionAt: now - 90_000,
-    sourceSince: now - 30_000,
+    sourceRevisionAt: NOW - 90_000,
+    sourceSince: NOW - 30_000,
     sourceWhere: 'h1:2379',
     ...source,
   });

@@ -17,7 +17,10 @@ import {
 } from '../../../../../src/proto/generated/render.js';
 import { confetctl } from '../../../../support/confetctl.js';
 import { failed, UNVERIFIED, upToDate } from '../../../../support/file-status.js';
+import { freezeDate } from '../../../../support/frozen-date.js';
 import { type FakeServer, serve } from '../../../client/servers.js';
+
+const NOW = freezeDate();
 
 describe('a daemon that renders', () => {
   let server: FakeServer;
@@ -66,14 +69,14 @@ describe('a daemon that renders', () => {
                     dest: 'out/nginx.conf',
                     status: upToDate({ appliedRevision: 12 }),
                     wantedRevision: 12,
-                    check: { at: Date.now() - 12_000, ok: true, outcome: 'exit 0', durationMs: 4.5 },
+                    check: { at: NOW - 12_000, ok: true, outcome: 'exit 0', durationMs: 4.5 },
                   },
                   {
                     name: 'haproxy',
                     dest: 'out/haproxy.cfg',
                     status: failed(
                       { message: 'line one\nline two', exit: { type: Exit_Type.EXITED, code: 1 } },
-                      { appliedRevision: 9, retryAt: Date.now() + 4_000 },
+                      { appliedRevision: 9, retryAt: NOW + 4_000 },
                     ),
                     wantedRevision: 12,
                   },

@@ -15,9 +15,10 @@ import {
 } from '../../../../../src/proto/generated/render.js';
 import { confetctl } from '../../../../support/confetctl.js';
 import { blocked, failed, UNVERIFIED } from '../../../../support/file-status.js';
+import { freezeDate } from '../../../../support/frozen-date.js';
 import { serve } from '../../../client/servers.js';
 
-const NOW = Date.now();
+const NOW = freezeDate();
 
 const behind = ResourceStatus.fromPartial({
   name: 'web',

@@ -123,7 +123,7 @@ test('after damage was read, nothing is written or copied, and the database is n
   const { open, flip, bytes, marker } = await createDatabase([...rowsOf(3, 300), BALLAST]);
   const onDamage = vi.fn();
   const backend = await open(onDamage);
-  await vi.waitFor(() => expect(existsSync(marker)).toBe(false), 5_000);
+  await expect.poll(() => existsSync(marker)).toBe(false);
   flip(bytes.indexOf('value 1;'));
   const advice = /is damaged.*`confetctl member remove`.*`confetctl snapshot restore`/;
   expect(() => backend.get('latest', keyOf(2))).toThrow(advice);
@@ -157,7 +157,7 @@ test('a large database is verified in the background, and before it is used if t
   const onDamage = vi.fn();
   const backend = await open(onDamage);
   expect(backend.range('latest', ALL)).toHaveLength(3);
-  await vi.waitFor(() => expect(onDamage).toHaveBeenCalledWith(expect.any(DamagedStateError)), 5_000);
+  await expect.poll(() => onDamage).toHaveBeenCalledWith(expect.any(DamagedStateError));
   await backend.close();
   await expect(open()).rejects.toBeInstanceOf(DamagedStateError);
 });
