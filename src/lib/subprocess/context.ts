@@ -52,7 +52,7 @@ export function isVariableName(name: string): boolean {
 }
 
 /** Node.js can start a program as another user, but not with supplementary groups or capabilities. */
-function dropPrivileges({ uid, gid, groups, capabilities }: Credentials): readonly string[] {
+export function dropPrivileges({ uid, gid, groups, capabilities }: Credentials): readonly string[] {
   const kept = capabilities.map((name) => `+${name}`).join(',');
   return [
     'setpriv',

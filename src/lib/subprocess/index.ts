@@ -3,7 +3,7 @@
  * and kills the command's whole process group at a timeout. Start with run.ts.
  */
 
-export { isVariableName } from './context.js';
+export { dropPrivileges, invocationOf, isVariableName } from './context.js';
 export { commandEnvironment, fitsEnvironmentVariable, searchPath } from './environment.js';
 export { describeExit, type Exit } from './exit.js';
 export { killProcessGroup } from './process-group.js';

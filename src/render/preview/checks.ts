@@ -1,3 +1,4 @@
+import { messageOf } from '../../lib/index.js';
 import type { CommandResult } from '../../lib/subprocess/index.js';
 import { describeExit } from '../../lib/subprocess/index.js';
 import { checkUserOf, inRole, type Resource } from '../confdir/index.js';
@@ -55,11 +56,11 @@ export async function checkFiles(
     revision,
   );
   if (planned.length === 0) return verdicts;
-  const results = await sandbox(
-    await withOwners(files, accounts),
-    await withContexts(planned, services),
-    signal,
-  );
+  const commands = await withContexts(planned, services);
+  const runnable = commands.filter((command) => 'command' in command);
+  const ran = runnable.length === 0 ? [] : await sandbox(await withOwners(files, accounts), runnable, signal);
+  let next = 0;
+  const results = commands.map((command) => ('command' in command ? ran[next++] : command));
   const sensitive = files.filter(({ isSensitive }) => isSensitive).map(({ resource }) => resource);
   const secretGroups = new Set([...secret, ...sensitive].flatMap(sharingGroups));
   for (const [index, command] of planned.entries()) {
@@ -121,21 +122,20 @@ function planCommands(files: readonly ProposedFile[], revision: number): readonl
   return planned;
 }
 
-/** A host that lacks the account of a service, such as a CI runner, checks its files without a context. */
+/** Returns a result in place of a command whose account or variables can't be found: it must not run as root instead. */
 async function withContexts(
   planned: readonly PlannedCommand[],
   services: RenderDeps['services'],
-): Promise<readonly SandboxCommand[]> {
-  const commands: SandboxCommand[] = [];
+): Promise<readonly (SandboxCommand | SandboxResult)[]> {
+  const commands: (SandboxCommand | SandboxResult)[] = [];
   for (const { files, user, ...command } of planned) {
     const spec = files[0]?.resource.service;
-    const context =
-      spec && user !== undefined
-        ? await services(spec)
-            .checkContext?.(user)
-            .catch(() => undefined)
-        : undefined;
-    commands.push({ ...command, ...(context && { context }) });
+    try {
+      const context = spec && user !== undefined ? await services(spec).checkContext?.(user) : undefined;
+      commands.push({ ...command, ...(context && { context }) });
+    } catch (error) {
+      commands.push({ type: 'skipped', reason: messageOf(error) });
+    }
   }
   return commands;
 }

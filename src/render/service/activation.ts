@@ -22,6 +22,7 @@ interface ActivationOptions
     AttemptOptions,
     | 'spec'
     | 'host'
+    | 'inspector'
     | 'state'
     | 'change'
     | 'lookup'
@@ -205,13 +206,13 @@ export class Activation {
   }
 
   async #compare(): Promise<void> {
-    const { spec, host, replaced, signal } = this.#options;
+    const { spec, host, inspector, state, replaced, signal } = this.#options;
     const questions = this.#subjects
       .filter(({ settings }) => this.#hasStarted || settings.state !== 'different')
       .flatMap(({ file }) => replaced.question(spec, file) ?? []);
     if (questions.length === 0 || signal.aborted) return;
     await this.#progress.steps.record('compare', async () => {
-      const answers = await compareFiles(questions, host, spec.reloadTimeoutMs, signal);
+      const answers = await compareFiles(questions, { spec, host, inspector, main: state.lastMain }, signal);
       for (const subject of this.#subjects) subject.comparison = answers.get(subject.file.dest);
       const problem = this.#first('different') ?? this.#first('unknown');
       return { ok: problem === undefined, text: problem ?? 'it runs with what the files say' };

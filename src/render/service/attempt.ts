@@ -2,6 +2,7 @@ import { formatSeconds } from '../../lib/index.js';
 import { sleep, unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { commandText } from '../../lib/subprocess/index.js';
 import { type Address, addedAddresses, listenAddresses } from './addresses.js';
+import type { StartInspector } from './check/inspector.js';
 import type { Host, ProcessInfo } from './host.js';
 import { type OldWorkers, seesWorkers } from './old-workers.js';
 import { BASELINE_ATTEMPTS, type ProbeResult, probe } from './probe.js';
@@ -61,6 +62,7 @@ export interface Progress {
 export interface AttemptOptions {
   readonly spec: ServiceSpec;
   readonly host: Host;
+  readonly inspector: StartInspector;
   readonly strategy: ProofStrategy;
   /** Modified by the attempt. */
   readonly state: ServiceState;
@@ -299,7 +301,7 @@ export class Attempt {
     if (spec.reload === 'restart') await change.recordRestart?.();
     if (seesWorkers(spec)) this.#childrenBeforeReload = await host.processes.children(main.pid);
     const { ok, text, output, notified } = await this.#steps.record('reload', () =>
-      reload(spec, host, main, change, signal),
+      reload(this.#options, main, signal),
     );
     if (ok) return spec.reload === 'restart' ? restart() : this.#prove(poll, main, output);
     if (signal.aborted) return { status: 'unverified', reason: STOPPING, output, notified };
@@ -350,10 +352,10 @@ export class Attempt {
     const { name } = unit;
     await resetStartLimit(unit, host, signal);
     const { reload: method } = spec;
-    const restart = ['systemctl', 'restart', '--', name];
-    const command = typeof method === 'object' && 'command' in method ? method.command : restart;
+    const restart = { command: ['systemctl', 'restart', '--', name] };
+    const command = typeof method === 'object' && 'command' in method ? method : restart;
     const { ok, text, output, notified } = await this.#steps.record('reload', () =>
-      reloadByCommand(command, spec, host, signal),
+      reloadByCommand(command, this.#options, undefined, signal),
     );
     if (signal.aborted) return { status: 'unverified', reason: STOPPING, output, notified };
     const { unit: reloaded, main } = await findUnitProcess(spec, host, signal);
@@ -383,11 +385,12 @@ export class Attempt {
     { unit, exitedPid }: Pick<StartTask, 'unit' | 'exitedPid'>,
     signal: AbortSignal,
   ): Promise<AttemptResult> {
-    const { spec, host, state, change, isInOtherContainer } = this.#options;
+    const { spec, host, inspector, state, change, isInOtherContainer } = this.#options;
     const find = () => this.#find().then(mainProcess);
     const task = {
       spec,
       host,
+      inspector,
       unit,
       lastMain: state.lastMain,
       exitedPid,

@@ -8,16 +8,26 @@ import {
   substitutePrevious,
 } from '../../lib/subprocess/index.js';
 import { truncated } from '../../lib/text/index.js';
+import type { CommandAccount, StartInspector } from './check/inspector.js';
 import { runForFiles } from './command.js';
-import type { Host } from './host.js';
+import type { Host, ProcessInfo } from './host.js';
+import type { CheckContext, ServiceSpec } from './types.js';
 
 const MAX_CONCURRENT = 8;
 const RETRY = { initialMs: 50, maxMs: 1_000 };
 const MAX_DETAIL_LENGTH = 500;
 const EXIT_DIFFERENT = 1;
 
+export interface ComparedService {
+  readonly spec: ServiceSpec;
+  readonly host: Host;
+  readonly inspector: StartInspector;
+  /** Undefined for a unit without a process. */
+  readonly main: ProcessInfo | undefined;
+}
+
 /** Asks a service whether it runs with one file. */
-export interface Question {
+export interface Question extends CommandAccount {
   readonly command: CommandSpec;
   readonly dest: string;
   /** The versions that the service may still have something of. The command is run for each. */
@@ -32,20 +42,30 @@ export interface Comparison {
   readonly detail: string;
 }
 
-/** Runs `compare_cmd`, and returns the answers by destination. All commands together get `timeoutMs` beyond their retries. */
+/** Runs `compare_cmd`, and returns the answers by destination. All commands together get the timeout of a reload beyond their retries. */
 export function compareFiles(
   questions: readonly Question[],
-  host: Host,
-  timeoutMs: number,
+  { spec, host, inspector, main }: ComparedService,
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, Comparison>> {
   const { clock } = host;
+  const timeoutMs = spec.reloadTimeoutMs;
+  // A change may have thousands of files, but few accounts.
+  const contexts = new Map<string, Promise<CheckContext>>();
+  const contextOf = ({ checkUser, asService }: Question): Promise<CheckContext> => {
+    const key = JSON.stringify([checkUser, asService]);
+    const context = contexts.get(key) ?? inspector.commandContext(spec, main, { checkUser, asService });
+    contexts.set(key, context);
+    return context;
+  };
   const startMs = clock.monotonicMs();
   const limitMs = timeoutMs + questions.reduce((longest, { retryForMs }) => Math.max(longest, retryForMs), 0);
   return withDeadline(clock, limitMs, signal, async (deadline) => {
     const answers = await mapConcurrently(questions, MAX_CONCURRENT, async (question) => {
       for (let attempt = 0; ; attempt++) {
-        const answer = await ask(question, host, { timeoutMs, signal: deadline });
+        const answer = await contextOf(question)
+          .then((context) => ask(question, context, host, { timeoutMs, signal: deadline }))
+          .catch((error: unknown): Comparison => ({ state: 'unknown', detail: messageOf(error) }));
         const remainingMs = startMs + question.retryForMs - clock.monotonicMs();
         if (answer.state !== 'different' || remainingMs <= 0) return [question.dest, answer] as const;
         await sleep(clock, Math.min(backoffMs(attempt, RETRY), remainingMs), deadline);
@@ -57,16 +77,20 @@ export function compareFiles(
 
 async function ask(
   { command, dest, previous }: Question,
+  context: CheckContext,
   host: Host,
   limits: { readonly timeoutMs: number; readonly signal: AbortSignal },
 ): Promise<Comparison> {
   if (limits.signal.aborted) return { state: 'unknown', detail: 'no time was left to run it' };
-  const run = (spec: CommandSpec) => runForFiles(host.run, spec, { dests: [dest], revision: 0 }, limits);
+  const run = (spec: CommandSpec) =>
+    runForFiles(host.run, spec, { dests: [dest], revision: 0, context }, limits);
   if (!hasPreviousPlaceholder(command)) return comparisonOf(await run(command));
   for (const content of previous.length === 0 ? [Buffer.alloc(0)] : previous) {
-    const answer = await host.files
-      .withPrivateCopy(content, (path) => run(substitutePrevious(command, path)))
-      .then(comparisonOf, (error): Comparison => ({ state: 'unknown', detail: messageOf(error) }));
+    const answer = comparisonOf(
+      await host.files.withPrivateCopy(content, context.credentials, (path) =>
+        run(substitutePrevious(command, path)),
+      ),
+    );
     if (answer.state !== 'same') return answer;
   }
   return { state: 'same', detail: '' };

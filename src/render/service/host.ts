@@ -1,5 +1,5 @@
 import type { Clock, SendHttp } from '../../lib/io/index.js';
-import type { CommandSpec, RunCommand } from '../../lib/subprocess/index.js';
+import type { CommandContext, CommandSpec, Credentials, RunCommand } from '../../lib/subprocess/index.js';
 
 /**
  * The operating system as services need it: processes, sockets, files and commands. Tests substitute a simulated host.
@@ -165,14 +165,18 @@ export interface HostFiles {
    * has no lines. Rejects if the file can't be read.
    */
   lines(path: string, from: number): Promise<{ readonly text: string; readonly end: number }>;
-  /** Calls `use` with the path of a temporary file that only confetd's user can read, and then removes the file. */
-  withPrivateCopy<T>(content: Buffer, use: (path: string) => Promise<T>): Promise<T>;
+  /** Calls `use` with the path of a temporary file that only `owner`, or else confetd's user, can read. Then removes the file. */
+  withPrivateCopy<T>(
+    content: Buffer,
+    owner: Pick<Credentials, 'uid' | 'gid'> | undefined,
+    use: (path: string) => Promise<T>,
+  ): Promise<T>;
   /** Whether a program is in the search path of commands. */
   hasProgram(name: string): Promise<boolean>;
 }
 
 /** Runs a start command. The service keeps running after confetd exits, even if it stays in the foreground. */
-export type Launch = (command: CommandSpec) => Promise<LaunchedCommand>;
+export type Launch = (command: CommandSpec, context?: CommandContext) => Promise<LaunchedCommand>;
 
 export interface LaunchedCommand {
   /** The exit code is undefined while the command is running. */

@@ -10,13 +10,14 @@
  *
  * Start with `types.ts`, then read `services.ts`, `activation.ts` and `attempt.ts` for a change, and `observer.ts` for
  * the time between changes. They reach the operating system through `host.ts`, which `linux/` implements. `check/` finds
- * the account, the variables and the arguments of a service, with which the engine runs its checks. `supervisor/` is
+ * the account, the variables and the arguments of a service, for every command that parses its files. `supervisor/` is
  * separate: it runs the child process of `[exec]`.
  */
 
 export { UNIT_USER } from './check/context.js';
+export { StartInspector } from './check/inspector.js';
 export { type CommandSubject, commandService, runForFiles } from './command.js';
-export { compareFiles } from './compare.js';
+export { type ComparedService, compareFiles } from './compare.js';
 export type { Host, ProcessInfo } from './host.js';
 export { importLinuxHost } from './lazy.js';
 export { linuxHost } from './linux/host.js';

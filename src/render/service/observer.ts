@@ -1,3 +1,4 @@
+import type { StartInspector } from './check/inspector.js';
 import { CrashLoopDetector } from './crash-loop.js';
 import type { Host, ProcessInfo } from './host.js';
 import { findMainProcess, type NotRunning, type ProcessLookup } from './process/find.js';
@@ -7,13 +8,15 @@ import type { Health, ServiceSpec } from './types.js';
 /** Follows the main process of one service over time, to know its unit and whether it keeps crashing. */
 export class ServiceObserver {
   readonly #host: Host;
+  readonly #inspector: StartInspector;
   readonly #crashes: CrashLoopDetector;
   /** The unit that ran the service when it was last seen, if the configuration doesn't name it. */
   #detectedUnit: string | undefined;
   #isInOtherContainer = false;
 
-  constructor(host: Host) {
+  constructor(host: Host, inspector: StartInspector) {
     this.#host = host;
+    this.#inspector = inspector;
     this.#crashes = new CrashLoopDetector(host.clock);
   }
 
@@ -88,6 +91,7 @@ export class ServiceObserver {
     const host = this.#host;
     const previous = this.#crashes.current;
     if (previous?.pid === main.pid && previous.started === main.started) return;
+    await this.#inspector.remember(main);
     // A container with systemd is a host of its own. There, units have their own mounts, and so has each start of confetd.
     this.#isInOtherContainer =
       (await host.processes.isContained()) &&

@@ -7,8 +7,7 @@ import {
   hasPlaceholder,
   substituteDest,
 } from '../../lib/subprocess/index.js';
-import { UNIT_USER } from './check/context.js';
-import { StartInspector } from './check/inspector.js';
+import type { StartInspector } from './check/inspector.js';
 import { hideSecrets } from './check/secrets.js';
 import { describeDenial } from './denial.js';
 import type { Host, ProcessInfo } from './host.js';
@@ -17,10 +16,17 @@ import { findMainProcess } from './process/find.js';
 import { findUnit } from './process/systemd.js';
 import { terminateProcesses } from './process/terminate.js';
 import { hasSupervisor } from './start.js';
-import type { CheckContext, ServiceChange, ServiceSpec } from './types.js';
+import type { CheckContext, ReloadCommand, ServiceChange, ServiceSpec } from './types.js';
 
 /** Time for a new process to install its signal handlers. nginx first spends 2.5 s retrying a port that is in use. */
 const SIGNAL_HANDLER_TIMEOUT_MS = 3_000;
+
+interface ReloadTask {
+  readonly spec: ServiceSpec;
+  readonly host: Host;
+  readonly inspector: StartInspector;
+  readonly change: Pick<ServiceChange, 'files'>;
+}
 
 interface ReloadResult {
   readonly ok: boolean;
@@ -50,33 +56,41 @@ export async function canRestart(
  * stopped instead, and the caller starts it.
  */
 export async function reload(
-  spec: ServiceSpec,
-  host: Host,
+  task: ReloadTask,
   main: ProcessInfo,
-  { files }: ServiceChange,
   signal: AbortSignal,
 ): Promise<ReloadResult> {
+  const { spec, host } = task;
   if (spec.reload === undefined)
     return { ok: true, text: 'the service reads the file by itself', output: '', notified: true };
   if (spec.reload === 'restart') return stop(main, spec, host);
   if ('signal' in spec.reload) return sendSignal(main, spec.reload.signal, spec, host, signal);
-  const { command, asService } = spec.reload;
+  return reloadByCommand(spec.reload, task, main, signal);
+}
+
+/** Runs a reload command, for each file if it names one. `main` is undefined for a unit without a process. */
+export async function reloadByCommand(
+  { command, asService }: ReloadCommand,
+  { spec, host, inspector, change: { files } }: ReloadTask,
+  main: ProcessInfo | undefined,
+  signal: AbortSignal,
+): Promise<ReloadResult> {
   let context: CheckContext | undefined;
   try {
-    if (asService === true) context = await new StartInspector(host).context(spec, UNIT_USER, main);
+    if (asService !== undefined) context = await inspector.commandContext(spec, main, { asService });
   } catch (error) {
     return { ok: false, text: messageOf(error), output: '', notified: false };
   }
   const [first = command, ...others] = hasPlaceholder(command)
     ? files.map(({ dest }) => substituteDest(command, dest))
     : [];
-  let result = await reloadByCommand(first, spec, host, signal, context);
+  let result = await runReload(first, spec, host, signal, context);
   for (const next of others)
-    if (result.ok) result = { ...(await reloadByCommand(next, spec, host, signal, context)), notified: true };
+    if (result.ok) result = { ...(await runReload(next, spec, host, signal, context)), notified: true };
   return result;
 }
 
-export async function reloadByCommand(
+async function runReload(
   command: CommandSpec,
   spec: ServiceSpec,
   host: Host,
@@ -124,7 +138,7 @@ async function sendSignal(
     // Without root, a polkit rule may let confetd have systemd do the reload.
     const unit = systemCode(error) === 'EPERM' ? await findUnit(spec, host, signal) : undefined;
     return unit?.mainPid === main.pid
-      ? reloadByCommand(['systemctl', 'reload', '--', unit.name], spec, host, signal)
+      ? runReload(['systemctl', 'reload', '--', unit.name], spec, host, signal)
       : notSignalled(main, name, spec, error);
   }
 }

@@ -15,10 +15,15 @@ export class ReplacedVersions {
 
   /** The comparison for a file; undefined if its role has none. */
   question(spec: ServiceSpec, file: FileChange): Question | undefined {
-    const { compareCmd: command, proofTimeoutMs: retryForMs } = loadingOf(spec, file);
+    const {
+      compareCmd: command,
+      compareAsService: asService,
+      checkUser,
+      proofTimeoutMs: retryForMs,
+    } = loadingOf(spec, file);
     return command === undefined
       ? undefined
-      : { command, dest: file.dest, previous: this.#of(file), retryForMs };
+      : { command, asService, checkUser, dest: file.dest, previous: this.#of(file), retryForMs };
   }
 
   /** Whether a comparison can miss what has kept the file from being in force, as after a restart of confetd. */

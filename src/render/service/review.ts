@@ -1,15 +1,10 @@
-import { compareFiles } from './compare.js';
-import type { Host, ProcessInfo } from './host.js';
+import { type ComparedService, compareFiles } from './compare.js';
 import { processKey } from './process/tree.js';
 import type { ReplacedVersions } from './replaced-versions.js';
-import type { NotInForce, Review, ServiceSpec } from './types.js';
+import type { NotInForce, Review } from './types.js';
 
-interface ReviewTask extends Review {
-  readonly spec: ServiceSpec;
-  readonly host: Host;
+interface ReviewTask extends Review, ComparedService {
   readonly replaced: ReplacedVersions;
-  /** Undefined for a unit without a process. */
-  readonly main: ProcessInfo | undefined;
   /** Whether the same process may have changed its configuration since the last review. */
   readonly mayHaveReloaded: boolean;
 }
@@ -19,7 +14,7 @@ export async function review(
   task: ReviewTask,
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, NotInForce>> {
-  const { spec, host, replaced, files, main, mayHaveReloaded, redact } = task;
+  const { spec, replaced, files, main, mayHaveReloaded, redact } = task;
   const process = main === undefined ? '' : processKey(main);
   const questions = files.flatMap((file) => {
     const question = replaced.question(spec, file);
@@ -29,7 +24,7 @@ export async function review(
       mayHaveReloaded && file.notInForce.cause === 'comparison' && !replaced.areLost(spec, file);
     return mayBeInForce ? { ...question, retryForMs: 0 } : [];
   });
-  const answers = await compareFiles(questions, host, spec.reloadTimeoutMs, signal);
+  const answers = await compareFiles(questions, task, signal);
   const remaining = new Map<string, NotInForce>();
   for (const { dest, notInForce } of files) {
     const answer = answers.get(dest);

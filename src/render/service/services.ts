@@ -80,8 +80,8 @@ class ManagedService implements Service {
     this.#host = host;
     this.#locks = locks;
     this.#spec = spec;
-    this.#observer = new ServiceObserver(host);
     this.#inspector = new StartInspector(host);
+    this.#observer = new ServiceObserver(host, this.#inspector);
     this.#state = {
       lastMain: undefined,
       hasCrashed: false,
@@ -157,9 +157,8 @@ class ManagedService implements Service {
       const main = lookup.state === 'running' ? lookup.main : undefined;
       const mayHaveReloaded = !this.#isReviewed;
       this.#isReviewed = true;
-      return review({ ...request, spec, host, replaced, main, mayHaveReloaded }, signal).catch(
-        () => unchanged,
-      );
+      const service = { spec: this.#observer.withUnit(spec), host, inspector: this.#inspector, main };
+      return review({ ...request, ...service, replaced, mayHaveReloaded }, signal).catch(() => unchanged);
     });
   }
 
@@ -169,9 +168,10 @@ class ManagedService implements Service {
     const key = JSON.stringify([
       proof,
       proof.type === 'exit' && reload,
-      proof.type === 'log' && [logFile, unit],
+      proof.type === 'log' && logFile,
+      (proof.type === 'log' || proof.type === 'query') && unit,
     ]);
-    const strategy = this.#strategies.get(key) ?? createProofStrategy(spec, this.#host);
+    const strategy = this.#strategies.get(key) ?? createProofStrategy(spec, this.#host, this.#inspector);
     this.#strategies.set(key, strategy);
     return strategy;
   }
@@ -250,6 +250,7 @@ class ManagedService implements Service {
       activation = new Activation({
         spec,
         host,
+        inspector: this.#inspector,
         strategyOf: (load) => this.#strategyOf(load),
         replaced: this.#replaced,
         state,

@@ -2,6 +2,8 @@ import { formatSeconds } from '../../lib/index.js';
 import type { CommandSpec } from '../../lib/subprocess/index.js';
 import { commandTitle, describeExit } from '../../lib/subprocess/index.js';
 import type { Address } from './addresses.js';
+import { UNIT_USER } from './check/context.js';
+import type { StartInspector } from './check/inspector.js';
 import { describeDenial } from './denial.js';
 import type { Host, LaunchedCommand, ProcessInfo } from './host.js';
 import { pollUntil } from './poll.js';
@@ -29,6 +31,7 @@ export interface StartTask {
   /** The addresses that the service listens on. */
   readonly addresses: readonly Address[];
   readonly host: Host;
+  readonly inspector: StartInspector;
   /** The unit of the service, if systemd manages it. */
   readonly unit: Unit | undefined;
   /** The main process when it was last seen. */
@@ -105,8 +108,11 @@ async function startCommand(
   task: StartTask,
   signal: AbortSignal,
 ): Promise<StartResult> {
-  const { host, spec } = task;
-  const launched = await host.launch(command);
+  const { host, spec, inspector } = task;
+  // A service that ran without privileges must not come back as root. With a named `check_user`, it drops them itself.
+  const context =
+    (spec.checkUser ?? UNIT_USER) === UNIT_USER ? await inspector.commandContext(spec, undefined) : undefined;
+  const launched = await host.launch(command, context?.credentials && context);
   const hasFailed = async (): Promise<boolean> => ((await launched.poll()).exitCode ?? 0) !== 0;
   const main = await waitForMain(task, spec.reloadTimeoutMs, signal, hasFailed);
   const { exitCode, output } = await launched.poll();

@@ -35,16 +35,14 @@ export interface ServiceSpec {
    * How to reload the service. A signal is sent to the main process. `restart` is for a service that reads its files
    * only at startup. Undefined if the service detects changed files by itself.
    */
-  readonly reload: // With `asService`, the command has the account and the variables of the service, like a check.
-    | { readonly command: CommandSpec; readonly asService?: boolean }
-    | { readonly signal: NodeJS.Signals }
-    | 'restart'
-    | undefined;
+  readonly reload: ReloadCommand | { readonly signal: NodeJS.Signals } | 'restart' | undefined;
   /**
    * Regular expressions for settings that the service reads only at startup. If their matches in a file change, the
    * file isn't in force until the service is restarted.
    */
   readonly restartFor: readonly string[];
+  /** The recipe's `check_user`, whose account all commands have that parse the service's files. Default: `unit`. */
+  readonly checkUser?: string;
   /** The options of the service's command line that its checks get too: see `selectArguments`. */
   readonly checkArgs?: readonly string[];
   /** Undoes what the checks of a refused change have done to the running service. */
@@ -77,14 +75,32 @@ export interface ServiceSpec {
    * with 0 if it does, with 1 if it doesn't, and otherwise if that can't be determined.
    */
   readonly compareCmd?: CommandSpec | undefined;
+  /** See `ReloadCommand.asService`. Default: true. */
+  readonly compareAsService?: boolean | undefined;
   /** By name, the roles whose files aren't loaded as the fields above say. */
   readonly roles?: Readonly<Record<string, Loading>> | undefined;
 }
 
-/** How a service loads the files of one role, and how that is verified. */
+export interface ReloadCommand {
+  readonly command: CommandSpec;
+  /**
+   * If true, it has the account and the variables of a check. If false, it keeps confetd's account, and drops it itself
+   * with `$CONFETD_AS_SERVICE` where it parses a file. Undefined for a command that reads none of the service's files.
+   */
+  readonly asService?: boolean;
+}
+
+/** How a service loads the files of one role, and how that is verified. Its `checkUser` applies to the comparison. */
 export type Loading = Pick<
   ServiceSpec,
-  'reload' | 'restartFor' | 'listen' | 'proof' | 'proofTimeoutMs' | 'compareCmd'
+  | 'reload'
+  | 'restartFor'
+  | 'listen'
+  | 'proof'
+  | 'proofTimeoutMs'
+  | 'compareCmd'
+  | 'compareAsService'
+  | 'checkUser'
 >;
 
 /** How to verify that a service has loaded its new configuration: the `proof` of a recipe. */

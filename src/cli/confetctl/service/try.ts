@@ -14,6 +14,7 @@ import {
 } from '../../../render/confdir/index.js';
 import {
   type CheckContext,
+  type ComparedService,
   compareFiles,
   createProofStrategy,
   createServices,
@@ -24,6 +25,7 @@ import {
   probe,
   runForFiles,
   type ServiceSpec,
+  StartInspector,
 } from '../../../render/service/index.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine } from '../../output/json-line.js';
@@ -111,8 +113,10 @@ async function runChecks(recipe: FilledRecipe, host: Host): Promise<readonly Fin
     { about: 'configuration', ...(await checkConfiguration(recipe, spec, host, signal)) },
     { about: 'proof', ...(await checkProof(main, host, lookup)) },
   ];
-  if (main.compareCmd !== undefined && main.config !== undefined && lookup.state === 'running')
-    findings.push({ about: 'comparison', ...(await compare(main.compareCmd, main.config, host, signal)) });
+  if (main.compareCmd !== undefined && main.config !== undefined && lookup.state === 'running') {
+    const service = { spec: main, host, inspector: new StartInspector(host), main: lookup.main };
+    findings.push({ about: 'comparison', ...(await compare(main.compareCmd, main.config, service, signal)) });
+  }
   if (spec.probe !== undefined) findings.push({ about: 'probe', ...(await probe(spec.probe, host, signal)) });
   return findings.map(({ about, ok, text }) => ({ about, ok, text: oneLine(text) }));
 }
@@ -171,11 +175,11 @@ async function checkConfiguration(
 async function compare(
   command: CommandSpec,
   dest: string,
-  host: Host,
+  service: ComparedService,
   signal: AbortSignal,
 ): Promise<CheckResult> {
-  const question = { command, dest, previous: [], retryForMs: 0 };
-  const answer = (await compareFiles([question], host, COMMAND_TIMEOUT_MS, signal)).get(dest);
+  const question = { command, asService: service.spec.compareAsService, dest, previous: [], retryForMs: 0 };
+  const answer = (await compareFiles([question], service, signal)).get(dest);
   if (answer?.state === 'same') return { ok: true, text: `it runs with ${dest}` };
   const problem = answer?.state === 'different' ? 'is not in force' : "can't be compared";
   return { ok: false, text: `${dest} ${problem}: ${answer?.detail}` };
@@ -193,7 +197,7 @@ async function checkProof(spec: ServiceSpec, host: Host, lookup: ProcessLookup):
   if (spec.proof.type === 'exit' && spec.compareCmd !== undefined)
     return { ok: true, text: 'is the comparison' };
   return withDeadline(host.clock, spec.proofTimeoutMs, undefined, async (signal) => {
-    const strategy = createProofStrategy(spec, host);
+    const strategy = createProofStrategy(spec, host, new StartInspector(host));
     await strategy.captureBaseline(lookup.main, signal);
     if (spec.proof.type === 'log') return { ok: true, text: 'can be read' };
     const poll = await strategy.captureBaseline(undefined, signal);

@@ -53,8 +53,15 @@ export function fillRecipe(recipe: Recipe, values: SettingValues): FilledRecipe 
       unit: setting('unit'),
       logFile: setting('log_file'),
       ...fillLoading(recipe, values),
+      checkUser: user(recipe.checkUser),
       roles: Object.fromEntries(
-        recipe.roles.map((role) => [role.name, fillLoading(loadingOf(recipe, role), values)]),
+        recipe.roles.map((role) => [
+          role.name,
+          {
+            ...fillLoading(loadingOf(recipe, role), values),
+            checkUser: user(role.checkUser ?? recipe.checkUser),
+          },
+        ]),
       ),
       checkArgs: fillCheckArgs(recipe.checkArgs ?? [], values),
       localAddresses: (recipe.localAddresses ?? []).map((pattern) => fillPattern(pattern, values)),
@@ -86,7 +93,7 @@ function fillCheckArgs(entries: readonly string[], values: SettingValues): reado
 }
 
 function fillLoading(loading: Loading, values: SettingValues): Loading {
-  const { reload, restartFor, listen, proof, proofTimeoutMs, compareCmd } = loading;
+  const { reload, restartFor, listen, proof, proofTimeoutMs, compareCmd, compareAsService } = loading;
   return {
     reload:
       typeof reload === 'object' && 'command' in reload
@@ -97,6 +104,7 @@ function fillLoading(loading: Loading, values: SettingValues): Loading {
     proof: fillProof(proof, values),
     proofTimeoutMs,
     compareCmd: compareCmd && fillCommand(compareCmd, values),
+    compareAsService,
   };
 }
 

@@ -1,5 +1,10 @@
 import { compileGlob, messageOf } from '../../../lib/index.js';
-import { type CommandSpec, hasPlaceholder, hasPreviousPlaceholder } from '../../../lib/subprocess/index.js';
+import {
+  type CommandSpec,
+  commandText,
+  hasPlaceholder,
+  hasPreviousPlaceholder,
+} from '../../../lib/subprocess/index.js';
 import { closestMatch } from '../../../lib/text/index.js';
 import type { Loading, Proof, ProofQuery } from '../../service/index.js';
 import { UNIT_USER } from '../../service/index.js';
@@ -54,7 +59,10 @@ export function readRecipe(bytes: Buffer, file: string, name: string, base?: Rec
     cleanupCmd: reader.serviceCommand(root, 'cleanup_cmd') ?? base?.cleanupCmd,
     reload: readReload(root, reader.serviceCommand(root, 'reload_cmd')) ?? base?.reload,
     restartFor: reader.patterns(root, 'restart_for') ?? base?.restartFor ?? [],
-    compareCmd: reader.compareCommand(root, 'compare_cmd') ?? base?.compareCmd,
+    ...(readComparison(root, reader) ?? {
+      compareCmd: base?.compareCmd,
+      compareAsService: base?.compareAsService,
+    }),
     startCmd: reader.serviceCommand(root, 'start_cmd') ?? base?.startCmd,
     listen: reader.addresses(root, 'listen') ?? base?.listen ?? [],
     healthyForMs: root.duration('healthy_for', 'zero') ?? base?.healthyForMs ?? DEFAULT_HEALTHY_FOR_MS,
@@ -118,7 +126,7 @@ function readLoading(fields: Fields, reader: RecipeValueReader, inherited: Loadi
   const reload = readReload(fields, reader.command(fields, 'reload_cmd'));
   const restartFor = reader.patterns(fields, 'restart_for');
   const listen = reader.addresses(fields, 'listen');
-  const compareCmd = reader.compareCommand(fields, 'compare_cmd');
+  const comparison = readComparison(fields, reader);
   const proof = fields.has('proof') ? readProof(fields, reader, inherited) : undefined;
   const reloads = fields.boolean('reload');
   if (reloads === true || (reloads === false && reload !== undefined))
@@ -129,9 +137,19 @@ function readLoading(fields: Fields, reader: RecipeValueReader, inherited: Loadi
     ...((reload !== undefined || needsNoReload) && { reload }),
     ...(restartFor && { restartFor }),
     ...(listen && { listen }),
-    ...(compareCmd !== undefined && { compareCmd }),
+    ...comparison,
     ...(proof && { proof: proof.proof, proofTimeoutMs: proof.proofTimeoutMs }),
   };
+}
+
+/** `compare_as_service` belongs to the command beside it, so a command that replaces another doesn't inherit it. */
+function readComparison(fields: Fields, reader: RecipeValueReader) {
+  const compareCmd = reader.compareCommand(fields, 'compare_cmd');
+  const compareAsService = fields.boolean('compare_as_service');
+  if (compareCmd !== undefined) return { compareCmd, compareAsService };
+  if (compareAsService !== undefined && !fields.has('compare_cmd'))
+    fields.error('compare_as_service', 'compare_as_service needs a compare_cmd beside it');
+  return undefined;
 }
 
 /** A setting is given as its default, or as a table with the default and an explanation. */
@@ -173,9 +191,13 @@ function readReload(root: Fields, command: CommandSpec | undefined): Recipe['rel
   );
   if (first !== undefined && second !== undefined)
     return root.error(second, `${first} and ${second} both reload the service: keep one`);
-  const isLikeCheck = root.boolean('reload_as_service') === true;
-  if (command !== undefined) return { command, ...(isLikeCheck && { asService: true }) };
-  if (isLikeCheck) root.error('reload_as_service', 'reload_as_service needs a reload_cmd beside it');
+  const written = root.boolean('reload_as_service');
+  if (command !== undefined) {
+    const namesFile = hasPlaceholder(command) || settingsIn(commandText(command)).includes('config');
+    const asService = written ?? (namesFile || undefined);
+    return { command, ...(asService !== undefined && { asService }) };
+  }
+  if (written === true) root.error('reload_as_service', 'reload_as_service needs a reload_cmd beside it');
   if (signal !== undefined) return { signal };
   return restart ? 'restart' : undefined;
 }

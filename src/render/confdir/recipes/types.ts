@@ -67,10 +67,10 @@ export interface Role extends RoleChecks {
 
 /** How the files of a role are loaded. The patterns of a recipe describe the syntax of its main file and fragments only. */
 export function loadingOf(recipe: Loading, { name, loading }: Pick<Role, 'name' | 'loading'>): Loading {
-  const { reload, restartFor, listen, proof, proofTimeoutMs, compareCmd } = recipe;
+  const { reload, restartFor, listen, proof, proofTimeoutMs, compareCmd, compareAsService } = recipe;
   const patterns =
     name === MAIN_ROLE || name === FRAGMENT_ROLE ? { restartFor, listen } : { restartFor: [], listen: [] };
-  return { reload, proof, proofTimeoutMs, compareCmd, ...patterns, ...loading };
+  return { reload, proof, proofTimeoutMs, compareCmd, compareAsService, ...patterns, ...loading };
 }
 
 /** A recipe, or why it can't be used. */

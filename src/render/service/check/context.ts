@@ -1,6 +1,6 @@
 // A check has to see what the service sees: see docs/decisions/0026-checks-run-as-the-service.md.
 import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
-import type { Credentials } from '../../../lib/subprocess/index.js';
+import { type Credentials, dropPrivileges } from '../../../lib/subprocess/index.js';
 import type { Host, ProcessStart, User } from '../host.js';
 import type { CheckContext, ServiceSpec } from '../types.js';
 import { expandCommandLine, selectArguments } from './arguments.js';
@@ -89,6 +89,23 @@ export async function contextOfProcess(
     // A daemon changes to the root directory after it has read its files.
     directory: start.directory === '/' ? undefined : start.directory,
     args: selectArguments(spec.checkArgs ?? [], start.commandLine, start.directory),
+  };
+}
+
+/**
+ * For a command that needs confetd's account, as for the journal, but must not parse the service's files with it. It gets
+ * the words that run a program with the account of `check`, and no variable that the program could leak or has chosen.
+ */
+export function privilegedContext(check: CheckContext): CheckContext {
+  if (check.credentials === undefined) return check;
+  const variables = { CONFETD_AS_SERVICE: dropPrivileges(check.credentials).join(' ') };
+  return {
+    credentials: undefined,
+    inheritsVariables: false,
+    variables,
+    secrets: {},
+    directory: '/',
+    args: [],
   };
 }
 

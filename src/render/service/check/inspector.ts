@@ -1,15 +1,25 @@
-import type { Host, ProcessInfo } from '../host.js';
+import type { Host, ProcessInfo, ProcessStart } from '../host.js';
 import { isSamePidFile } from '../process/systemd.js';
 import type { CheckContext, ServiceSpec } from '../types.js';
-import { contextOfProcess, contextOfUnit } from './context.js';
+import { contextOfProcess, contextOfUnit, privilegedContext, UNIT_USER } from './context.js';
 import { readUnitSettings, type UnitSettings } from './unit-settings.js';
 
 /** The checks of one change share a query to systemd, but a unit that was edited counts for the next change. */
 const UNIT_SETTINGS_TTL_MS = 250;
 
-/** Finds out how one service is started: by its unit, or else by its running process. */
+export interface CommandAccount {
+  readonly checkUser?: string | undefined;
+  readonly asService?: boolean | undefined;
+}
+
+/**
+ * Finds out how one service is started: by its unit, or else by its running process. Every command that parses its files
+ * gets its context here, and isn't run if that fails.
+ */
 export class StartInspector {
   readonly #host: Host;
+  /** How the last main process was started. It keeps the service's account known after a crash. */
+  #lastStart: ProcessStart | undefined;
   #cached:
     | { readonly name: string; readonly settings: Promise<UnitSettings | undefined>; expiresAtMs: number }
     | undefined;
@@ -34,7 +44,30 @@ export class StartInspector {
   async context(spec: ServiceSpec, user: string, main: ProcessInfo | undefined): Promise<CheckContext> {
     const unit = await this.unit(spec);
     if (unit !== undefined) return contextOfUnit(spec, user, unit, this.#host);
-    return contextOfProcess(spec, user, main && (await this.#host.processes.start(main.pid)), this.#host);
+    return contextOfProcess(
+      spec,
+      user,
+      main === undefined ? this.#lastStart : await this.remember(main),
+      this.#host,
+    );
+  }
+
+  /** For a command of the recipe other than a check: see `ReloadCommand.asService`. Rejects like {@link context}. */
+  async commandContext(
+    spec: ServiceSpec,
+    main: ProcessInfo | undefined,
+    { checkUser = spec.checkUser ?? UNIT_USER, asService = true }: CommandAccount = {},
+  ): Promise<CheckContext> {
+    // Only checks take options from the service's command line.
+    const context = { ...(await this.context(spec, checkUser, main)), args: [] };
+    return asService ? context : privilegedContext(context);
+  }
+
+  /** Reads how a main process was started, and keeps its account for the time when it no longer runs. */
+  async remember(main: ProcessInfo): Promise<ProcessStart | undefined> {
+    const start = await this.#host.processes.start(main.pid);
+    if (start !== undefined) this.#lastStart = { ...start, environment: [], commandLine: '', directory: '/' };
+    return start;
   }
 
   async #query(name: string): Promise<UnitSettings | undefined> {
@@ -47,8 +80,8 @@ export class StartInspector {
       expiresAtMs: Number.POSITIVE_INFINITY,
     };
     this.#cached = query;
-    const settings = await query.settings;
-    query.expiresAtMs = clock.monotonicMs() + UNIT_SETTINGS_TTL_MS;
-    return settings;
+    return query.settings.finally(() => {
+      query.expiresAtMs = clock.monotonicMs() + UNIT_SETTINGS_TTL_MS;
+    });
   }
 }

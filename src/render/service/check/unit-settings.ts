@@ -1,3 +1,5 @@
+import { ConfetdError } from '../../../lib/index.js';
+import { describeExit } from '../../../lib/subprocess/index.js';
 import type { Host } from '../host.js';
 import { parseAssignments } from './environment-file.js';
 
@@ -27,11 +29,19 @@ export interface UnitSettings {
   readonly commandLine: string;
 }
 
-/** Resolves with undefined if there is no such unit, if it is masked, or if systemd doesn't respond. */
+/**
+ * Resolves with undefined if there is no such unit, or if it can't be started, as when it is masked. If systemd doesn't
+ * respond, root gets the error `config`, because it would otherwise run the service's commands with its own account.
+ */
 export async function readUnitSettings(name: string, host: Host): Promise<UnitSettings | undefined> {
-  const { ok, output } = await host.run(['systemctl', 'show', `--property=${PROPERTIES}`, '--', name], {
+  const { ok, exit, output } = await host.run(['systemctl', 'show', `--property=${PROPERTIES}`, '--', name], {
     timeoutMs: SYSTEMCTL_TIMEOUT_MS,
   });
+  if (!ok && host.accounts.ownUid === 0)
+    throw new ConfetdError(
+      'config',
+      `the account and the variables of ${name} aren't known, because systemctl show has failed (${describeExit(exit)}): check that systemd responds`,
+    );
   const lines = output.split('\n');
   const all = (property: string): readonly string[] =>
     lines.filter((line) => line.startsWith(`${property}=`)).map((line) => line.slice(property.length + 1));

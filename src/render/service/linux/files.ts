@@ -1,5 +1,5 @@
 import { closeSync, constants, read } from 'node:fs';
-import { access, readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { access, chmod, chown, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { compileGlob, messageOf, systemCode } from '../../../lib/index.js';
@@ -90,11 +90,16 @@ export const hostFiles: HostFiles = {
     }
   },
 
-  async withPrivateCopy(content, use) {
+  async withPrivateCopy(content, owner, use) {
     const directory = await makeTemporaryDirectory('confetd-compare-');
     try {
       const path = join(directory, 'previous');
       await writeFile(path, content, { mode: 0o600 });
+      if (owner !== undefined) {
+        await chown(path, owner.uid, owner.gid);
+        // The directory remains root's, so that nothing can be exchanged while root removes it.
+        await chmod(directory, 0o711);
+      }
       return await use(path);
     } finally {
       await rm(directory, { recursive: true, force: true });

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import type { FileHandle } from 'node:fs/promises';
 import { type Clock, withTimeout } from '../../../lib/io/index.js';
 import { openMemoryFile, withChildStartLock } from '../../../lib/node/index.js';
-import { commandEnvironment, killProcessGroup } from '../../../lib/subprocess/index.js';
+import { invocationOf, killProcessGroup } from '../../../lib/subprocess/index.js';
 import type { Launch } from '../host.js';
 
 const KILL_GRACE_MS = 1_000;
@@ -20,14 +20,14 @@ const SCRIPT =
 
 /** The real {@link Launch}. */
 export function launcher(clock: Clock): Launch {
-  return async (command) => {
-    const argv = typeof command === 'string' ? ['/bin/sh', '-c', command] : command;
+  return async (command, context) => {
+    const { argv, env } = invocationOf(command, undefined, context);
     const output = await openMemoryFile('confetd-start-output');
     const status = await openMemoryFile('confetd-start-status');
     const child = withChildStartLock(() =>
       spawn('/bin/sh', ['-c', SCRIPT, 'confetd-start', ...argv], {
         detached: true,
-        env: commandEnvironment(),
+        env,
         stdio: ['ignore', output.fd, 'ignore', status.fd],
       }),
     );

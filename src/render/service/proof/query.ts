@@ -1,8 +1,9 @@
 import { messageOf } from '../../../lib/index.js';
 import { commandTitle, describeExit } from '../../../lib/subprocess/index.js';
 import { truncated } from '../../../lib/text/index.js';
-import type { Host } from '../host.js';
-import type { Proof, ProofQuery } from '../types.js';
+import { hideSecrets } from '../check/secrets.js';
+import type { Host, ProcessInfo } from '../host.js';
+import type { CheckContext, Proof, ProofQuery } from '../types.js';
 import type { ProofStrategy } from './strategy.js';
 
 /** An upper bound only: the caller's deadline normally expires first. */
@@ -11,23 +12,35 @@ const BASELINE_TIMEOUT_MS = 60_000;
 const POLL_TIMEOUT_MS = 3_000;
 const MAX_QUOTE_LENGTH = 100;
 
-/** Verifies the reload of a service that reports its loaded configuration when queried. */
-export function queryStrategy(proof: Proof & { type: 'query' }, host: Host): ProofStrategy {
+/** Verifies the reload of a service that reports its loaded configuration when queried. A command runs in `contextOf`. */
+export function queryStrategy(
+  proof: Proof & { type: 'query' },
+  host: Host,
+  contextOf: (main: ProcessInfo) => Promise<CheckContext>,
+): ProofStrategy {
   const changes = new RegExp(proof.changes, 'gm');
   const refused = proof.refused === undefined ? undefined : new RegExp(proof.refused, 'gm');
   return {
     async captureBaseline(before, signal) {
-      const baseline =
-        before === undefined ? '' : await sendQuery(proof.query, host, BASELINE_TIMEOUT_MS, signal);
+      let context: CheckContext | undefined;
+      const ask = async (main: ProcessInfo, timeoutMs: number, askSignal: AbortSignal): Promise<string> => {
+        if ('command' in proof.query) context ??= await contextOf(main);
+        return sendQuery(proof.query, host, context, timeoutMs, askSignal);
+      };
+      const quote = (text: string): string => {
+        const shown = hideSecrets(text, context?.secrets ?? {}, describeQuery(proof.query));
+        return `"${truncated(shown, MAX_QUOTE_LENGTH)}"`;
+      };
+      const baseline = before === undefined ? '' : await ask(before, BASELINE_TIMEOUT_MS, signal);
       const oldState = extract(changes, baseline);
       if (before !== undefined && oldState === '')
         throw new Error(`${describeQuery(proof.query)} returns nothing that matches ${proof.changes}`);
       // A service may keep reporting an earlier failure until it has loaded the next configuration.
       const oldFailure = extract(refused, baseline);
-      return async (_main, pollSignal) => {
+      return async (main, pollSignal) => {
         let text: string;
         try {
-          text = await sendQuery(proof.query, host, POLL_TIMEOUT_MS, pollSignal);
+          text = await ask(main, POLL_TIMEOUT_MS, pollSignal);
         } catch (error) {
           return {
             state: 'pending',
@@ -53,13 +66,10 @@ function extract(pattern: RegExp | undefined, text: string): string {
     : [...text.matchAll(pattern)].map((match) => match[1] ?? match[0]).join(' ');
 }
 
-function quote(text: string): string {
-  return `"${truncated(text, MAX_QUOTE_LENGTH)}"`;
-}
-
 async function sendQuery(
   query: ProofQuery,
   host: Host,
+  context: CheckContext | undefined,
   timeoutMs: number,
   signal: AbortSignal,
 ): Promise<string> {
@@ -71,7 +81,11 @@ async function sendQuery(
     return response.text;
   }
   if ('socket' in query) return host.sockets.request(query.socket, `${query.send}\n`, signal);
-  const { ok, exit, output } = await host.run(query.command, { timeoutMs, signal });
+  const { ok, exit, output } = await host.run(query.command, {
+    timeoutMs,
+    signal,
+    ...(context && { context }),
+  });
   if (!ok && output === '') throw new Error(describeExit(exit));
   return output;
 }

@@ -1,3 +1,4 @@
+import type { StartInspector } from '../check/inspector.js';
 import { haproxyStrategy } from '../haproxy/strategy.js';
 import type { Host } from '../host.js';
 import type { ServiceSpec } from '../types.js';
@@ -8,7 +9,7 @@ import type { ProofStrategy } from './strategy.js';
 import { workersStrategy } from './workers.js';
 
 /** Creates the strategy for a service's `proof`: the way to verify that it has loaded its new files. */
-export function createProofStrategy(spec: ServiceSpec, host: Host): ProofStrategy {
+export function createProofStrategy(spec: ServiceSpec, host: Host, inspector: StartInspector): ProofStrategy {
   const { proof } = spec;
   switch (proof.type) {
     case 'exit':
@@ -18,7 +19,7 @@ export function createProofStrategy(spec: ServiceSpec, host: Host): ProofStrateg
     case 'sockets':
       return socketsStrategy(host);
     case 'query':
-      return queryStrategy(proof, host);
+      return queryStrategy(proof, host, (main) => inspector.commandContext(spec, main));
     case 'log':
       return logStrategy(proof, spec, host);
     case 'haproxy':

@@ -1,3 +1,4 @@
+import { asUser } from '../as-user.js';
 import { queryDns } from '../query.js';
 import { describeRecipe } from '../recipe-suite.js';
 import { writeZones } from './zones.js';
@@ -9,7 +10,7 @@ describeRecipe({
     writeZones(directory);
     return {
       settings: { config: file, pid_file: `${directory}/knot.pid` },
-      start: [program, '-c', file],
+      start: [...asUser('knot'), program, '-c', file],
       config: ({ serial, port, include }) => `
 server:
     rundir: "${directory}"

@@ -9,7 +9,6 @@ describeRecipe({
     writeZones(directory);
     return {
       settings: {
-        user: 'root',
         config: file,
         pid_file: `${directory}/nsd.pid`,
         log_file: `${directory}/nsd.log`,

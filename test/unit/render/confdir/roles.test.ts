@@ -90,6 +90,24 @@ describe('the roles of a recipe', () => {
   const read = (text: string, base?: Parameters<typeof readRecipe>[3]) =>
     readRecipe(Buffer.from(text), 'dns.toml', 'dns', base);
 
+  it('run a reload with the account of the checks if it names a file, and keep root only for the command that asks', () => {
+    const { recipe } = read(`proof = { exit = true }
+reload_cmd = "dnsctl reload"
+compare_cmd = "journalctl"
+compare_as_service = false
+settings = { config = "/etc/dns.conf" }
+roles.main = { reload_cmd = "dnsctl -c {{config}} reload" }
+roles.zone = { reload_cmd = "dnsctl load {{dest}}", compare_cmd = "dnsctl diff" }
+roles.keys = { reload_cmd = "dnsctl load {{dest}}", reload_as_service = false }`);
+    expect(recipe).toMatchObject({ compareAsService: false });
+    expect(recipe?.reload).toEqual({ command: 'dnsctl reload' });
+    expect(recipe?.roles.map(({ loading }) => loading)).toMatchObject([
+      { reload: { asService: true } },
+      { reload: { asService: true }, compareAsService: undefined },
+      { reload: { asService: false } },
+    ]);
+  });
+
   it('are extended key by key', () => {
     const { recipe } = read('[roles.zone]\nfiles = ["db.*"]', read(RECIPE).recipe);
     expect(recipe?.roles).toMatchObject([

@@ -214,7 +214,7 @@ export class SimulatedHost implements Host {
       const text = this.texts.get(path)?.slice(from) ?? '';
       return Promise.resolve({ text, end: from + text.length });
     },
-    withPrivateCopy: (content, use) => {
+    withPrivateCopy: (content, _owner, use) => {
       this.texts.set('/tmp/previous', content.toString());
       return use('/tmp/previous').finally(() => this.texts.delete('/tmp/previous'));
     },

@@ -2,6 +2,7 @@ import { appendFileSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFile
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { StartInspector } from '../../../../../src/render/service/check/inspector.js';
 import { hostFiles } from '../../../../../src/render/service/linux/files.js';
 import { createProofStrategy } from '../../../../../src/render/service/proof/select.js';
 import type { Proof, ProofQuery } from '../../../../../src/render/service/types.js';
@@ -16,7 +17,7 @@ beforeEach(() => {
   main = host.start('web');
 });
 const captureBaseline = (proof: Proof, before: SimulatedProcess | undefined = main) =>
-  createProofStrategy({ ...webSpec, proof }, host).captureBaseline(before, forever);
+  createProofStrategy({ ...webSpec, proof }, host, new StartInspector(host)).captureBaseline(before, forever);
 
 describe('workers', () => {
   const worker = (title = 'web: worker') => {
@@ -96,7 +97,11 @@ describe('a log file', () => {
     });
     afterEach(() => rmSync(directory, { recursive: true }));
     const startProof = () =>
-      createProofStrategy({ ...webSpec, proof, logFile: log }, host).captureBaseline(main, forever);
+      createProofStrategy(
+        { ...webSpec, proof, logFile: log },
+        host,
+        new StartInspector(host),
+      ).captureBaseline(main, forever);
 
     test('still shows what the service wrote first', async () => {
       let poll = await startProof();
@@ -144,7 +149,10 @@ describe('a log file', () => {
     host.systemd = true;
     const spec = { ...webSpec, proof, logFile: undefined, unit: 'web.service' };
     setJournal(0, 'web is ready\n');
-    const poll = await createProofStrategy(spec, host).captureBaseline(main, forever);
+    const poll = await createProofStrategy(spec, host, new StartInspector(host)).captureBaseline(
+      main,
+      forever,
+    );
     setJournal(host.clock.wallMs(), 'error: line 3\n');
     expect(await poll(main, forever)).toMatchObject({ state: 'rejected' });
   });
@@ -154,7 +162,10 @@ describe('a log file', () => {
     async function pollAfter(journal: string) {
       host.systemd = true;
       const spec = { ...webSpec, proof, unit: 'web.service' };
-      const poll = await createProofStrategy(spec, host).captureBaseline(main, forever);
+      const poll = await createProofStrategy(spec, host, new StartInspector(host)).captureBaseline(
+        main,
+        forever,
+      );
       setJournal(host.clock.wallMs(), journal);
       return () => poll(main, forever);
     }
@@ -197,9 +208,9 @@ describe('a log file', () => {
   test('proves nothing if the service doesn’t write to it', async () => {
     await expect(captureBaseline(proof)).rejects.toThrow(`it doesn't write to ${path}: set its log_file`);
     const spec = { ...webSpec, proof, logFile: undefined };
-    await expect(createProofStrategy(spec, host).captureBaseline(main, forever)).rejects.toThrow(
-      'it has no log_file',
-    );
+    await expect(
+      createProofStrategy(spec, host, new StartInspector(host)).captureBaseline(main, forever),
+    ).rejects.toThrow('it has no log_file');
   });
 });
 
@@ -291,6 +302,7 @@ describe('a query', () => {
     const poll = await createProofStrategy(
       { ...webSpec, proof: queryProof({ http: url }) },
       host,
+      new StartInspector(host),
     ).captureBaseline(undefined, forever);
     expect(await poll(main, forever)).toMatchObject({
       state: 'pending',
