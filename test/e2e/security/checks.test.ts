@@ -106,6 +106,43 @@ describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed
     expect(spawnSync('pgrep', ['-xf', sleep]).status).toBe(1);
   });
 
+  test.for([0, 61_001])(
+    'a check of account %i changes nothing that it shares with the host, and resolves names',
+    async (uid, { skip }) => {
+      if (uid !== 0 && !HAS_USER_NAMESPACES) skip();
+      const devices = { null: 3, zero: 5, full: 7, random: 8, urandom: 9 };
+      const shared = [
+        ...Object.keys(devices).map((name) => `/dev/${name}`),
+        '/etc/hosts',
+        '/sys/kernel',
+      ].join(' ');
+      const check = [
+        `for path in ${shared}; do mount -o remount,bind,rw $path; chmod 707 $path; touch $path; chown 65534 $path; done`,
+        // The helper has files of the host open.
+        '! readlink /proc/1/exe && getent hosts db.test && grep -w eth7 /proc/net/dev && cat {{.src}} >/dev/null',
+      ].join('; ');
+      const cwd = directoryWith({
+        'keys.json': '{}',
+        hosts: '192.0.2.1 db.test\n',
+        'templates/a': 'a',
+        'conf.d/a.toml': resource('a', 'a.out', `check_cmd = "${check}"`),
+      });
+      // All of these are private copies, which belong to the account.
+      const script = `set -e; mkdir own; mount -t tmpfs -o mode=755 own own; cp hosts own/; mkdir own/kernel
+      ${Object.entries(devices)
+        .map(([name, minor]) => `mknod -m 666 own/${name} c 1 ${minor}`)
+        .join('; ')}
+      chown ${uid} own/*; for path in ${shared}; do mount --bind own/\${path##*/} $path; done
+      ip link set lo name eth7; stat -c '%n %u %a %y %z' own/* >before
+      setpriv ${uid === 0 ? '' : AS_USER.join(' ')} ${inShell(CONFETD)} validate --confdir . --mock keys.json
+      stat -c '%n %u %a %y %z' own/* | diff before -`;
+      const { code, stdout, stderr } = await run('unshare', ['--mount', '--net', 'sh', '-c', script], {
+        cwd,
+      });
+      expect(`${stdout}${stderr}exit ${code}`).toMatch(/no problems\nexit 0$/);
+    },
+  );
+
   test('a check ends if confetd is killed', async () => {
     const sleep = `sleep 62.${process.pid}`;
     const cwd = directoryWith({

@@ -2,7 +2,7 @@ import { statSync, utimesSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
 import type { RunCommand } from '../../../lib/subprocess/index.js';
 import { runForFiles } from '../../service/index.js';
-import { loadLinux } from './linux.js';
+import { type Linux, loadLinux } from './linux.js';
 import { lacksCapability, wasDenied } from './privileges.js';
 import { ThrowawayRoot } from './root.js';
 import {
@@ -14,8 +14,8 @@ import {
 } from './types.js';
 
 /**
- * What root keeps: enough to use files, switch accounts and bind ports, but not to mount, load modules, create devices
- * or configure the network. The numbers are those of linux/capability.h.
+ * What commands keep: enough to use files, switch accounts and bind ports, but not to mount, load modules, create devices,
+ * configure the network, or reach the host's files that this process has open. The numbers are those of linux/capability.h.
  */
 const CAPABILITIES = {
   CHOWN: 0,
@@ -30,6 +30,8 @@ const CAPABILITIES = {
   SYS_RESOURCE: 24,
 };
 
+const CAP_SYS_ADMIN = 21;
+
 const HEARTBEAT_MS = 500;
 
 /** The first process of the namespaces that `namespaces.ts` creates. When it exits, Linux kills all others in them. */
@@ -41,10 +43,13 @@ export async function serveSandbox(run: RunCommand): Promise<void> {
   const linux = loadLinux();
   new ThrowawayRoot(linux, isRoot).enter(files);
   if (isRoot) linux.limitCapabilities(new Set(Object.values(CAPABILITIES)));
+  else linux.setAmbientCapabilities(Object.values(CAPABILITIES));
   process.stdout.write(`${READY}\n`);
   exitWithReader();
   for (const command of commands)
-    process.stdout.write(`${JSON.stringify(await runCommand(run, command, { isRoot, emulatesRoot }))}\n`);
+    process.stdout.write(
+      `${JSON.stringify(await runCommand(run, linux, command, { isRoot, emulatesRoot }))}\n`,
+    );
 }
 
 /** If confetd is killed, nothing else would stop the commands. Only a write shows that its end of the pipe is closed. */
@@ -55,6 +60,7 @@ function exitWithReader(): void {
 
 async function runCommand(
   run: RunCommand,
+  linux: Linux,
   { kind, command, dests, revision, timeoutMs, context }: SandboxCommand,
   { isRoot, emulatesRoot }: SandboxOptions & { readonly isRoot: boolean },
 ): Promise<SandboxResult> {
@@ -68,14 +74,14 @@ async function runCommand(
   const inOwnNetwork: RunCommand = (spec, options) =>
     run(
       [
-        'unshare',
-        '--net',
-        '--',
+        ...['unshare', '--net', '--', 'setpriv', '--ambient-caps=-sys_admin', '--'],
         ...(typeof spec === 'string' ? ['/bin/sh', '-c', spec, '/bin/sh', ...(context?.args ?? [])] : spec),
       ],
       options,
     );
+  linux.setAmbientCapabilities([...Object.values(CAPABILITIES), CAP_SYS_ADMIN]);
   const second = await runForFiles(inOwnNetwork, command, subject, limits);
+  linux.setAmbientCapabilities(Object.values(CAPABILITIES));
   if (!second.ok) return { type: 'denied', ...result };
   // The host's network has denied it, as it would deny the check of a daemon with this account.
   return { type: 'ran', ...(emulatesRoot ? second : result), unread: unread() };

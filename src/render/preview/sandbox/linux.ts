@@ -14,14 +14,19 @@ const MNT_DETACH = 2;
 // prctl(2)
 const PR_CAPBSET_READ = 23;
 const PR_CAPBSET_DROP = 24;
+const PR_CAP_AMBIENT = 47;
+const PR_CAP_AMBIENT_RAISE = 2;
+const PR_CAP_AMBIENT_CLEAR_ALL = 4;
 
 /** The system calls for a sandbox that Node.js lacks. They throw system errors. */
 export interface Linux {
   mount(source: string, target: string, type: string, flags: number, options?: string): void;
   /** Makes a mount the root directory, and detaches all mounts outside of it. */
   switchRoot(directory: string): void;
-  /** Limits the programs that this thread starts to these capabilities. */
+  /** For root: limits the programs that this thread starts to these capabilities, for good. */
   limitCapabilities(kept: ReadonlySet<number>): void;
+  /** For another account: gives the programs that this thread starts exactly these capabilities. */
+  setAmbientCapabilities(capabilities: Iterable<number>): void;
 }
 
 export function loadLinux(): Linux {
@@ -48,6 +53,13 @@ export function loadLinux(): Linux {
       for (let capability = 0; prctl(PR_CAPBSET_READ, 'unsigned long', capability) >= 0; capability++)
         if (!kept.has(capability))
           check(prctl(PR_CAPBSET_DROP, 'unsigned long', capability), 'drop a capability');
+    },
+    setAmbientCapabilities(capabilities) {
+      const ambient = (...values: readonly number[]): number =>
+        prctl(PR_CAP_AMBIENT, ...[...values, 0, 0].flatMap((value) => ['unsigned long', value]));
+      check(ambient(PR_CAP_AMBIENT_CLEAR_ALL, 0), 'drop the capabilities');
+      for (const capability of capabilities)
+        check(ambient(PR_CAP_AMBIENT_RAISE, capability), 'pass on a capability');
     },
   };
 }

@@ -16,6 +16,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { isWithin, systemCode } from '../../../lib/index.js';
 import {
   type Linux,
   MS_BIND,
@@ -48,7 +49,8 @@ const PID_OR_LOG = /\.(?:pid|log)$/;
  * proposed files, and that all writes go to memory.
  *
  * The new root is a tmpfs. The proposed files are written into it first, while it has no symbolic link that could lead
- * out of it. Each directory of the host then becomes the lower layer of an overlay at the same path.
+ * out of it. Each directory of the host then becomes the lower layer of an overlay at the same path. Whatever else comes
+ * from the host is mounted read-only, which also protects its owner, mode and times.
  */
 export class ThrowawayRoot {
   readonly #linux: Linux;
@@ -160,9 +162,13 @@ export class ThrowawayRoot {
     }
   }
 
-  #bindReadOnly(path: string): void {
-    const flags = MS_REMOUNT | MS_BIND | MS_RDONLY | MS_NOSUID | MS_NODEV;
+  #bindReadOnly(path: string, restrictions = MS_NODEV): void {
     this.#linux.mount(path, ROOT + path, '', MS_BIND);
+    this.#makeReadOnly(path, restrictions);
+  }
+
+  #makeReadOnly(path: string, restrictions: number): void {
+    const flags = MS_REMOUNT | MS_BIND | MS_RDONLY | MS_NOSUID | restrictions;
     try {
       this.#linux.mount(path, ROOT + path, '', flags);
     } catch {
@@ -175,24 +181,44 @@ export class ThrowawayRoot {
     for (const path of ['/dev', '/proc', '/sys']) this.#makeDirectory(path);
     for (const name of DEVICES) {
       writeFileSync(`${ROOT}/dev/${name}`, '');
-      this.#linux.mount(`/dev/${name}`, `${ROOT}/dev/${name}`, '', MS_BIND);
+      // A device on a read-only mount can still be opened for writing.
+      this.#bindReadOnly(`/dev/${name}`, MS_NOEXEC);
     }
     for (const [name, descriptor] of Object.entries(DEVICE_LINKS))
       symlinkSync(`/proc/self/fd${descriptor}`, `${ROOT}/dev/${name}`);
     this.#show('/dev/shm');
     this.#linux.mount('proc', `${ROOT}/proc`, 'proc', MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC);
-    // A user namespace can't separate /sys from the mounts below it, but can't write to it either.
     if (this.#isRoot) this.#bindReadOnly('/sys');
-    else this.#linux.mount('/sys', `${ROOT}/sys`, '', MS_BIND | MS_REC);
+    else this.#showSysWithMounts();
   }
+
+  /** A user namespace can't separate /sys from the mounts below it, where the account may own control groups. */
+  #showSysWithMounts(): void {
+    this.#linux.mount('/sys', `${ROOT}/sys`, '', MS_BIND | MS_REC);
+    for (const path of mountPoints().filter((point) => isWithin('/sys', point)))
+      try {
+        this.#makeReadOnly(path, MS_NODEV);
+      } catch (error) {
+        // The mount is hidden by another, or this account can't reach it.
+        if (!['ENOENT', 'EINVAL', 'EACCES'].includes(systemCode(error) ?? '')) throw error;
+      }
+  }
+}
+
+function mountPoints(): readonly string[] {
+  return readFileSync('/proc/self/mountinfo', 'utf8')
+    .trimEnd()
+    .split('\n')
+    .map((line) =>
+      (line.split(' ')[4] ?? '/').replace(/\\([0-7]{3})/g, (_all, octal: string) =>
+        String.fromCharCode(Number.parseInt(octal, 8)),
+      ),
+    );
 }
 
 function directoriesAboveMounts(): ReadonlySet<string> {
   const directories = new Set<string>();
-  for (const line of readFileSync('/proc/self/mountinfo', 'utf8').trimEnd().split('\n')) {
-    let path = (line.split(' ')[4] ?? '/').replace(/\\([0-7]{3})/g, (_all, octal: string) =>
-      String.fromCharCode(Number.parseInt(octal, 8)),
-    );
+  for (let path of mountPoints()) {
     while (path !== dirname(path)) {
       path = dirname(path);
       directories.add(path);
