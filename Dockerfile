@@ -15,5 +15,6 @@ RUN ln -s confetd /usr/bin/confetctl && mkdir /etc/confetd/conf.d /etc/confetd/t
   && useradd --system --uid 900 --user-group --no-create-home --home-dir /var/lib/confetd confetd \
   && groupadd --system confetd-admin && install -d -o confetd -g confetd -m 700 /var/lib/confetd
 USER 900:900
-ENV CONFETD_CONFIG_FILE=/etc/confetd/confetd.yaml CONFETD_ADMIN_GROUP=confetd-admin
-ENTRYPOINT ["confetd", "--data-dir", "/var/lib/confetd"]
+# Only defaults: a flag, any other variable and the configuration file override them.
+ENV CONFETD_DEFAULT_DATA_DIR=/var/lib/confetd CONFETD_DEFAULT_CONFIG_FILE=/etc/confetd/confetd.yaml CONFETD_DEFAULT_ADMIN_GROUP=confetd-admin
+ENTRYPOINT ["confetd"]

@@ -52,6 +52,22 @@ function lazyBuiltins() {
   };
 }
 
+/**
+ * Hides the environment from bundled packages. Their variables are meant for other programs that use them, and some
+ * change TLS (GRPC_SSL_CIPHER_SUITES) or print secrets (GRPC_TRACE, and LOG_TOKENS in yaml). Only PATH remains, and the
+ * proxies, which etcd's clients use too.
+ */
+function withoutPackageVariables() {
+  const READ = /\b(?:node_)?process\.env\.(?!PATH\b|\w+_proxy\b)\w+\b(?! =[^=])/g;
+  return {
+    name: 'without-package-variables',
+    transform: {
+      filter: { id: /node_modules/, code: 'process.env.' },
+      handler: (code) => ({ code: code.replace(READ, 'undefined'), map: null }),
+    },
+  };
+}
+
 // Importing a module of src/ has no effect outside of it. So an import from an index.ts loads the modules that have the
 // imported names, and not all that the index lists.
 const treeshake = { moduleSideEffects: [{ test: /^(?!.*\/node_modules\/).*\.ts$/, sideEffects: false }] };
@@ -72,14 +88,15 @@ const BASE_MODULES = [
   /lib\/(?!crc32c)[\w-]+\.ts/,
   /lib\/(text|flags)\//,
   /lib\/io\/(blocking-writes|clock|disk|log)\.ts/,
-  /lib\/node\/(clock|dns|journal|lazy|random|read-to-end|server-name|stdio)\.ts/,
+  /lib\/node\/(clock|dns|exec|journal|lazy|random|read-to-end|server-name|stdio)\.ts/,
   /lib\/subprocess\/(context|environment|exit|process-group|substitute)\.ts/,
   /cli\/(exit-error|progress|version)\.ts/,
+  /main\/own-environment\.ts/,
 ];
 
 const programs = await build({
   cwd: import.meta.dirname,
-  plugins: [quickAddressTests(), lazyBuiltins()],
+  plugins: [quickAddressTests(), withoutPackageVariables(), lazyBuiltins()],
   input: {
     confetd: 'src/main/confetd.ts',
     confetctl: 'src/main/confetctl.ts',

@@ -105,7 +105,7 @@ export async function confetctlManual(): Promise<Manual> {
       section(
         'Global flags',
         paragraph(
-          '`CONFETCTL_X` or `ETCDCTL_X` in the environment also sets a flag, as in `ETCDCTL_ENDPOINTS`.',
+          '`CONFETCTL_X` or `ETCDCTL_X` in the environment also sets a flag, as in `ETCDCTL_ENDPOINTS`. The command line takes precedence. A value that another overrides gets a warning, as does a flag that is given twice.',
         ),
         terms(flagRows(GLOBAL_FLAGS)),
       ),

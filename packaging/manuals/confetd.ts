@@ -71,12 +71,25 @@ const ENVIRONMENT = section(
   terms([
     [
       'CONFETD_X, ETCD_X, CONFD_X',
-      'set a flag: `CONFETD_DATA_DIR` is --data-dir. Precedence: the command line, these variables in this order, then --config-file. The variables that Kubernetes sets for a service, such as `ETCD_PORT`, are ignored',
+      'set a flag: `CONFETD_DATA_DIR` is --data-dir. Precedence: the command line, these variables in this order, then --config-file. A value that another overrides gets a warning, as does a flag that is given twice. No variable stands for --version, --help, --diff, --check-config, --validate or --preflight. The variables that Kubernetes sets for a service, such as `ETCD_PORT`, are ignored',
+    ],
+    [
+      'CONFD_X',
+      'has no effect if --backend, --node or the file selects another store, as in confd 0.16.0, which reads only `CONFD_CLIENT_CAKEYS`, `CONFD_CLIENT_CERT` and `CONFD_CLIENT_KEY`. With the backend as the first argument, all count',
+    ],
+    [
+      'CONFETD_DEFAULT_X',
+      'replaces the default of a flag, for the authors of images: every other setting overrides it, without a warning',
     ],
     [
       'ETCDCTL_ENDPOINTS',
       'the cluster for `render` and `validate`, unless --node or another backend is given',
     ],
+    [
+      'NODE_TLS_REJECT_UNAUTHORIZED, NODE_DEBUG, NODE_DEBUG_NATIVE, OPENSSL_CONF, SSLKEYLOGFILE, GRPC_X',
+      'have no effect on confetd and confetctl, but templates and commands get them. The same goes for `NODE_OPTIONS`, in the npm package only if it has an option for TLS',
+    ],
+    ['NODE_EXTRA_CA_CERTS', 'more CAs to trust, only for connections for which no CA is named'],
     ['NOTIFY_SOCKET, WATCHDOG_USEC, STATE_DIRECTORY', 'set by systemd'],
   ]),
 );

@@ -1,3 +1,4 @@
+import { describeOrigin, type Origin, overriddenWarning } from '../lib/flags/index.js';
 import { ConfetdError, messageOf } from '../lib/index.js';
 import type { Dns, SrvTarget } from '../lib/io/index.js';
 
@@ -27,6 +28,19 @@ export async function srvEndpoints(flags: SrvFlags, dns: Dns): Promise<readonly 
   if (endpoints.length > 0) return endpoints;
   const missing = records.map(([, record]) => record).join(' or ');
   throw new ConfetdError('usage', `--discovery-srv ${domain}: there is no SRV record ${missing}`);
+}
+
+/** Returns a warning if the SRV records replace endpoints that the user has set. */
+export function srvConflicts({
+  values,
+  origins,
+}: {
+  readonly values: SrvFlags;
+  readonly origins: Readonly<Record<'endpoints' | 'discovery-srv', Origin>>;
+}): readonly string[] {
+  if (values['discovery-srv'] === '' || origins.endpoints === 'default') return [];
+  const winner = describeOrigin('discovery-srv', origins['discovery-srv']);
+  return [overriddenWarning(describeOrigin('endpoints', origins.endpoints), winner)];
 }
 
 async function resolveSrv(dns: Dns, record: string): Promise<readonly SrvTarget[]> {

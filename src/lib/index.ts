@@ -74,3 +74,9 @@ export {
 } from './store-history.js';
 export type { Thenable } from './thenable.js';
 export { isTlsUrl, parseUnixUrl } from './unix-url.js';
+export {
+  givenEnvironment,
+  helperVariables,
+  restoreVariables,
+  withholdVariables,
+} from './withheld-variables.js';

@@ -6,10 +6,11 @@ import { basename } from 'node:path';
 import { isatty } from 'node:tty';
 import type { CliDeps, CommandExit, Output } from '../cli/index.js';
 import { runConfetctl } from '../cli/index.js';
-import { systemCode } from '../lib/index.js';
+import { givenEnvironment, systemCode } from '../lib/index.js';
 import { importInitProcess, NodeClock, NodeRandom, nodeDns } from '../lib/node/index.js';
 import { importLinuxHost } from '../render/service/index.js';
 import { statusStream } from './adapters/status-stream.js';
+import { dropForeignVariables } from './own-environment.js';
 
 const clock = new NodeClock();
 
@@ -41,6 +42,7 @@ process.stdout.on('error', (error) => {
 });
 
 export async function main(argv = process.argv.slice(2)): Promise<void> {
+  dropForeignVariables();
   if (process.pid === 1) (await importInitProcess()).actAsInit();
   const exitCode = await runConfetctl(argv, deps);
   // Exit explicitly: a terminal that was read from would keep the event loop alive.
@@ -65,7 +67,7 @@ async function execute(
   const { spawn } = await import('node:child_process');
   const [program = '', ...args] = command;
   return await new Promise((resolve) => {
-    const child = spawn(program, args, { stdio: 'inherit', env: { ...process.env, ...env } });
+    const child = spawn(program, args, { stdio: 'inherit', env: { ...givenEnvironment(), ...env } });
     child.once('error', (error) => {
       const reason = systemCode(error) === 'ENOENT' ? 'no such file or directory' : error.message;
       resolve({ failure: `fork/exec ${program}: ${reason}` });

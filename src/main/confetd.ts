@@ -1,9 +1,11 @@
 // Entry point of confetd: parses the command line, and runs the daemon or one of the commands that run once.
+
 import { isatty } from 'node:tty';
 import { packageVersion } from '../cli/index.js';
-import { codeOf, messageOf } from '../lib/index.js';
+import { codeOf, givenEnvironment, messageOf } from '../lib/index.js';
 import { importInitProcess, logToStderr, raise, writeStdout } from '../lib/node/index.js';
 import type { Config } from './flags/config.js';
+import { dropForeignVariables } from './own-environment.js';
 import { SUBCOMMANDS } from './subcommands.js';
 
 /** How long the process may continue after the daemon has closed everything. */
@@ -29,6 +31,7 @@ function handleEarlySignals(): () => void {
 /** Sets the exit code: 0 on success, otherwise see {@link exitCodeForError}. */
 export async function main(): Promise<void> {
   if (process.argv[2] === 'ctl') return await (await import('./confetctl.js')).main(process.argv.slice(3));
+  dropForeignVariables();
   if (process.pid === 1) (await importInitProcess()).actAsInit();
   process.exitCode = await run();
 }
@@ -42,12 +45,12 @@ async function run(): Promise<number> {
     return 0;
   }
   const subcommand = Object.hasOwn(SUBCOMMANDS, first) ? await SUBCOMMANDS[first]?.load() : undefined;
-  if (subcommand !== undefined) return await subcommand.run(rest, process.env);
+  if (subcommand !== undefined) return await subcommand.run(rest, givenEnvironment());
   // Loaded late, because `confetd ctl` doesn't need the daemon's flags.
   const { readConfig } = await import('./flags/config.js');
   let config: Config | undefined;
   try {
-    config = readConfig(argv, process.env);
+    config = readConfig(argv, givenEnvironment());
   } catch (error) {
     // A setting that is well-formed but rejected is not a usage error: exit code 1, as in confd.
     const isRejected = codeOf(error) === 'config';
@@ -71,7 +74,7 @@ async function run(): Promise<number> {
     const { flags } = config;
     const { PREVIEW_ALIASES } = await import('./flags/settings.js');
     if (PREVIEW_ALIASES.some((name) => flags[name]))
-      return await (await import('./commands/aliases.js')).runAlias(config, process.env);
+      return await (await import('./commands/aliases.js')).runAlias(config, givenEnvironment());
     if (flags.onetime) return await (await import('./commands/onetime.js')).onetime(config);
     const removeEarlyListeners = handleEarlySignals();
     const { daemon } = await import('./daemon/daemon.js');

@@ -53,7 +53,7 @@ confetd <command> --help describes a command, and confetd --help-all lists all f
 See also confetd --version. To read and change keys, use confetctl.
 `;
 
-export const FLAG_SYNTAX = `A flag can be written as -x or --x. It can also be set in --config-file, or as CONFETD_X or CONFD_X in the environment, and for a member or a proxy as ETCD_X. The names after "also" are for the command line only.\n`;
+export const FLAG_SYNTAX = `A flag can be written as -x or --x. It can also be set in --config-file, or as CONFETD_X in the environment, and for a member or a proxy as ETCD_X. The names after "also" are for the command line only.\n`;
 
 const FLAG_HEADINGS: Headings = {
   Rendering:

@@ -4,6 +4,7 @@ import { printable } from '../../lib/text/index.js';
 import { findCommand, hasCommandOrGroup, leadingWords, parseCommand } from '../command-set.js';
 import { API_2 } from '../etcdctl-v2/registry.js';
 import { EXIT, ExitError, onlyInEtcdctl } from '../exit-error.js';
+import { srvConflicts } from '../srv-discovery.js';
 import { Invocation } from './command.js';
 import type { CliDeps } from './deps.js';
 import { GLOBAL_FLAGS, resolveEndpoints } from './globals.js';
@@ -69,12 +70,14 @@ async function run(argv: readonly string[], deps: CliDeps): Promise<void> {
   }
   const given = await parseCommand(API_3, name, command, rest, deps);
   if (given === undefined) return;
-  const { values: globals, warnings } = resolveSettings(GLOBAL_FLAGS, given, {
+  const settings = resolveSettings(GLOBAL_FLAGS, given, {
     env: deps.env,
     envPrefixes: ['CONFETCTL_', 'ETCDCTL_'],
     knownVariables: KNOWN_VARIABLES,
   });
-  for (const warning of warnings) await deps.stderr(`warning: ${warning}\n`);
+  const { values: globals, conflicts, warnings } = settings;
+  for (const warning of [...given.warnings, ...conflicts, ...srvConflicts(settings), ...warnings])
+    await deps.stderr(`warning: ${warning}\n`);
   // Checked before the command runs, so that it doesn't change a key and then fail to print the response.
   if (globals['write-out'] === 'protobuf') throw onlyInEtcdctl('`-w protobuf`');
   const endpoints = await resolveEndpoints(globals, deps);

@@ -1,5 +1,5 @@
 import { type FlagSet, parseFlags, resolveSettings } from '../../lib/flags/index.js';
-import { toByteString, toBytes } from '../../lib/index.js';
+import { ConfetdError, toByteString, toBytes } from '../../lib/index.js';
 import { bytesOf, unquote } from '../../lib/text/index.js';
 
 /** Splits a line into words: `"…"` with Go's escapes, `'…'` literally, and anything else up to the next space. */
@@ -12,10 +12,14 @@ export function tokenize(line: string): Buffer[] {
   });
 }
 
-/** Parses the flags and arguments of a request that was read from standard input. */
+/**
+ * Parses the flags and arguments of a request that was read from standard input.
+ * @throws `usage` if a flag is invalid, or has several values.
+ */
 export function parseTokens<Flags extends FlagSet>(flags: Flags, words: readonly Buffer[]) {
   // Flags are text but arguments may be arbitrary bytes; latin1 preserves both through the parser.
   const given = parseFlags(flags, words.map(toByteString), { interspersed: true });
+  if (given.warnings.length > 0) throw new ConfetdError('usage', given.warnings.join('\n'));
   const args = given.rest.map(toBytes);
   return { flags: resolveSettings(flags, given).values, args, argsBeforeDashes: given.restBeforeDashes };
 }

@@ -47,6 +47,8 @@ interface V2Endpoint {
 export class V2Client {
   readonly #options: V2ClientOptions;
   readonly #transport: HttpTransport;
+  /** The origins of the endpoints that the user has named. */
+  readonly #namedOrigins: readonly string[];
   #endpoints: readonly V2Endpoint[];
 
   constructor(options: V2ClientOptions) {
@@ -54,6 +56,7 @@ export class V2Client {
     this.#transport = createTransport(options.tls);
     const hasCertificates = options.tls?.ca !== undefined || options.tls?.cert !== undefined;
     this.#endpoints = options.endpoints.map((text) => parseV2Endpoint(text.trim(), hasCertificates));
+    this.#namedOrigins = this.#endpoints.map(({ url }) => url.origin);
   }
 
   get endpoints(): readonly string[] {
@@ -125,7 +128,7 @@ export class V2Client {
     this.#endpoints = [endpoint, ...this.#endpoints.filter((other) => other !== endpoint)];
   }
 
-  /** Sends a request to one endpoint and follows its redirects. */
+  /** Sends a request to one endpoint and follows its redirects; with a password, only to the named endpoints. */
   async #sendTo(endpoint: V2Endpoint, request: ApiRequest, deadlineMs: number): Promise<HttpResponse> {
     const { clock, tls, trace, timeoutMs, totalTimeoutMs, credentials } = this.#options;
     const { method, signal } = request;
@@ -163,6 +166,12 @@ export class V2Client {
       if (!URL.canParse(location, url.href))
         throw new RequestError(`location header not valid URL: ${location}`);
       url = new URL(location, url);
+      if (credentials !== undefined && ![endpoint.url.origin, ...this.#namedOrigins].includes(url.origin)) {
+        throw new RequestError(
+          `client: ${endpoint.url.origin} redirects to ${url.origin}, which doesn't get the password: if you trust it, add it to --endpoints`,
+          { isFinal: true },
+        );
+      }
     }
     throw new RequestError('client: too many redirects');
   }

@@ -2,6 +2,7 @@ import { flag, flagLines, parseFlags, resolveSettings } from '../../lib/flags/in
 import { commandUsage, findCommand, hasCommandOrGroup, parseCommand, summaryLines } from '../command-set.js';
 import type { CliDeps } from '../confetctl/deps.js';
 import { ExitError, failure } from '../exit-error.js';
+import { srvConflicts } from '../srv-discovery.js';
 import { versionText } from '../version.js';
 import { Invocation } from './command.js';
 import { EXIT, RequestError } from './errors.js';
@@ -39,11 +40,14 @@ async function run(name: string, argv: readonly string[], deps: CliDeps): Promis
   if (command === undefined) return;
   const given = await parseCommand(API_2, name, command, argv, deps);
   if (given === undefined) return;
-  // No warnings about unknown variables: the environment may be set up for API 3.
-  const { values: globals } = resolveSettings(GLOBAL_FLAGS, given, {
+  const settings = resolveSettings(GLOBAL_FLAGS, given, {
     env: deps.env,
     envPrefixes: ['CONFETCTL_', 'ETCDCTL_'],
   });
+  const { values: globals, conflicts } = settings;
+  // No warnings about unknown variables: the environment may be set up for API 3.
+  for (const warning of [...given.warnings, ...conflicts, ...srvConflicts(settings)])
+    await deps.stderr(`warning: ${warning}\n`);
   await command.start(new Invocation(given.rest, globals, deps), given);
 }
 

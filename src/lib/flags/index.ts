@@ -1,8 +1,8 @@
 /**
  * Command lines as Go's flag and pflag packages parse them, because those of etcd, etcdctl and confd must keep working
  * (`-onetime`, `--onetime=false`). spec.ts declares a flag, parse.ts reads the arguments, and settings.ts adds the
- * environment, a configuration file and the defaults. Each error names its flag, variable or file. usage.ts lays
- * out the help.
+ * environment, a configuration file and the defaults. Each error names its flag, variable or file, and both return
+ * a warning for each value that another overrides. usage.ts lays out the help.
  */
 
 export {
@@ -16,7 +16,14 @@ export {
   parseInteger,
   visibleNames,
 } from './parse.js';
-export { type Origin, resolveSettings, type Settings } from './settings.js';
+export {
+  describeOrigin,
+  type Origin,
+  overriddenWarning,
+  resolveSettings,
+  type Settings,
+  type SettingsOptions,
+} from './settings.js';
 export { type FlagSet, flag } from './spec.js';
 export {
   flagLines,

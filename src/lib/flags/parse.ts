@@ -19,6 +19,8 @@ export interface GivenFlags {
   readonly restBeforeDashes: number | undefined;
   /** `-h`, `--help` or `--help-all`, with one dash or two. */
   readonly help: boolean;
+  /** One for each flag that takes one value, but was given with several. */
+  readonly warnings: readonly string[];
 }
 
 export interface ParseOptions {
@@ -36,6 +38,7 @@ export interface ParseOptions {
 export function parseFlags(flags: FlagSet, argv: readonly string[], options: ParseOptions = {}): GivenFlags {
   const names = commandLineNames(flags);
   const given = new Map<string, FlagValue>();
+  const overridden = new Set<string>();
   const rest: string[] = [];
   let restBeforeDashes: number | undefined;
   let help = false;
@@ -83,9 +86,19 @@ export function parseFlags(flags: FlagSet, argv: readonly string[], options: Par
     }
     const value = parseFlagValue(spec, text, `for flag ${shown}`);
     const accumulates = spec.kind === 'list' && spec.lastWins !== true;
-    given.set(name, accumulates ? [...asList(given.get(name)), ...asList(value)] : value);
+    const earlier = given.get(name);
+    if (!accumulates && earlier !== undefined && !isSameValue(earlier, value)) overridden.add(name);
+    given.set(name, accumulates ? [...asList(earlier), ...asList(value)] : value);
   }
-  return { given, rest, restBeforeDashes, help };
+  // Without the values, which may be passwords.
+  const warnings = [...overridden].map(
+    (name) => `--${name} is given more than once, and only its last value counts: remove the others`,
+  );
+  return { given, rest, restBeforeDashes, help, warnings };
+}
+
+export function isSameValue(a: FlagValue, b: FlagValue): boolean {
+  return JSON.stringify(a) === JSON.stringify(b);
 }
 
 /** Whether a command line that asks for help asks for all of it. */

@@ -1,6 +1,6 @@
 import { ConfetdError } from '../errors.js';
 import { didYouMeanClause } from '../text/did-you-mean.js';
-import { type FlagValue, type FlagValues, type GivenFlags, parseFlagValue } from './parse.js';
+import { type FlagValue, type FlagValues, type GivenFlags, isSameValue, parseFlagValue } from './parse.js';
 import type { FlagSet, FlagSpec } from './spec.js';
 
 /** Where a flag's value came from, for messages and `--help`. */
@@ -10,8 +10,10 @@ export interface SettingsOptions {
   readonly env?: Readonly<Record<string, string | undefined>>;
   /** Prefixes such as `CONFETD_`, `ETCD_` and `CONFD_`; the first one for which a variable is set takes precedence. */
   readonly envPrefixes?: readonly string[];
+  /** The prefix of variables that replace a flag's default: every other source overrides them, without a conflict. */
+  readonly defaultPrefix?: string;
   /** A configuration file's entries by flag name, and its path. */
-  readonly file?: { readonly path: string; readonly entries: Readonly<Record<string, unknown>> };
+  readonly file?: { readonly path: string; readonly entries: Readonly<Record<string, unknown>> } | undefined;
   /** Variables that don't correspond to a flag but are expected, so that they cause no warning. */
   readonly knownVariables?: readonly string[];
 }
@@ -19,10 +21,20 @@ export interface SettingsOptions {
 export interface Settings<Flags extends FlagSet> {
   readonly values: FlagValues<Flags>;
   readonly origins: Readonly<Record<keyof Flags & string, Origin>>;
+  /** Warnings about variables and entries of the file that another source overrides with a different value. */
+  readonly conflicts: readonly string[];
   /**
-   * Warnings about unknown variables. They aren't errors, because Kubernetes injects variables with the same prefixes.
+   * Warnings about variables that set no flag. They aren't errors, because Kubernetes injects variables with the same
+   * prefixes.
    */
   readonly warnings: readonly string[];
+}
+
+/** A place that sets a flag. */
+interface Source {
+  readonly origin: Origin;
+  /** @throws `usage` if the value is invalid. */
+  readonly read: () => FlagValue;
 }
 
 /**
@@ -31,49 +43,118 @@ export interface Settings<Flags extends FlagSet> {
  */
 export function resolveSettings<Flags extends FlagSet>(
   flags: Flags,
-  given: GivenFlags,
+  { given }: GivenFlags,
   options: SettingsOptions = {},
 ): Settings<Flags> {
-  const { env = {}, envPrefixes = [], file } = options;
+  const { env = {}, envPrefixes = [], defaultPrefix, file } = options;
   const values: Record<string, FlagValue> = {};
   const origins: Record<string, Origin> = {};
-  const known = new Set(options.knownVariables ?? []);
+  const conflicts: string[] = [];
   for (const [name, spec] of Object.entries(flags)) {
-    const variables = envPrefixes.flatMap((prefix) =>
-      [name, ...(spec.aliases ?? [])].map((alias) => prefix + variableName(alias)),
-    );
-    for (const variable of variables) known.add(variable);
-    const [value, origin] = resolveFlag(name, spec);
+    const fromCommandLine = given.get(name);
+    const sources: readonly Source[] = [
+      ...(fromCommandLine === undefined ? [] : [{ origin: 'flag' as const, read: () => fromCommandLine }]),
+      ...variableSources(name, spec, env, envPrefixes),
+      ...fileSources(name, spec, file),
+    ];
+    const [winner, ...others] =
+      sources.length > 0 || defaultPrefix === undefined
+        ? sources
+        : variableSources(name, spec, env, [defaultPrefix]);
+    const [value, origin] =
+      winner === undefined ? [spec.default, 'default' as const] : [winner.read(), winner.origin];
     values[name] = value;
     origins[name] = origin;
+    for (const other of others.filter((source) => contradicts(source, value)))
+      conflicts.push(overriddenWarning(describeOrigin(name, other.origin), describeOrigin(name, origin)));
+  }
+  // Each value was converted by its flag's own kind.
+  return {
+    values: values as FlagValues<Flags>,
+    origins: origins as Settings<Flags>['origins'],
+    conflicts,
+    warnings: unusedVariableWarnings(flags, options),
+  };
+}
 
-    function resolveFlag(flag: string, flagSpec: FlagSpec): [FlagValue, Origin] {
-      const fromCommandLine = given.given.get(flag);
-      if (fromCommandLine !== undefined) return [fromCommandLine, 'flag'];
-      for (const variable of variables) {
-        const text = env[variable];
-        // An empty variable counts as unset, as in etcd: `ETCD_NAME=` in a unit file keeps the default.
-        const isSet = text !== '' || (flagSpec.kind === 'list' && flagSpec.mayBeEmpty === true);
-        if (text !== undefined && isSet)
-          return [parseFlagValue(flagSpec, text, `in ${variable}`), { variable }];
-      }
-      const entry = file?.entries[flag];
-      if (file !== undefined && entry !== undefined && entry !== null) {
-        return [fromFile(flagSpec, entry, `for ${flag} in ${file.path}`), { file: file.path }];
-      }
-      return [flagSpec.default, 'default'];
+/** Names the place that has set a flag: `--data-dir`, `ETCD_DATA_DIR` or `data-dir in etcd.yaml`. */
+export function describeOrigin(name: string, origin: Origin): string {
+  if (typeof origin === 'string') return `--${name}`;
+  return 'file' in origin ? `${name} in ${origin.file}` : origin.variable;
+}
+
+/** Names no values, which may be passwords. */
+export function overriddenWarning(loser: string, winner: string): string {
+  return `${loser} is ignored, because ${winner} takes precedence: remove one of them`;
+}
+
+/** An empty value only holds a place, as many do in etcd's sample file. */
+function contradicts({ read }: Source, value: FlagValue): boolean {
+  try {
+    const own = read();
+    return String(own) !== '' && !isSameValue(own, value);
+  } catch {
+    // An invalid value that isn't used is no reason to fail.
+    return true;
+  }
+}
+
+function isAction(spec: FlagSpec): boolean {
+  return spec.kind === 'boolean' && spec.isAction === true;
+}
+
+function variablesOf(
+  name: string,
+  { aliases = [] }: FlagSpec,
+  prefixes: readonly string[],
+): readonly string[] {
+  return prefixes.flatMap((prefix) => [name, ...aliases].map((alias) => prefix + variableName(alias)));
+}
+
+function variableSources(
+  name: string,
+  spec: FlagSpec,
+  env: NonNullable<SettingsOptions['env']>,
+  prefixes: readonly string[],
+): readonly Source[] {
+  if (isAction(spec)) return [];
+  return variablesOf(name, spec, prefixes).flatMap((variable) => {
+    const text = env[variable];
+    // An empty variable counts as unset, as in etcd: `ETCD_NAME=` in a unit file keeps the default.
+    if (text === undefined || (text === '' && !(spec.kind === 'list' && spec.mayBeEmpty === true))) return [];
+    return [{ origin: { variable }, read: () => parseFlagValue(spec, text, `in ${variable}`) }];
+  });
+}
+
+function fileSources(name: string, spec: FlagSpec, file: SettingsOptions['file']): readonly Source[] {
+  const entry = file?.entries[name];
+  if (file === undefined || entry === undefined || entry === null) return [];
+  return [{ origin: { file: file.path }, read: () => fromFile(spec, entry, `for ${name} in ${file.path}`) }];
+}
+
+function unusedVariableWarnings(
+  flags: FlagSet,
+  { env = {}, envPrefixes = [], defaultPrefix, knownVariables = [] }: SettingsOptions,
+): readonly string[] {
+  const prefixes = defaultPrefix === undefined ? envPrefixes : [defaultPrefix, ...envPrefixes];
+  const known = new Set(knownVariables);
+  const actions = new Map<string, string>();
+  for (const [name, spec] of Object.entries(flags)) {
+    for (const variable of variablesOf(name, spec, prefixes)) {
+      if (isAction(spec)) actions.set(variable, name);
+      else known.add(variable);
     }
   }
-  const warnings = Object.keys(env)
-    .filter((variable) => envPrefixes.some((prefix) => variable.startsWith(prefix)) && !known.has(variable))
+  return Object.keys(env)
+    .filter((variable) => prefixes.some((prefix) => variable.startsWith(prefix)) && !known.has(variable))
     .sort()
     .map((variable) => {
-      const prefix = envPrefixes.find((candidate) => variable.startsWith(candidate)) ?? '';
+      const action = actions.get(variable);
+      if (action !== undefined) return `${variable} is ignored: no variable stands for --${action}`;
+      const prefix = prefixes.find((candidate) => variable.startsWith(candidate)) ?? '';
       const similar = [...known].filter((name) => name.startsWith(prefix));
       return `${variable} in the environment is not a known setting; it is ignored${didYouMeanClause(variable, similar)}`;
     });
-  // Each value was converted by its flag's own kind.
-  return { values: values as FlagValues<Flags>, origins: origins as Settings<Flags>['origins'], warnings };
 }
 
 /** `listen-client-urls` → `LISTEN_CLIENT_URLS`. */

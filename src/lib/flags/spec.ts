@@ -27,6 +27,11 @@ interface StringFlag extends BaseFlag {
 
 interface BooleanFlag extends BaseFlag {
   readonly kind: 'boolean';
+  /**
+   * Whether the flag makes the program do something else and exit, like --version. No variable sets it: one such as
+   * CONFD_VERSION is meant for something else.
+   */
+  readonly isAction?: boolean;
   readonly default: boolean;
 }
 

@@ -1,4 +1,5 @@
 import { shellQuote } from '../text/shell-quote.js';
+import { givenEnvironment } from '../withheld-variables.js';
 import { commandEnvironment, searchPath } from './environment.js';
 import type { CommandContext, CommandSpec, Credentials } from './types.js';
 
@@ -43,7 +44,7 @@ export function invocationOf(
       '/bin/sh',
       ...argv,
     ],
-    env: { ...(inheritsVariables && process.env), PATH, [SETUP]: setup.join('\n') },
+    env: { ...(inheritsVariables && givenEnvironment()), PATH, [SETUP]: setup.join('\n') },
   };
 }
 

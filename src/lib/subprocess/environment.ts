@@ -1,3 +1,5 @@
+import { givenEnvironment } from '../withheld-variables.js';
+
 /** Where daemons are installed. On Debian, the PATH of an ordinary user and that of cron lack these directories. */
 const DAEMON_DIRECTORIES = ['/usr/local/sbin', '/usr/sbin', '/sbin'];
 const DEFAULT_PATH = '/usr/local/bin:/usr/bin:/bin';
@@ -15,7 +17,7 @@ export function searchPath(inherited: string | undefined): string {
 
 /** This process's environment with `added`, and with the {@link searchPath}. */
 export function commandEnvironment(added: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
-  const env = { ...process.env, ...added };
+  const env = { ...givenEnvironment(), ...added };
   return { ...env, PATH: searchPath(env.PATH) };
 }
 

@@ -1,3 +1,4 @@
+import { givenEnvironment } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
 import { blockingDisk, NodeMemory, NodeRandom } from '../../lib/node/index.js';
 import { commandRunner } from '../../lib/subprocess/index.js';
@@ -19,8 +20,7 @@ export function fileDeps(clock: Clock, log: Log): Omit<RenderDeps, 'services'> {
     accounts: hostAccounts,
     resolver: nodeResolver,
     run,
-    // Each render of an item copies the environment, which is slow for process.env itself.
-    env: { ...process.env },
+    env: givenEnvironment(),
     engine: async (extension, disk) => {
       if (extension === '.hbs') {
         const { HandlebarsEngine } = await importHandlebarsEngine();

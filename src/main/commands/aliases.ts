@@ -10,7 +10,7 @@ import { runValidate } from './validate.js';
 /**
  * Runs `confetd validate` or `confetd render --diff` for the flags with which confd (`-noop`) and its fork
  * abtreece/confd (`--diff`, `--validate`, `--check-config`, `--preflight`) check without writing. It takes the parsed
- * configuration, because these flags may also come from the environment or from confd.toml. Returns the exit code: 0,
+ * configuration, because these flags may also come from confd.toml. Returns the exit code: 0,
  * also if a file would change, or 1 if there is an error.
  */
 export async function runAlias(config: Config, env: NodeJS.ProcessEnv): Promise<number> {

@@ -1,5 +1,5 @@
 import module from 'node:module';
-import { messageOf, systemCode } from '../../lib/index.js';
+import { messageOf, restoreVariables, systemCode } from '../../lib/index.js';
 import { exec, writeStderr } from '../../lib/node/index.js';
 
 /**
@@ -11,13 +11,8 @@ export function execAtExit(command: readonly string[]): void {
     if (exitCode !== 0) return;
     // Node.js 22 and later would write the cache only after this listener.
     (module as { flushCompileCache?: () => void }).flushCompileCache?.();
-    let error: unknown;
-    try {
-      error = exec(command);
-    } catch (thrown) {
-      // Without /proc, the executable can't load koffi.
-      error = thrown;
-    }
+    restoreVariables(process.env);
+    const error = exec(command);
     const isMissing = systemCode(error) === 'ENOENT';
     const reason = isMissing
       ? 'not found: check its name, PATH, and the interpreter in its first line'

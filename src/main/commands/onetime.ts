@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { OnetimeProgress } from '../../cli/index.js';
+import { givenEnvironment } from '../../lib/index.js';
 import { NodeClock } from '../../lib/node/index.js';
 import type { Source } from '../../render/backends/index.js';
 import { combinedSubtrees } from '../../render/backends/index.js';
@@ -33,7 +34,7 @@ async function renderAll(config: Config): Promise<number> {
   const spec = onetimeSourceSpec(flags);
   logSource(flags, spec, log);
   const [source, generation] = await Promise.all([
-    openCommandSource(spec, process.env, clock),
+    openCommandSource(spec, givenEnvironment(), clock),
     load(flags.confdir, confdirOptions(flags)),
   ]);
   const isConfdirBroken = logProblems(generation, flags.strict, log) > 0;

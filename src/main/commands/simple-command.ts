@@ -27,6 +27,7 @@ export function simpleCommand<Flags extends FlagSet>({
     async run(argv, env) {
       try {
         const given = parseFlags(flags, argv, { interspersed: true });
+        for (const warning of given.warnings) writeStderr(`confetd ${name}: ${warning}\n`);
         if (given.help) writeStdout(subcommandHelp(name, help, argv));
         else writeStdout(await run(resolveSettings(flags, given).values, given.rest, env));
         return 0;

@@ -111,7 +111,7 @@ export const CONFD_FLAGS = {
   }),
   onetime: flag.boolean('render everything once, and exit 1 if any resource fails'),
   noop: flag.boolean('alias of confetd render --diff'),
-  diff: flag.boolean('alias of confetd render --diff'),
+  diff: flag.boolean('alias of confetd render --diff', { isAction: true }),
   reveal: flag.boolean('show the content and errors of sensitive files too; not for a daemon'),
   'diff-context': flag.integer('lines of context in diffs', { default: 3, min: 0, max: 1000 }),
   // In the fork abtreece/confd, this flag takes no value.

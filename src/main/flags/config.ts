@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, isAbsolute, join } from 'node:path';
 import type { Origin, Settings } from '../../lib/flags/index.js';
-import { type GivenFlags, parseFlags } from '../../lib/flags/index.js';
+import { describeOrigin, type GivenFlags, overriddenWarning, parseFlags } from '../../lib/flags/index.js';
 import { ConfetdError } from '../../lib/index.js';
 import type { LogLevel } from '../../lib/io/index.js';
 import { closestMatch } from '../../lib/text/index.js';
@@ -69,6 +69,14 @@ export function readConfig(argv: readonly string[], env: NodeJS.ProcessEnv): Con
   }
   const usesPreflightTimeout = values.preflight && origins['preflight-timeout'] !== 'default';
   const timeout = usesPreflightTimeout ? values['preflight-timeout'] : values.timeout;
+  const warnOverridden = (loser: keyof typeof origins, winner: keyof typeof origins): void => {
+    if (origins[loser] === 'default') return;
+    warnings.push(
+      overriddenWarning(describeOrigin(loser, origins[loser]), describeOrigin(winner, origins[winner])),
+    );
+  };
+  if (timeout !== values.timeout) warnOverridden('timeout', 'preflight-timeout');
+  if (values.debug && values['log-level'].toLowerCase() !== 'debug') warnOverridden('log-level', 'debug');
   const flags = { ...values, ...withSchemes(values), ...implied, timeout };
   // A one-shot run prints its result. It logs its steps only if a log is asked for.
   const isQuiet = flags.onetime && LOG_REQUESTS.every((name) => origins[name] === 'default');
@@ -128,7 +136,10 @@ export function readConfig(argv: readonly string[], env: NodeJS.ProcessEnv): Con
  * Resolves relative TLS paths in the configuration file against that file's directory. If nothing exists there, a path
  * stays relative to the working directory, as in etcd.
  */
-function resolveTlsPaths({ values, origins }: Settings<typeof DAEMON_FLAGS>): Partial<DaemonFlags> {
+function resolveTlsPaths({
+  values,
+  origins,
+}: Pick<Settings<typeof DAEMON_FLAGS>, 'values' | 'origins'>): Partial<DaemonFlags> {
   const found: Record<string, string> = {};
   for (const name of TLS_FILE_FLAGS) {
     const [path, origin] = [values[name], origins[name]];

@@ -105,7 +105,7 @@ export const DAEMON_FLAGS = {
   'shutdown-timeout': flag.seconds('how long a shutdown waits for a running reload command', 10),
   'log-level': flag.string('debug, info, warn or error; panic and fatal mean error', { default: 'info' }),
   debug: flag.boolean('same as --log-level debug'),
-  version: flag.boolean('print the version'),
+  version: flag.boolean('print the version', { isAction: true }),
 } satisfies FlagSet;
 
 export type DaemonFlags = Omit<FlagValues<typeof DAEMON_FLAGS>, 'backend'> & {

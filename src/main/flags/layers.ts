@@ -1,6 +1,6 @@
 // Converts --backend, and the flags of the backends, to layers.
 
-import type { FlagValues, Origin } from '../../lib/flags/index.js';
+import { describeOrigin, type FlagValues, type Origin } from '../../lib/flags/index.js';
 import { ConfetdError } from '../../lib/index.js';
 import { BACKEND_FLAGS, BACKENDS, UNSUPPORTED_BACKENDS } from './confd-flags.js';
 
@@ -90,8 +90,7 @@ export function readLayers(
     if (using.length > 0) continue;
     const message = `has no effect: ${whyUnused(name, selected)}`;
     if (typeof origin === 'string') throw new ConfetdError('usage', `--${name} ${message}`);
-    if (origins.backend !== 'flag')
-      warnings.push(`${'file' in origin ? `${name} in ${origin.file}` : origin.variable} ${message}`);
+    if (origins.backend !== 'flag') warnings.push(`${describeOrigin(name, origin)} ${message}`);
   }
 
   const layers = selected.map((layer) => {

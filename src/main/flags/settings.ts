@@ -1,16 +1,24 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { FlagSet, Origin } from '../../lib/flags/index.js';
-import { type GivenFlags, parseFlags, resolveSettings, type Settings } from '../../lib/flags/index.js';
+import {
+  type GivenFlags,
+  parseFlags,
+  resolveSettings,
+  type Settings,
+  type SettingsOptions,
+} from '../../lib/flags/index.js';
 import { ConfetdError, isExecutable, PACKAGE_ROOT } from '../../lib/index.js';
 import { CONFD_DIRECTORY, CONFETD_DIRECTORY, defaultDirectory } from '../../render/confdir/index.js';
 import { BACKENDS, UNSUPPORTED_BACKENDS } from './confd-flags.js';
 import { type ConfigFile, readConfigFile } from './config-file.js';
-import { withoutServiceVariables } from './environment.js';
+import { backendVariableConflicts, isIgnoredByConfd, withoutServiceVariables } from './environment.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
 import { readLayers, usesBackend } from './layers.js';
 
-interface DaemonSettings extends Settings<typeof DAEMON_FLAGS> {
+interface DaemonSettings extends Pick<Settings<typeof DAEMON_FLAGS>, 'values' | 'origins'> {
+  /** About each setting that is ignored. */
+  readonly warnings: readonly string[];
   /** The flags whose values follow from other settings. */
   readonly implied: Pick<DaemonFlags, 'layers' | 'prefix-mode' | 'forkSyntax'>;
   /** Undefined if the configuration file doesn't exist. */
@@ -57,18 +65,9 @@ export function readSettings(
   forkSyntax: boolean,
   envPrefixes = ['CONFETD_', 'CONFD_'],
 ): DaemonSettings {
-  const sources = {
-    env: withoutServiceVariables(env),
-    envPrefixes,
-    // etcd requires it on some processors.
-    knownVariables: ['ETCD_UNSUPPORTED_ARCH'],
-  };
-  // First pass without the file, only to find out which file to read.
-  const first = resolveSettings({ 'config-file': DAEMON_FLAGS['config-file'] }, given, sources);
-  const path = first.origins['config-file'] === 'default' ? defaultConfigFile() : first.values['config-file'];
-  const file = readConfigFile(path, DAEMON_FLAGS);
-  const settings = resolveSettings(DAEMON_FLAGS, given, file === undefined ? sources : { ...sources, file });
-  const { origins, warnings } = settings;
+  const { path, sources, ignored } = readSources(given, env, forkSyntax, envPrefixes);
+  const { file } = sources;
+  const { origins, conflicts, warnings, ...settings } = resolveSettings(DAEMON_FLAGS, given, sources);
   const values = { ...settings.values, ...splitLogin(settings.values) };
   const confdir =
     origins.confdir === 'default'
@@ -76,7 +75,7 @@ export function readSettings(
       : { directory: values.confdir, warnings: [] };
   const { layers, warnings: unusedFlags } = readLayers(values, origins);
   return {
-    ...settings,
+    origins,
     values: { ...values, 'config-file': path, confdir: confdir.directory },
     implied: {
       layers,
@@ -84,8 +83,67 @@ export function readSettings(
       ...(forkSyntax && { forkSyntax }),
     },
     file,
-    warnings: [...warnings, ...(file?.warnings ?? []), ...confdir.warnings, ...unusedFlags],
+    warnings: [
+      ...given.warnings,
+      ...conflicts,
+      ...backendVariableConflicts(layers, env),
+      ...ignored,
+      ...warnings,
+      ...(file?.warnings ?? []),
+      ...confdir.warnings,
+      ...unusedFlags,
+    ],
   };
+}
+
+/**
+ * Returns the variables and the file that count. With a command line that is confd's, the variables that confd ignores
+ * don't, and `ignored` has a warning for each: its images often use such names for themselves.
+ */
+function readSources(
+  given: GivenFlags,
+  env: NodeJS.ProcessEnv,
+  forkSyntax: boolean,
+  envPrefixes: readonly string[],
+) {
+  const variables = Object.entries(withoutServiceVariables(env));
+  const unread = forkSyntax ? [] : variables.map(([name]) => name).filter(isIgnoredByConfd);
+  if (unread.length > 0) {
+    const others = variables.filter(([name]) => !unread.includes(name));
+    const { path, sources } = withConfigFile(given, Object.fromEntries(others), envPrefixes);
+    const ignored = unread.map(
+      (name) =>
+        `${name} has no effect, as in confd 0.16.0: for a setting of confetd, use a flag or the prefix CONFETD_`,
+    );
+    if (selectsOtherStore(given, sources)) return { path, sources, ignored };
+  }
+  return { ...withConfigFile(given, Object.fromEntries(variables), envPrefixes), ignored: [] };
+}
+
+function withConfigFile(given: GivenFlags, env: NodeJS.ProcessEnv, envPrefixes: readonly string[]) {
+  const variables = {
+    env,
+    envPrefixes,
+    defaultPrefix: 'CONFETD_DEFAULT_',
+    // etcd requires it on some processors.
+    knownVariables: ['ETCD_UNSUPPORTED_ARCH'],
+  };
+  const { origins, values } = resolveSettings(
+    { 'config-file': DAEMON_FLAGS['config-file'] },
+    given,
+    variables,
+  );
+  const path = origins['config-file'] === 'default' ? defaultConfigFile() : values['config-file'];
+  return { path, sources: { ...variables, file: readConfigFile(path, DAEMON_FLAGS) } };
+}
+
+/** Whether the keys come from a backend or from nodes that were named, as they must for confd, which has no store. */
+function selectsOtherStore(given: GivenFlags, sources: SettingsOptions): boolean {
+  const { backend, node, 'srv-domain': domain, 'srv-record': record } = DAEMON_FLAGS;
+  const flags = { backend, node, 'srv-domain': domain, 'srv-record': record };
+  const { values, origins } = resolveSettings(flags, given, sources);
+  if (origins.backend !== 'default') return !values.backend.includes('embedded');
+  return Object.values(origins).some((origin) => origin !== 'default');
 }
 
 /** As in etcdctl, the user name may be followed by a colon and the password, unless there is a --password. */

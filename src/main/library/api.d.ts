@@ -63,12 +63,12 @@ export interface ValidateOptions {
 
 /**
  * Renders a template with these keys, and returns the text. Rejects with a {@link TemplateError} if the template can't
- * be read or fails, and with a TypeError if the options are invalid.
+ * be read or fails, and with a TypeError if an option is invalid, unknown, or only for the other kind of template.
  */
 export function render(options: RenderOptions): Promise<string>;
 
 /**
  * Checks the directory that contains conf.d and templates, as `confetd validate` does, and returns its problems. Runs
- * no command.
+ * no command. Rejects with a TypeError if an option is invalid or unknown.
  */
 export function validate(confdir: string, options?: ValidateOptions): Promise<Problem[]>;

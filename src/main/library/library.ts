@@ -13,8 +13,23 @@ import { renderWithLookups, type TemplateDisk } from '../../render/template/inde
 import { renderDeps } from '../adapters/render-deps.js';
 import type * as api from './api.js';
 
+/** What `typeof` says of each option. */
+type OptionTypes<Options> = Readonly<Record<keyof Options, 'string' | 'object' | 'function'>>;
+
+const INPUT_OPTIONS: OptionTypes<api.RenderInput> = {
+  keys: 'object',
+  env: 'object',
+  delimiters: 'object',
+  item: 'string',
+  onWarning: 'function',
+};
+const TEXT_OPTIONS = { text: 'string', language: 'string', ...INPUT_OPTIONS };
+const FILE_OPTIONS = { file: 'string', directory: 'string', ...INPUT_OPTIONS };
+const VALIDATE_OPTIONS: OptionTypes<api.ValidateOptions> = { env: 'object' };
+
 export const render: typeof api.render = async (options) => {
   const { path, directory, disk } = locateTemplate(options);
+  checkOptions(options, options.file === undefined ? TEXT_OPTIONS : FILE_OPTIONS);
   const keys = new MirrorView(mirrorOf(options.keys ?? {}), { prefix: '', subtrees: [''] });
   const item =
     options.item === undefined
@@ -52,7 +67,9 @@ export const render: typeof api.render = async (options) => {
   }
 };
 
-export const validate: typeof api.validate = async (confdir, { env = process.env } = {}) => {
+export const validate: typeof api.validate = async (confdir, options = {}) => {
+  checkOptions(options, VALIDATE_OPTIONS);
+  const { env = process.env } = options;
   const { problems } = await validateConfdir({
     deps: { ...renderDeps(new NodeClock(), silentLog), env },
     confdir: resolve(confdir),
@@ -84,6 +101,20 @@ class TemplateError extends Error implements api.TemplateError {
     this.file = file === basename(path) ? path : file;
     this.line = line;
     this.column = column;
+  }
+}
+
+/** @throws TypeError for an option that would have no effect, or has the wrong type. Undefined counts as not given. */
+function checkOptions(options: object, types: Readonly<Record<string, string>>): void {
+  const names = Object.keys(types).join(', ');
+  if (typeof options !== 'object' || options === null)
+    throw new TypeError(`expected an object with the options ${names}`);
+  for (const [name, value] of Object.entries(options)) {
+    if (value === undefined) continue;
+    if (!Object.hasOwn(types, name))
+      throw new TypeError(`the option ${name} has no effect here: expected only ${names}`);
+    if (typeof value !== types[name])
+      throw new TypeError(`${name} must be of the type ${types[name]}, not ${typeof value}`);
   }
 }
 

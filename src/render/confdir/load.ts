@@ -1,6 +1,6 @@
 import { join, resolve } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { messageOf, systemCode } from '../../lib/index.js';
+import { givenEnvironment, messageOf, systemCode } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { findTomlFiles, readTomlFile } from './directory.js';
 import { type Environment, recordingEnvironment } from './environment.js';
@@ -124,7 +124,7 @@ function parse(
     file,
     name: name.slice(0, -'.toml'.length),
     templates: resolve(confdir, 'templates'),
-    env: recordingEnvironment(options.env ?? process.env, used),
+    env: recordingEnvironment(options.env ?? givenEnvironment(), used),
     recipes,
   });
   if (problems.some(({ severity }) => severity === 'error')) return { problems };

@@ -151,7 +151,7 @@ describe('the daemon of confd’s active fork', () => {
     const url = `http://127.0.0.1:${port}`;
     for (const env of [undefined, { CONFD_METRICS_ADDR: `127.0.0.1:${port}` }]) {
       const flag = env === undefined ? [`--metrics-addr=127.0.0.1:${port}`] : [];
-      const daemon = spawnConfetd(['--watch', ...flag, ...file(directory).slice(1), '--backend', 'file'], {
+      const daemon = spawnConfetd(['--watch', ...flag, ...file(directory)], {
         cwd: directory,
         ...(env === undefined ? {} : { env }),
       });

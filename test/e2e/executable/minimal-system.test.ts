@@ -103,6 +103,18 @@ describe.skipIf(!canRunContainers())(
       expect(daemon.output).not.toMatch(/"level":"?(error|50)| ERROR /);
     });
 
+    test('the image keeps its data where ETCD_DATA_DIR says, and runs validate and render', async () => {
+      const container = await Container.create();
+      const { command, options } = await applyDockerfile(container, readFileSync('Dockerfile', 'utf8'), '.');
+      await container.sh(`install -d -o confetd /data; cd /etc/confetd; echo hello >templates/a.hbs
+      printf '[template]\nsrc = "a.hbs"\ndest = "/data/a"\n' >conf.d/a.toml`);
+      expect(await container.run([...command, 'validate'], options)).toMatchObject({ code: 0 });
+      expect((await container.run([...command, 'render', 'env'], options)).stdout).toContain('hello');
+      container.start(command, { ...options, env: { ...options.env, ETCD_DATA_DIR: '/data/store' } });
+      await container.sh(`${HEALTH}; confetctl put /a 1; test -d /data/store/member`);
+      expect(await container.sh('ls -A /var/lib/confetd')).toBe('');
+    });
+
     test('the daemon and the client write nothing outside of the data directory, not even for a moment', async () => {
       const container = await Container.create();
       const daemon = container.start(['confetd', '--data-dir', '/data']);

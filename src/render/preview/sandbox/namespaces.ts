@@ -1,5 +1,5 @@
 import { basename, dirname, join } from 'node:path';
-import { helperCommand, systemCode } from '../../../lib/index.js';
+import { helperCommand, helperVariables, systemCode } from '../../../lib/index.js';
 import { describeExit } from '../../../lib/subprocess/index.js';
 import type { RenderDeps, RenderFiles } from '../../engine/index.js';
 import {
@@ -53,6 +53,7 @@ export async function runInNamespaces(
     ],
     {
       input: JSON.stringify(job),
+      env: helperVariables(),
       onOutput: (chunk) => chunks.push(chunk),
       timeoutMs: Math.min(SETUP_TIMEOUT_MS + totalMs, MAX_TIMEOUT_MS),
       // The first process of a PID namespace ignores SIGTERM.

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { constants } from 'node:os';
-import { systemCode } from '../../../lib/index.js';
+import { givenEnvironment, systemCode } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
 import { withChildStartLock } from '../../../lib/node/index.js';
 import type { CommandSpec } from '../../../lib/subprocess/index.js';
@@ -38,7 +38,9 @@ export type StartChild = (command: CommandSpec) => ExecChild;
 export function childStarter(clock: Clock): StartChild {
   return (command): ExecChild => {
     const [program = '', ...args] = typeof command === 'string' ? ['/bin/sh', '-c', command] : command;
-    const child = withChildStartLock(() => spawn(program, args, { stdio: 'inherit', detached: true }));
+    const child = withChildStartLock(() =>
+      spawn(program, args, { stdio: 'inherit', detached: true, env: givenEnvironment() }),
+    );
     const exited = new Promise<ChildExit>((resolve) => {
       child.once('error', (error) => {
         resolve({ failure: `can't run ${program}: ${error.message}`, code: systemCode(error) ?? '' });

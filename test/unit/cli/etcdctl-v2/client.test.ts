@@ -73,6 +73,26 @@ test('redirects are followed, but not forever', async () => {
   expect((await confetctl(['ls', 'loop', '-C', server.url])).stderr).toContain('too many redirects');
 });
 
+test('a password follows a redirect only to an endpoint that the user has named', async () => {
+  const logins: unknown[] = [];
+  const target = await serveV2((_request, response, { headers }) => {
+    logins.push(headers.authorization);
+    response.end(event('set', { value: 'v' }));
+  });
+  const server = await serveV2(
+    (_request, response) => response.writeHead(307, { location: `${target.url}/v2/keys/k` }).end(),
+    { members: [{ id: '1', clientURLs: [target.url] }] },
+  );
+  const argv = ['set', 'k', 'v', '-u', 'a:b', '-C'];
+  expect(await confetctl([...argv, server.url])).toMatchObject({
+    exitCode: 4,
+    stderr: expect.stringContaining(`redirects to ${target.url}`),
+  });
+  expect(logins).toEqual([]);
+  expect((await confetctl([...argv, `${server.url},${target.url}`])).stdout).toBe('v\n');
+  expect(logins).toEqual(['Basic YTpi']);
+});
+
 test('malformed responses and error responses are reported', async () => {
   const replies: [number, string, string][] = [
     [200, 'hello', 'response is invalid json'],

@@ -122,14 +122,15 @@ describe.each(TABLE)('--%s, %s in confd.toml', (flag, key, unset, given, value) 
     expect(read([config]).flags[name]).toEqual(unset);
   });
 
-  test('can be set with one dash or two, in the environment, and in the file', () => {
+  test('can be set with one dash or two, in the environment unless it is an action, and in the file', () => {
     for (const dashes of ['-', '--']) {
       expect(read([config, ...backendFor(flag), `${dashes}${flag}=${given}`]).flags[name]).toEqual(value);
       const words = typeof value === 'boolean' ? [] : [given];
       if (value !== false)
         expect(read([config, ...backendFor(flag), `${dashes}${flag}`, ...words]).flags[name]).toEqual(value);
     }
-    expect(read([config], { [variable(key)]: given }).flags[name]).toEqual(value);
+    const isAction = ['check-config', 'validate', 'preflight', 'diff'].includes(flag);
+    expect(read([config], { [variable(key)]: given }).flags[name]).toEqual(isAction ? unset : value);
     const path = join(directory, 'confd.toml');
     const written = Array.isArray(value)
       ? `["${given}"]`

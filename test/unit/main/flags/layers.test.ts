@@ -75,15 +75,15 @@ test.each([
 
 describe('a setting of a backend that is not in use', () => {
   test('is a warning if it is from a file or a variable', () => {
-    expect(read('', { CONFD_FILE: 'x' }, 'backend = "env"\nnodes = ["a:1"]').warnings).toEqual([
+    expect(read('', { CONFETD_FILE: 'x' }, 'backend = "env"\nnodes = ["a:1"]').warnings).toEqual([
       expect.stringMatching(/^node in .*confd.toml has no effect: the backend is env/),
-      expect.stringMatching(/^CONFD_FILE has no effect/),
+      expect.stringMatching(/^CONFETD_FILE has no effect/),
     ]);
   });
 
   test('is ignored if the command line selects another backend than the file, or if it has no value', () => {
     expect(
       read('--backend env --scheme http --node=', {}, 'backend = "etcd"\nusername = "u"').warnings,
-    ).toEqual([]);
+    ).toEqual([expect.stringMatching(/^backend in .* is ignored, because --backend/)]);
   });
 });

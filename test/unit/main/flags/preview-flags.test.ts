@@ -49,7 +49,7 @@ describe('the command line of confetd render', () => {
     const file = join(directory, 'confd.toml');
     writeFileSync(file, 'confdir = "/c"\ninterval = 5\nonetime = true\ndiff = true\nnodes = ["a:1"]\n');
     const { flags, commandFlags, warnings } = line(['--config-file', file], {
-      CONFD_PREFIX: '/p',
+      CONFETD_PREFIX: '/p',
       CONFETD_NAME: 'n1',
       CONFETD_DIFF: 'true',
     });
@@ -59,7 +59,10 @@ describe('the command line of confetd render', () => {
       ['a:1'],
       'etcd',
     ]);
-    expect([commandFlags.diff, warnings]).toEqual([false, []]);
+    expect([commandFlags.diff, warnings]).toEqual([
+      false,
+      [expect.stringMatching(/^CONFETD_DIFF is ignored/)],
+    ]);
   });
 
   it('reads from the member on this host by default', () => {

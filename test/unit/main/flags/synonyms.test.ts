@@ -54,7 +54,9 @@ test('a synonym is neither a variable nor a key of the configuration file', asyn
   expect(read([], env)?.flags).toEqual(read([])?.flags);
   const file = join(scratch(), 'confd.toml');
   writeFileSync(file, 'user = "u"\n');
-  expect(read([`--config-file=${file}`])?.warnings).toEqual([expect.stringContaining('unknown key "user"')]);
+  expect(readConfig([`--config-file=${file}`], {})?.warnings).toEqual([
+    expect.stringContaining('unknown key "user"'),
+  ]);
   const { stderr } = await confetctl(['version'], '', { ETCDCTL_NODE: 'a:1' });
   expect(stderr).toContain('ETCDCTL_NODE in the environment is not a known setting');
 });

@@ -41,7 +41,10 @@ log-outputs: [stderr]
 
 test.each(['etcd.conf.yml', 'etcd.yaml', 'etcd.conf'])('%s: etcd’s sample is read', (name) => {
   const { flags, warnings } = read(SAMPLE, name, '--name=m2');
-  expect(warnings).toEqual([]);
+  expect(warnings).toEqual([
+    expect.stringMatching(/^name in .* is ignored, because --name/),
+    expect.stringMatching(/^snapshot-count in .* is ignored, because ETCD_SNAPSHOT_COUNT/),
+  ]);
   expect(flags).toMatchObject({
     name: 'm2',
     'data-dir': '',

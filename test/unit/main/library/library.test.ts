@@ -65,6 +65,11 @@ describe('render', () => {
     { text: '', file: 'a' },
     { text: '', language: 'jinja' },
     { text: '', keys: 'a' },
+    { text: '', key: { a: 1 } },
+    { text: '', directory: '.' },
+    { file: 'a.hbs', language: 'go' },
+    { text: '', env: 'A=1' },
+    { text: '', onWarning: true },
     { text: '', delimiters: ['[[', ']]'] },
     { text: '', language: 'go', delimiters: ['', ''] },
   ])('rejects the options %j', async (options) => {
@@ -96,3 +101,10 @@ describe('validate', () => {
     expect(await validate(join(directory, 'conf.d'))).toHaveLength(1);
   });
 });
+
+test.each([{ strict: true }, { env: 'A=1' }, 'a.toml'])(
+  'validate rejects the options %j',
+  async (options) => {
+    await expect(validate(scratch(), options as never)).rejects.toThrow(TypeError);
+  },
+);

@@ -1,0 +1,63 @@
+/*
+ * confetd often shares its environment with an application, as the entry point of a container. Variables that are meant
+ * for that application's Node.js must not weaken confetd's TLS or make it print secrets. So they are kept under another
+ * name, which threads and helper processes inherit, and are restored for templates and for other programs.
+ * build.mjs deals with the variables that bundled packages read.
+ */
+
+const PREFIX = '_CONFETD_WITHHELD_';
+
+/** The options of Node.js that change TLS, log its keys or contents, or relax the parser of HTTP. */
+const UNSAFE_OPTION = /--(?:tls|trace[-_]tls|openssl|insecure)/;
+
+/** The variables to withhold, and when Node.js or OpenSSL reads each. */
+const VARIABLES: Readonly<Record<string, 'at startup' | 'on use'>> = {
+  // Both print requests, and the environments of commands.
+  NODE_DEBUG: 'at startup',
+  NODE_DEBUG_NATIVE: 'at startup',
+  NODE_OPTIONS: 'at startup',
+  OPENSSL_CONF: 'at startup',
+  NODE_TLS_REJECT_UNAUTHORIZED: 'on use',
+  SSLKEYLOGFILE: 'on use',
+};
+
+/** Renames the variables in `env`. Returns those that have taken effect already, so that only a restart undoes them. */
+export function withholdVariables(env: NodeJS.ProcessEnv): readonly string[] {
+  const names = Object.keys(VARIABLES).filter((name) =>
+    // Other options are how the npm package is debugged, or given more memory.
+    name === 'NODE_OPTIONS' ? UNSAFE_OPTION.test(env[name] ?? '') : Boolean(env[name]),
+  );
+  for (const name of names) {
+    env[PREFIX + name] = env[name];
+    delete env[name];
+  }
+  return names.filter((name) => VARIABLES[name] === 'at startup');
+}
+
+/** Undoes {@link withholdVariables} in `env`, and returns it. */
+export function restoreVariables(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  for (const name of withheldFrom(env)) {
+    env[name] = env[PREFIX + name];
+    delete env[PREFIX + name];
+  }
+  return env;
+}
+
+/** A copy of this process's environment as it was given, for templates and for other programs. */
+export function givenEnvironment(): NodeJS.ProcessEnv {
+  return restoreVariables({ ...process.env });
+}
+
+/** What to add to {@link givenEnvironment} for a helper process, so that the variables are withheld from it too. */
+export function helperVariables(): Readonly<Record<string, string>> {
+  return Object.fromEntries(
+    withheldFrom(process.env).flatMap((name) => [
+      [name, ''],
+      [PREFIX + name, process.env[PREFIX + name] ?? ''],
+    ]),
+  );
+}
+
+function withheldFrom(env: NodeJS.ProcessEnv): readonly string[] {
+  return Object.keys(VARIABLES).filter((name) => env[PREFIX + name] !== undefined);
+}
