@@ -22,6 +22,9 @@ import {
   type Http2Limits,
   MAX_ENDED_EARLY,
   MAX_HEADER_BYTES,
+  MAX_READ_BYTES,
+  REPEATED_BYTES_PER_FRAME,
+  STREAMS_PER_FRAME,
 } from './limits.js';
 import { Output } from './output.js';
 import { RequestHeaders } from './request-headers.js';
@@ -77,6 +80,8 @@ export class Connection implements StreamOwner {
   /** An incomplete header block, which a CONTINUATION frame must continue. */
   #block: HeaderBlock | undefined;
   #prefaceBytes = 0;
+  /** Bytes received since the last flush. */
+  #readBytes = 0;
   #hasSettings = false;
   #lastStreamId = 0;
   /** Initial window of the client's streams. */
@@ -120,6 +125,8 @@ export class Connection implements StreamOwner {
   }
 
   flush(): void {
+    if (this.#readBytes >= MAX_READ_BYTES && !this.#isClosed) this.socket.resume();
+    this.#readBytes = 0;
     this.output.flush();
     if (this.#isClosed || (this.#isDraining && this.#streams.size === 0)) this.#end();
   }
@@ -201,6 +208,11 @@ export class Connection implements StreamOwner {
   #receive(chunk: Buffer): void {
     if (this.#isClosed) return;
     this.#keepAlive.onActivity();
+    this.#readBytes += chunk.length;
+    if (this.#readBytes >= MAX_READ_BYTES) {
+      this.socket.pause();
+      this.#deps.scheduleFlush(this);
+    }
     try {
       this.#reader.read(this.#prefaceBytes < PREFACE.length ? this.#withoutPreface(chunk) : chunk);
     } catch (error) {
@@ -306,7 +318,11 @@ export class Connection implements StreamOwner {
     if (!block.isComplete) return;
     const { stream: id, isEnd } = block;
     // Even a block that is ignored must be decoded, because it may change the dynamic table.
-    const headers = this.#decoder.decode(block.bytes);
+    const bytes = block.join();
+    const headers = this.#decoder.decode(bytes);
+    // One byte can refer to 4 KiB in the dynamic table, many times over. Huffman coding saves less than half.
+    const repeatedBytes = headers.bytes - 2 * bytes.length - TABLE_BYTES;
+    if (repeatedBytes > 0) this.#frameBudget.spend(repeatedBytes / REPEATED_BYTES_PER_FRAME);
     if (id % 2 === 0) throw ConnectionError.protocol(`a client can't open stream ${id}`);
     if (id <= this.#lastStreamId) this.#onTrailers(id, headers, isEnd);
     else if (!this.#isDraining) this.#openStream(id, headers, isEnd);
@@ -402,6 +418,7 @@ export class Connection implements StreamOwner {
     if (name !== SETTING.initialWindowSize) return;
     if (value > MAX_WINDOW)
       throw new ConnectionError(CODE.flowControl, `SETTINGS_INITIAL_WINDOW_SIZE is ${value}`);
+    this.#frameBudget.spend(this.#streams.size / STREAMS_PER_FRAME);
     for (const stream of this.#streams.values())
       if (!stream.adjustSendWindow(value - this.#sendWindow))
         throw new ConnectionError(CODE.flowControl, 'a window above 2^31-1');

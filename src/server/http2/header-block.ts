@@ -10,22 +10,32 @@ export class HeaderBlock {
   /** Whether the HEADERS frame has END_STREAM. */
   readonly isEnd: boolean;
   isComplete: boolean;
-  bytes: Buffer;
+  readonly #parts: Buffer[];
+  #length: number;
 
   constructor(stream: number, flags: number, payload: Buffer) {
     this.stream = stream;
     this.isEnd = (flags & FLAG.endStream) !== 0;
     this.isComplete = (flags & FLAG.endHeaders) !== 0;
-    this.bytes = (flags & FLAG.padded) === 0 ? payload : withoutPadding(payload);
-    if ((flags & FLAG.priority) === 0) return;
-    if (this.bytes.length < PRIORITY_BYTES) throw ConnectionError.protocol('HEADERS without their priority');
-    this.bytes = this.bytes.subarray(PRIORITY_BYTES);
+    let bytes = (flags & FLAG.padded) === 0 ? payload : withoutPadding(payload);
+    if ((flags & FLAG.priority) !== 0) {
+      if (bytes.length < PRIORITY_BYTES) throw ConnectionError.protocol('HEADERS without their priority');
+      bytes = bytes.subarray(PRIORITY_BYTES);
+    }
+    this.#parts = [bytes];
+    this.#length = bytes.length;
+  }
+
+  /** Returns the encoded fields. Copies them if they came in several frames. */
+  join(): Buffer {
+    return this.#parts.length === 1 ? (this.#parts[0] as Buffer) : Buffer.concat(this.#parts);
   }
 
   add(flags: number, payload: Buffer): void {
-    if (this.bytes.length + payload.length > MAX_HEADER_BYTES)
+    this.#length += payload.length;
+    if (this.#length > MAX_HEADER_BYTES)
       throw new ConnectionError(CODE.enhanceYourCalm, `more than ${MAX_HEADER_BYTES} bytes of headers`);
-    this.bytes = Buffer.concat([this.bytes, payload]);
+    if (payload.length > 0) this.#parts.push(payload);
     this.isComplete = (flags & FLAG.endHeaders) !== 0;
   }
 }

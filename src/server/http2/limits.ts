@@ -40,6 +40,8 @@ export const DEFAULT_HTTP2_LIMITS: Http2Limits = {
 
 /** The limit for a request's headers, both encoded and decoded. */
 export const MAX_HEADER_BYTES = 64 * 1024;
+/** Received bytes after which a connection waits for the next iteration of the event loop, so that others are served. */
+export const MAX_READ_BYTES = 128 * 1024;
 /** Unsent bytes in the socket above which no more DATA frames are written. */
 export const SOCKET_DATA_LIMIT_BYTES = 256 * 1024;
 /** Unsent bytes in the socket above which it is no longer read. */
@@ -56,10 +58,21 @@ const MAX_OVERHEAD_FRAMES = 10_000;
 const OVERHEAD_PERIOD_MS = 10_000;
 /** Go's client sends up to three frames for each that it receives: a ping and two window updates. */
 const FRAMES_PER_RESPONSE = 4;
+/**
+ * Changing the windows of this many streams counts as one overhead frame. That allows 39 changes with 16,384 streams;
+ * Go's client makes at most 20 as its estimate of the bandwidth grows.
+ */
+export const STREAMS_PER_FRAME = 64;
+/** This many bytes of headers count as one overhead frame, if they only repeat entries of the dynamic table. */
+export const REPEATED_BYTES_PER_FRAME = 1024;
+/** A DATA frame that flow control cuts to less than this entitles the client to no overhead frames. */
+export const MIN_USEFUL_DATA_BYTES = 256;
 
 /**
  * Limits the frames that cost time without doing useful work, such as pings, settings, empty data and requests that are
  * reset immediately. Clients need some of these frames, in proportion to the responses that they receive.
+ *
+ * A frame that causes more work than its length explains counts as several, which bounds the work for each byte.
  */
 export class FrameBudget {
   readonly #clock: Clock;
@@ -71,9 +84,10 @@ export class FrameBudget {
     this.#sinceMs = clock.monotonicMs();
   }
 
-  /** Counts an overhead frame. Throws ENHANCE_YOUR_CALM if there are too many. */
-  spend(): void {
-    if (++this.#frames <= MAX_OVERHEAD_FRAMES) return;
+  /** Counts overhead frames. Throws ENHANCE_YOUR_CALM if there are too many. */
+  spend(frames = 1): void {
+    this.#frames += frames;
+    if (this.#frames <= MAX_OVERHEAD_FRAMES) return;
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#sinceMs < OVERHEAD_PERIOD_MS)
       throw new ConnectionError(CODE.enhanceYourCalm, 'too many frames without a request');

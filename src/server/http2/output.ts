@@ -5,7 +5,7 @@ import type { ByteQueue } from './byte-queue.js';
 import { DEFAULT_WINDOW, FLAG, FRAME, FrameWriter, MAX_FRAME_BYTES, MAX_WINDOW } from './frames.js';
 import { NO_TABLE } from './hpack/encoder.js';
 import type { FrameBudget, MemoryBudget } from './limits.js';
-import { SOCKET_DATA_LIMIT_BYTES, SOCKET_PAUSE_BYTES } from './limits.js';
+import { MIN_USEFUL_DATA_BYTES, SOCKET_DATA_LIMIT_BYTES, SOCKET_PAUSE_BYTES } from './limits.js';
 
 /** Data of this size is passed to the socket where it is. Less is cheaper to copy than to pass separately. */
 const ZERO_COPY_BYTES = 2 * 1024;
@@ -107,7 +107,7 @@ export class Output {
     const length = Math.min(queue.length, streamWindow, this.#sendableBytes(), MAX_FRAME_BYTES);
     if (length <= 0) return 0;
     this.#window -= length;
-    this.#frameBudget.refund();
+    if (length === queue.length || length >= MIN_USEFUL_DATA_BYTES) this.#frameBudget.refund();
     this.frames.dataHeader(stream, length);
     for (let missing = length; missing > 0; ) {
       const bytes = queue.shift(missing);

@@ -31,6 +31,8 @@ export class RequestBudget {
       return;
     }
     this.#requests.set(request, bytes);
+    // Even the first step of an iteration takes linear time, because it skips the entries that were deleted.
+    if (this.#bytes <= this.#maxBytes) return;
     for (const oldest of this.#requests.keys()) {
       if (this.#bytes <= this.#maxBytes) return;
       // One request may be as large as --max-request-bytes allows.

@@ -21,6 +21,15 @@ test('evicts the oldest requests, as many as needed, and never the one that grow
   expect(evicted).toEqual(['b', 'a']);
 });
 
+test('visits no other request while there is room', () => {
+  const budget = new RequestBudget(100);
+  const keys = vi.spyOn(Map.prototype, 'keys');
+  budget.set({ evict() {} }, 100);
+  const iterations = keys.mock.calls.length;
+  keys.mockRestore();
+  expect(iterations).toBe(0);
+});
+
 test('unfinished requests over HTTP/1 and HTTP/2 share the budget, and give way to those that finish', async () => {
   const harness = await Harness.start({ requestBudgetBytes: 100_000 });
   const session = connectHttp2(harness.url);
