@@ -5,12 +5,13 @@ import { type Address, addedAddresses, listenAddresses } from './addresses.js';
 import type { StartInspector } from './check/inspector.js';
 import type { Host, ProcessInfo } from './host.js';
 import { type OldWorkers, seesWorkers } from './old-workers.js';
+import { pollUntil } from './poll.js';
 import { BASELINE_ATTEMPTS, type ProbeResult, probe } from './probe.js';
 import { findMainProcess, findUnitProcess, type NotRunning, type ProcessLookup } from './process/find.js';
 import { describeUnresponsiveSystemd, findUnit, resetStartLimit, type Unit } from './process/systemd.js';
 import { describeObservationError, prove, STOPPING } from './proof/prove.js';
 import type { LiveUpdateResult, ProofPoll, ProofStrategy } from './proof/strategy.js';
-import { reload, reloadByCommand } from './reload.js';
+import { type ReloadResult, reload, reloadByCommand } from './reload.js';
 import { type StartTask, startService } from './start.js';
 import type { StepRecorder } from './steps.js';
 import type { ServiceChange, ServiceResult, ServiceSpec } from './types.js';
@@ -196,6 +197,13 @@ export class Attempt {
     const { spec, strategy, change, state } = this.#options;
     state.lastMain = main;
     state.hasCrashed = false;
+    if (!(await this.#waitForOtherReload(main))) {
+      if (this.#options.signal.aborted)
+        return { status: 'unverified', reason: STOPPING, output: '', notified: false };
+      // That reload may have read the new files.
+      const reason = `another reload didn't finish within ${formatSeconds(spec.reloadTimeoutMs)}`;
+      return { status: 'rejected', reason, output: '', notified: true };
+    }
     if (change.purpose === 'rollback') return this.#rollBack(main);
     if (!this.#progress.hasBegun) await this.#recordBaseline(main);
     if (strategy.update === undefined || spec.reload === 'restart') return this.#reload(main);
@@ -206,6 +214,14 @@ export class Attempt {
     // An incomplete update may have changed the process, so a rollback has to reload it even if this reload isn't sent.
     if (!update.ok) return { ...(await this.#reload(main)), notified: true };
     return this.#probe({ status: 'active', reason: update.text, output: '', notified: true });
+  }
+
+  /** Resolves with whether no reload is under way any more. Every later one reads the files that are in place. */
+  async #waitForOtherReload(main: ProcessInfo): Promise<boolean> {
+    const { spec, host, strategy, signal } = this.#options;
+    if (strategy.isReloading === undefined || spec.reload === 'restart') return true;
+    const isIdle = async (): Promise<boolean> => (await strategy.isReloading?.(main)) === false;
+    return pollUntil(isIdle, spec.reloadTimeoutMs, host.clock, signal);
   }
 
   /** Runs a live update as a step. Resolves with undefined if it had nothing to do. */
@@ -300,15 +316,27 @@ export class Attempt {
     if (unit !== undefined) return restart();
     if (spec.reload === 'restart') await change.recordRestart?.();
     if (seesWorkers(spec)) this.#childrenBeforeReload = await host.processes.children(main.pid);
-    const { ok, text, output, notified } = await this.#steps.record('reload', () =>
-      reload(this.#options, main, signal),
-    );
+    const { ok, text, output, notified } = await this.#steps.record('reload', () => this.#sendReload(main));
     if (ok) return spec.reload === 'restart' ? restart() : this.#prove(poll, main, output);
     if (signal.aborted) return { status: 'unverified', reason: STOPPING, output, notified };
     const current = await this.#findAgain(main);
     if (!isNotRunning(current)) return { status: 'rejected', reason: text, output, notified };
     if (!notified) return this.#startIfCrashed(current);
     return this.#rejectedOrStopped(current, { reason: `${text}, and it has exited`, output, notified });
+  }
+
+  /** Prefers the strategy's way of reloading to a signal, which has no result. */
+  async #sendReload(main: ProcessInfo): Promise<ReloadResult> {
+    const { spec, host, strategy, signal } = this.#options;
+    if (strategy.reload !== undefined && typeof spec.reload === 'object' && 'signal' in spec.reload) {
+      const text = `its reload didn't finish within ${formatSeconds(spec.reloadTimeoutMs)}`;
+      const result = await withDeadline(host.clock, spec.reloadTimeoutMs, signal, async (deadline) => {
+        const answer = await strategy.reload?.(main, deadline);
+        return answer ?? (deadline.aborted ? { ok: false, text, output: '', notified: true } : undefined);
+      });
+      if (result !== undefined) return result;
+    }
+    return reload(this.#options, main, signal);
   }
 
   /**

@@ -102,6 +102,8 @@ export interface Processes {
    * Whether a process catches, ignores or blocks a signal; most signals terminate it otherwise. True if it has exited.
    */
   handles(pid: number, signal: NodeJS.Signals): Promise<boolean>;
+  /** Whether a signal would reach a handler of the process at once: it is caught, and not blocked. */
+  catches(pid: number, signal: NodeJS.Signals): Promise<boolean>;
   /** @throws a system error such as EPERM, or ESRCH if the process has exited, even if its PID has been reused. */
   signal(process: ProcessInfo, signal: NodeJS.Signals): void;
 }

@@ -28,7 +28,7 @@ interface ReloadTask {
   readonly change: Pick<ServiceChange, 'files'>;
 }
 
-interface ReloadResult {
+export interface ReloadResult {
   readonly ok: boolean;
   /** Such as `nginx -s reload: exit 0`. */
   readonly text: string;

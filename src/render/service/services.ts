@@ -266,7 +266,9 @@ class ManagedService implements Service {
       const result = withIgnoredPorts(await activation.run(), configured, change.files, sockets);
       if (state.lastMain !== undefined && isRunning(result))
         await this.#observer.recordActivation(configured, state.lastMain, signal);
-      const output = [result.output.trimEnd(), await readLogTail()].filter(Boolean).join('\n');
+      const [answer, log] = [result.output.trimEnd(), await readLogTail()];
+      // A service may log what it answers to a reload.
+      const output = log.includes(answer) ? log : `${answer}\n${log}`.trimEnd();
       return { ...result, output };
     } catch (error) {
       const reason = `it can't be observed: ${describeObservationError(error)}`;

@@ -126,7 +126,7 @@ export type Proof =
       readonly changes: string;
       readonly refused: string | undefined;
     }
-  /** HAProxy's master process counts successful and failed reloads. */
+  /** HAProxy has a new worker that has loaded the files, and the old one accepts no more connections. */
   | { readonly type: 'haproxy'; readonly socket: string };
 
 /** How to query a service for the configuration that it has loaded. */

@@ -326,7 +326,9 @@ describe.each(await haproxyPrograms())('data files of HAProxy $version', (progra
   });
 
   test('a map that doesn’t fit into a small buffer is never committed, and no line becomes a command', async () => {
-    const config = `global\n tune.bufsize 4096\n${frontend(respond('%[req.fhdr(x),map(a.map)]'))}`;
+    // In 3.4, a payload has a buffer of its own.
+    const limit = program.version.startsWith('3.4.') ? ' tune.cli.max-payload-size 4096\n' : '';
+    const config = `global\n tune.bufsize 4096\n${limit}${frontend(respond('%[req.fhdr(x),map(a.map)]'))}`;
     const haproxy = await start({ 'haproxy.cfg': config, 'a.map': 'disable old\n' });
     // The reload that follows fails, which keeps the worker that has received the payload.
     writeFileSync(haproxy.path('haproxy.cfg'), 'nonsense\n');

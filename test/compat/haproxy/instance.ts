@@ -1,16 +1,32 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { expect } from 'vitest';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { processList } from '../../../src/render/service/haproxy/command-socket.js';
 import { linuxHost } from '../../../src/render/service/linux/host.js';
 import { createServices } from '../../../src/render/service/services.js';
-import type { FileChange, Service, ServiceResult, ServiceSpec } from '../../../src/render/service/types.js';
+import type {
+  FileChange,
+  Service,
+  ServiceChange,
+  ServiceResult,
+  ServiceSpec,
+} from '../../../src/render/service/types.js';
 import { Child } from '../../support/child.js';
 import { eventually, scratch, writeFiles } from '../../support/daemon.js';
 import type { Program } from './programs.js';
 
 /** Texts by their paths, which are relative to HAProxy's working directory. The main file is `haproxy.cfg`. */
 export type Files = Readonly<Record<string, string>>;
+
+export interface Setup {
+  /** True by default. Without one, only `apply` and `stop` work. */
+  readonly hasMasterSocket?: boolean;
+  /** Whether confetd has a `reload_cmd`, which sends the signal. */
+  readonly hasReloadCmd?: boolean;
+  readonly proofTimeoutMs?: number;
+  readonly env?: Readonly<Record<string, string>>;
+}
 
 const forever = new AbortController().signal;
 const host = linuxHost(new NodeClock());
@@ -22,16 +38,20 @@ export class Instance {
   readonly #service: Service;
   #files: Files = {};
 
-  private constructor(program: Program, files: Files) {
+  private constructor(program: Program, files: Files, setup: Setup) {
+    const { hasMasterSocket = true, env = {} } = setup;
     this.#write(files);
-    const args = ['-W', '-S', 'unix@master.sock', '-f', this.path('haproxy.cfg'), '-p', 'haproxy.pid'];
-    this.process = new Child(program.path, args, { cwd: this.directory });
-    this.#service = createServices(host)(this.#spec());
+    const socket = hasMasterSocket ? ['-S', 'unix@master.sock'] : [];
+    const args = ['-W', ...socket, '-f', this.path('haproxy.cfg'), '-p', 'haproxy.pid'];
+    this.process = new Child(program.path, args, { cwd: this.directory, env });
+    this.#service = createServices(host)(this.#spec(setup));
   }
 
-  static async start(program: Program, files: Files): Promise<Instance> {
-    const instance = new Instance(program, files);
-    await instance.#waitForWorker(undefined);
+  static async start(program: Program, files: Files, setup: Setup = {}): Promise<Instance> {
+    const instance = new Instance(program, files, setup);
+    await instance.process.printed('Loading success');
+    if (setup.hasMasterSocket !== false) await instance.#waitForWorker(undefined);
+    await instance.#waitUntilIdle();
     return instance;
   }
 
@@ -50,8 +70,8 @@ export class Instance {
   }
 
   /** Replaces the files, and lets confetd activate them. */
-  apply(files: Files): Promise<ServiceResult> {
-    return this.#service.apply({ files: this.#write(files), purpose: 'change', checkMs: 20 }, forever);
+  apply(files: Files, purpose: ServiceChange['purpose'] = 'change'): Promise<ServiceResult> {
+    return this.#service.apply({ files: this.#write(files), purpose, checkMs: 20 }, forever);
   }
 
   /** Replaces the files, and reloads HAProxy without confetd. */
@@ -60,6 +80,14 @@ export class Instance {
     this.#write(files);
     this.process.signal('SIGUSR2');
     await this.#waitForWorker(old);
+    await this.#waitUntilIdle();
+  }
+
+  /** Waits until the master process accepts the next reload. */
+  async #waitUntilIdle(): Promise<void> {
+    await eventually(async () =>
+      expect(await host.processes.catches(this.process.pid, 'SIGUSR2')).toBe(true),
+    );
   }
 
   async stop(): Promise<void> {
@@ -67,11 +95,15 @@ export class Instance {
   }
 
   async #waitForWorker(old: number | undefined): Promise<void> {
+    // There is no answer for a worker that exits during the request.
+    const info = (pid: number | undefined): Promise<string> =>
+      host.sockets.request(this.path('master.sock'), `@!${pid} show info\n`, AbortSignal.timeout(500));
     await eventually(
       async () => {
         const pid = await this.worker();
-        if (pid === old || !(await this.command('show info')).includes(`Pid: ${pid}\n`))
-          throw new Error('no new worker');
+        expect(pid).not.toBe(old);
+        expect(await info(pid)).toContain(`Pid: ${pid}\n`);
+        if (old !== undefined) expect(await info(old)).not.toContain('Stopping: 0');
       },
       { what: () => this.process.output },
     );
@@ -91,7 +123,7 @@ export class Instance {
       });
   }
 
-  #spec(): ServiceSpec {
+  #spec({ hasReloadCmd = false, proofTimeoutMs = 30_000 }: Setup): ServiceSpec {
     return {
       name: 'haproxy',
       id: this.directory,
@@ -100,14 +132,14 @@ export class Instance {
       pidFile: this.path('haproxy.pid'),
       unit: undefined,
       logFile: undefined,
-      reload: { signal: 'SIGUSR2' },
+      reload: hasReloadCmd ? { command: `kill -USR2 ${this.process.pid}` } : { signal: 'SIGUSR2' },
       startCmd: undefined,
       restartFor: [],
       listen: [],
       proof: { type: 'haproxy', socket: this.path('master.sock') },
       probe: undefined,
       reloadTimeoutMs: 30_000,
-      proofTimeoutMs: 30_000,
+      proofTimeoutMs,
       healthyForMs: 0,
     };
   }

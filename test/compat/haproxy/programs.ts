@@ -1,8 +1,4 @@
-import { execFileSync } from 'node:child_process';
-import { readdirSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { baseTree, canBootHosts } from '../../support/booted-host.js';
-import { scratch } from '../../support/daemon.js';
+import { BUILD_TIMEOUT_MS, succeed } from '../../support/builds.js';
 import { NIGHTLY } from '../../support/nightly.js';
 import { peer } from '../../support/peers.js';
 
@@ -11,30 +7,21 @@ export interface Program {
   readonly version: string;
 }
 
-/** The HAProxy that TEST_HAPROXY names. Otherwise the installed one, and in nightly runs that of Debian 13 too. */
+/** The long-term branches, of which nightly runs download Debian's packages. */
+const BRANCHES = ['2.6', '3.0', '3.2', '3.4'];
+
+/** The HAProxy that TEST_HAPROXY names. Otherwise the installed one, or in nightly runs one of each branch. */
 export async function haproxyPrograms(): Promise<readonly Program[]> {
   const named = process.env.TEST_HAPROXY;
-  const paths = [named ?? peer('haproxy')];
-  if (named === undefined && NIGHTLY && canBootHosts()) paths.push(launcher(await baseTree('trixie')));
-  return paths
-    .filter((path) => path !== undefined)
-    .map((path) => ({
-      path,
-      version: /version ([\d.]+)/.exec(execFileSync(path, ['-v'], { encoding: 'utf8' }))?.[1] ?? 'unknown',
-    }));
+  const paths =
+    named === undefined && NIGHTLY ? await Promise.all(BRANCHES.map(download)) : [named ?? peer('haproxy')];
+  return Promise.all(paths.filter((path) => path !== undefined).map(describeProgram));
 }
 
-/** Writes a script that runs the HAProxy of another system's tree with that system's libraries. */
-function launcher(tree: string): string {
-  const directory = scratch();
-  const find = (parent: string, name: RegExp): string =>
-    join(parent, readdirSync(parent).find((entry) => name.test(entry)) ?? '');
-  const libraries = find(join(tree, 'usr/lib'), /-linux-gnu$/);
-  // The process gets the name of the link, and at a reload it executes its argv[0] again.
-  const loader = join(directory, 'haproxy');
-  symlinkSync(find(libraries, /^ld-linux/), loader);
-  const script = join(directory, 'run');
-  const command = `exec '${loader}' --argv0 "$0" --library-path '${libraries}' '${tree}/usr/sbin/haproxy' "$@"`;
-  writeFileSync(script, `#!/bin/sh\n${command}\n`, { mode: 0o755 });
-  return script;
+async function download(branch: string): Promise<string> {
+  return (await succeed('test/support/peers/haproxy.sh', [branch], BUILD_TIMEOUT_MS)).trim();
+}
+
+async function describeProgram(path: string): Promise<Program> {
+  return { path, version: /version ([\d.]+)/.exec(await succeed(path, ['-v']))?.[1] ?? 'unknown' };
 }

@@ -64,8 +64,7 @@ export function serverScenario(backends: readonly string[], upstreams: Upstreams
         for (const server of servers)
           responses.push(request(haproxy, { server, gate: gate.id }).finally(() => finished++));
         await eventually(async () => {
-          const queued = (await stats(haproxy)).reduce((sum, row) => sum + Number(row.qcur), 0);
-          expect(gate.waiting.length + finished + queued).toBe(responses.length);
+          expect(gate.waiting.length + finished + (await queued(haproxy))).toBe(responses.length);
         });
       };
       const names = await runningNames(haproxy, old);
@@ -104,7 +103,7 @@ export function serverScenario(backends: readonly string[], upstreams: Upstreams
 
 const routes = (answers: readonly Answer[]): string[] => answers.map(({ route }) => route);
 
-async function request(
+export async function request(
   haproxy: Instance,
   { server, gate, path = '/' }: { server?: string | undefined; gate?: string; path?: string },
 ): Promise<Answer> {
@@ -174,6 +173,11 @@ const isInFile = ({ svname }: Row, files: Files): boolean =>
 async function runningNames(haproxy: Instance, files: Files): Promise<readonly string[]> {
   const rows = (await stats(haproxy)).filter((row) => isRunning(row) && isInFile(row, files));
   return rows.map(({ svname = '' }) => svname).sort();
+}
+
+/** The number of requests that wait for a server. */
+export async function queued(haproxy: Instance): Promise<number> {
+  return (await stats(haproxy)).reduce((sum, row) => sum + Number(row.qcur), 0);
 }
 
 async function stats(haproxy: Instance): Promise<readonly Row[]> {

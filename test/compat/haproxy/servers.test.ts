@@ -1,10 +1,11 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Prng } from '../../../src/lib/prng.js';
+import { eventually } from '../../support/daemon.js';
 import { NIGHTLY, SEED } from '../../support/nightly.js';
 import { compareWithReload, type Method } from './differential.js';
 import { haproxyPrograms } from './programs.js';
 import { randomBackends } from './random-backends.js';
-import { serverScenario } from './server-scenario.js';
+import { queued, request, serverScenario } from './server-scenario.js';
 import { Upstreams } from './upstreams.js';
 
 const BACKENDS = Number(process.env.TEST_BACKENDS ?? (NIGHTLY ? 150 : 6));
@@ -88,6 +89,27 @@ describe.each(await haproxyPrograms())('HAProxy $version behaves as after a relo
 
   test.each(Object.entries(KNOWN_TRAPS))('%s', async (_name, backends) => {
     await compareWithReload(program, serverScenario(backends, upstreams));
+  });
+
+  test('queued requests of a removed server beside an idle one, with the default of balance', async () => {
+    const rest = 'timeout queue 5s\ndefault-server maxconn 1\nserver b @1';
+    const { versions } = serverScenario([`${rest}\nserver a @0 weight 256`, rest], upstreams);
+    await compareWithReload(program, {
+      versions,
+      async before(haproxy) {
+        const gate = upstreams.gate();
+        const busy = request(haproxy, { server: 'a', gate: gate.id });
+        await eventually(() => expect(gate.waiting).toHaveLength(1));
+        let answered = 0;
+        const others = Array.from({ length: 5 }, () => request(haproxy, {}).finally(() => answered++));
+        await eventually(async () => expect(answered + (await queued(haproxy))).toBe(others.length));
+        return async () => {
+          gate.release();
+          return (await Promise.all([busy, ...others])).filter(({ route }) => route.startsWith('failed'));
+        };
+      },
+      observe: () => Promise.resolve(),
+    });
   });
 
   const methods: Method[] = [];

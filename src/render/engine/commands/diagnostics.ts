@@ -21,7 +21,9 @@ export interface Examined {
 export function diagnostics(output: string, { path, dest, content }: Examined): string | undefined {
   const name = basename(dest);
   const position = positionPattern(path, basename(path));
-  const lines = output.split('\n');
+  // HAProxy's warnings name lines too, but aren't the cause if it has an alert.
+  const hasAlert = /^\[ALERT\]/m.test(output);
+  const lines = output.split('\n').filter((line) => !(hasAlert && line.startsWith('[WARNING]')));
   const found: string[] = [];
   for (const [index, whole] of lines.entries()) {
     const line = whole.slice(0, MAX_LINE_CHARACTERS);

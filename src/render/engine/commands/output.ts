@@ -5,10 +5,18 @@ import { firstPosition } from './diagnostics.js';
 
 const MAX_LINES = 5;
 const MAX_CHARACTERS = 2_000;
+/** HAProxy prints these two lines before its first warning or alert. */
+const HAPROXY_PREAMBLE = /^\[NOTICE\][ \d/]*\(\d+\) : (?:haproxy version|path to executable) is .*\n/gm;
 
 /** The end of a command's output, for messages and records. */
 export function lastLines(output: string): string {
-  return output.trimEnd().split('\n').slice(-MAX_LINES).join('\n').slice(-MAX_CHARACTERS);
+  return output
+    .replace(HAPROXY_PREAMBLE, '')
+    .trimEnd()
+    .split('\n')
+    .slice(-MAX_LINES)
+    .join('\n')
+    .slice(-MAX_CHARACTERS);
 }
 
 /** What a command or a service has said about these files, as far as it may be shown. */

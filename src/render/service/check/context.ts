@@ -17,9 +17,10 @@ const NOBODY: User = { name: 'nobody', uid: 65_534, gid: 65_534, groups: [], hom
 const CHECK_CAPABILITIES: readonly string[] = ['dac_override', 'dac_read_search', 'net_bind_service'];
 /** What a process has inherited from its supervisor or its predecessor. With these, a check would act as the service. */
 const PROCESS_STATE =
-  /^(?:NOTIFY_SOCKET|LISTEN_(?:PID|FDS|FDNAMES)|WATCHDOG_(?:PID|USEC)|JOURNAL_STREAM|NGINX|CONFETD_\w+|HAPROXY_(?:MWORKER\w*|PROCESSES|(?:MASTER_)?CLI|CFGFILES|STARTUPLOGS_FD|LOAD_SUCCESS))$/;
-/** Variables that every login has, and that are no secret. */
-const ORDINARY = /^(?:HOME|USER|LOGNAME|SHELL|PATH|PWD|OLDPWD|LANG|LC_\w+|TERM|TZ|HOSTNAME|_)$/;
+  /^(?:NOTIFY_SOCKET|LISTEN_(?:PID|FDS|FDNAMES)|WATCHDOG_(?:PID|USEC)|JOURNAL_STREAM|NGINX|CONFETD_\w+|HAPROXY_(?:MWORKER\w*|PROCESSES|(?:MASTER_)?CLI|CFGFILES|STARTUP_VERSION|STARTUPLOGS_FD|LOAD_SUCCESS))$/;
+/** Variables that are no secret: those that every login has, and the host name. */
+const ORDINARY =
+  /^(?:HOME|USER|LOGNAME|SHELL|PATH|PWD|OLDPWD|LANG|LC_\w+|TERM|TZ|HOSTNAME|HAPROXY_LOCALPEER|_)$/;
 
 type Variables = Readonly<Record<string, string>>;
 
@@ -85,7 +86,7 @@ export async function contextOfProcess(
       ...Object.fromEntries(inherited),
       ...(start.uid !== credentials?.uid && credentials && login),
     },
-    secrets: Object.fromEntries(inherited.filter(([name]) => !ORDINARY.test(name))),
+    secrets: secretsOfProcess(start),
     // A daemon changes to the root directory after it has read its files.
     directory: start.directory === '/' ? undefined : start.directory,
     args: selectArguments(spec.checkArgs ?? [], start.commandLine, start.directory),
@@ -107,6 +108,15 @@ export function privilegedContext(check: CheckContext): CheckContext {
     directory: '/',
     args: [],
   };
+}
+
+/** The variables of a process whose values must not be shown: see `hideSecrets`. */
+export function secretsOfProcess({ environment }: ProcessStart): Variables {
+  return Object.fromEntries(
+    Object.entries(parseAssignments(environment)).filter(
+      ([name]) => !PROCESS_STATE.test(name) && !ORDINARY.test(name),
+    ),
+  );
 }
 
 /** Another account than confetd's own. Only root can run a check with one. */

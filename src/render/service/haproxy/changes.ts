@@ -8,8 +8,8 @@ export interface BackendChange {
   readonly name: string;
   /** Whether a connection to a server can serve several requests, as it can in every mode but `tcp`. */
   readonly reusesConnections: boolean;
-  /** Whether the backend has `balance random`. */
-  readonly isRandom: boolean;
+  /** The balancing algorithm without its arguments, such as `random`. */
+  readonly balance: string;
   readonly before: readonly ServerLine[];
   readonly after: readonly ServerLine[];
   readonly added: readonly Server[];
@@ -30,20 +30,24 @@ const MAX_CHANGES = 100;
  * Balancing algorithms that depend on neither the position nor the ID of a server, so that a later reload doesn't
  * redistribute requests.
  */
-const ORDER_INDEPENDENT = /^(roundrobin|leastconn|random)\b/;
+const ORDER_INDEPENDENT: readonly string[] = ['roundrobin', 'leastconn', 'random'];
 
 /**
  * Returns the changes of servers between the loaded files and the new ones, if the runtime API is known to have the
  * same effect as a reload. Returns undefined otherwise, and also if no server has changed: a reload is then what was
- * asked for, for example by a new comment, to load other files again.
+ * asked for, for example by a new comment, to load other files again. `defaultBalance` is the algorithm of a backend
+ * that names none, or undefined if that isn't known.
  */
-export function serverChanges(files: readonly FileChange[]): readonly BackendChange[] | undefined {
+export function serverChanges(
+  files: readonly FileChange[],
+  defaultBalance: string | undefined,
+): readonly BackendChange[] | undefined {
   const changes: BackendChange[] = [];
   for (const { before, after, isBeforeAssumed } of files) {
     // HAProxy shows its servers, but not whether it has the other lines of the previous file.
     if (before === undefined || after === undefined || isBeforeAssumed === true) return undefined;
     if (before.equals(after)) continue;
-    const found = compareFiles(before, after);
+    const found = compareFiles(before, after, defaultBalance);
     if (found === undefined || found.length === 0) return undefined;
     changes.push(...found);
   }
@@ -58,7 +62,11 @@ function backupNames(lines: readonly ServerLine[]): readonly string[] {
     .map(({ name }) => name);
 }
 
-function compareFiles(oldFile: Buffer, newFile: Buffer): readonly BackendChange[] | undefined {
+function compareFiles(
+  oldFile: Buffer,
+  newFile: Buffer,
+  defaultBalance: string | undefined,
+): readonly BackendChange[] | undefined {
   const before = parseConfiguration(oldFile);
   const after = parseConfiguration(newFile);
   if (before === undefined || after === undefined || before.dependsOnServers || after.dependsOnServers)
@@ -68,14 +76,20 @@ function compareFiles(oldFile: Buffer, newFile: Buffer): readonly BackendChange[
   for (const [index, backend] of after.backends.entries()) {
     const old = before.backends[index]?.servers ?? [];
     if (isDeepStrictEqual(old, backend.servers)) continue;
-    const change = compareBackend(old, backend);
-    if (change === undefined || !keepsOrder(change, backend) || strandsQueue(change)) return undefined;
+    const balance = (backend.settings.balance ?? defaultBalance)?.replace(/\(.*/, '');
+    if (balance === undefined) return undefined;
+    const change = compareBackend(old, backend, balance);
+    if (change === undefined || !keepsOrder(change) || strandsQueue(change)) return undefined;
     if (countChanges(change) > 0) changes.push(change);
   }
   return changes;
 }
 
-function compareBackend(before: readonly ServerLine[], backend: Backend): BackendChange | undefined {
+function compareBackend(
+  before: readonly ServerLine[],
+  backend: Backend,
+  balance: string,
+): BackendChange | undefined {
   const { name, settings, servers: after } = backend;
   const old = new Map(before.map((line) => [line.name, line]));
   const names = new Set(after.map((line) => line.name));
@@ -106,8 +120,7 @@ function compareBackend(before: readonly ServerLine[], backend: Backend): Backen
     removed.push(server);
   }
   const reusesConnections = settings.mode !== 'tcp';
-  const isRandom = /^random\b/.test(settings.balance);
-  return { name, reusesConnections, isRandom, before, after, added, modified, removed };
+  return { name, reusesConnections, balance, before, after, added, modified, removed };
 }
 
 function isSame(before: ServerLine, after: ServerLine): boolean {
@@ -128,12 +141,9 @@ function canModify(before: Server, after: Server): boolean {
 }
 
 /** Whether the process will have the order of the file wherever that matters. It puts an added server last. */
-function keepsOrder(
-  { before, after, added, modified, removed }: BackendChange,
-  { settings }: Backend,
-): boolean {
+function keepsOrder({ balance, before, after, added, modified, removed }: BackendChange): boolean {
   const names = (servers: readonly { readonly name: string }[]) => servers.map(({ name }) => name);
-  if (!ORDER_INDEPENDENT.test(settings.balance))
+  if (!ORDER_INDEPENDENT.includes(balance))
     return (
       isDeepStrictEqual(names(before), names(after)) &&
       modified.every((server) => server.before.weight === server.after.weight)
@@ -155,7 +165,7 @@ function strandsQueue(change: BackendChange): boolean {
   const old = usableServers(before);
   const remaining = new Set(usableServers(after).map(({ name }) => name));
   // With `balance random`, a request that draws a full server is queued even while others are idle, and they don't take it.
-  if (change.isRandom) return old.some(({ name }) => !remaining.has(name));
+  if (change.balance === 'random') return old.some(({ name }) => !remaining.has(name));
   // Backup servers serve the queue only while there is no other.
   const active = old.filter(({ options }) => !options.includes('backup'));
   const serving = active.length > 0 ? active : old.slice(0, 1);

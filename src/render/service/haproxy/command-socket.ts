@@ -1,4 +1,5 @@
 import type { Sockets } from '../host.js';
+import { parseVersion, type Version } from './version.js';
 
 /** The parsed output of `show proc`. */
 export interface ProcessList {
@@ -6,8 +7,10 @@ export interface ProcessList {
   readonly reloads: number;
   /** Number of failed reloads since the last successful one. */
   readonly failed: number;
-  /** Processes that run with the current configuration. */
+  /** The workers of the last reload that hasn't failed. From 3.2 on, they may still be loading their files. */
   readonly workers: readonly number[];
+  /** The version of the master process. */
+  readonly version: Version;
 }
 
 /** The state of a server in the running process. */
@@ -64,12 +67,16 @@ export async function processList(
   sockets: Pick<Sockets, 'request'>,
   signal: AbortSignal,
 ): Promise<ProcessList | undefined> {
-  const response = await sockets.request(path, 'show proc\n', signal);
-  const [, reloads, failed = 0] = /^\d+\s+master\s+(\d+)(?:\s+\[failed: (\d+)\])?/m.exec(response) ?? [];
+  return parseProcessList(await sockets.request(path, 'show proc\n', signal));
+}
+
+export function parseProcessList(response: string): ProcessList | undefined {
+  const [, reloads, failed = 0, version = ''] =
+    /^\d+\s+master\s+(\d+)(?:\s+\[failed: (\d+)\])?(?: +\S+ +(\S+))?/m.exec(response) ?? [];
   if (reloads === undefined) return undefined;
   const [current = ''] = response.split('# old workers');
   const workers = [...current.matchAll(/^(\d+)\s+worker\s/gm)].map(([, pid]) => Number(pid));
-  return { reloads: Number(reloads), failed: Number(failed), workers };
+  return { reloads: Number(reloads), failed: Number(failed), workers, version: parseVersion(version) };
 }
 
 /** Sends commands to the worker that runs with the current configuration. */
@@ -116,6 +123,10 @@ export class CommandSocket {
     const line = commands.map((words) => words.map(escapeWord).join(' ')).join('; ');
     const end = payload === undefined ? '\n' : ` <<\n${payload.join('\n')}\n\n`;
     return this.#sockets.request(this.#path, `${this.#prefix}${line}${end}`, signal);
+  }
+
+  async version(signal: AbortSignal): Promise<Version> {
+    return parseVersion(await this.run(['show version'], signal));
   }
 
   /** The servers of a backend by their names. */

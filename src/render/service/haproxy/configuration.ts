@@ -28,7 +28,8 @@ export interface ServerLine {
 interface Settings {
   /** The keywords of all `default-server` lines so far. */
   readonly defaultServer: string;
-  readonly balance: string;
+  /** Undefined without a `balance` line. The default depends on the version. */
+  readonly balance: string | undefined;
   readonly cookie: boolean;
   readonly mode: string;
   /** False if some of the settings may come from another file. */
@@ -62,7 +63,7 @@ const SECTIONS: ReadonlySet<string> = new Set([
 
 const DEFAULT_SETTINGS: Settings = {
   defaultServer: '',
-  balance: 'roundrobin',
+  balance: undefined,
   cookie: false,
   mode: 'tcp',
   hasDefaults: true,

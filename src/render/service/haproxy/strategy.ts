@@ -1,30 +1,21 @@
 import { messageOf, systemCode } from '../../../lib/index.js';
 import { sleep, withDeadline } from '../../../lib/io/index.js';
 import type { Host, ProcessInfo, Sockets } from '../host.js';
-import type { LiveUpdateResult, ProofPoll, ProofStrategy } from '../proof/strategy.js';
+import type { LiveUpdateResult, ProofStrategy } from '../proof/strategy.js';
 import type { FileChange } from '../types.js';
 import { type BackendChange, serverChanges } from './changes.js';
 import { CommandSocket, type ProcessList, processList } from './command-socket.js';
 import { type DataPlan, DataUpdate, hasDataRole } from './data-files.js';
 import { DrainingServers } from './draining-servers.js';
+import { type AskMaster, isReloading, pollMaster, pollStart, pollWorkers, reloadBySocket } from './reload.js';
 import { findSocketConflicts } from './socket-conflict.js';
 import { correctLoadedState } from './state-file.js';
 import { ServerUpdate } from './update.js';
+import { answersReload, defaultBalance } from './version.js';
 
 const RETRY_INTERVAL_MS = 20;
 /** The master process doesn't respond during a reload, which takes 2.5 s if a port is in use. */
 const MASTER_TIMEOUT_MS = 4_000;
-
-/**
- * HAProxy drops a signal that arrives while it starts or reloads. That can't be detected without a master socket, so
- * the signal is sent once more if nothing has happened after this time.
- */
-const RESIGNAL_AFTER_MS = 1_500;
-
-const NO_MASTER =
-  "it runs without a master process, so it can't reload: start it with haproxy -W -S /run/haproxy-master.sock";
-const NO_SOCKET =
-  'Started with -S /run/haproxy-master.sock, HAProxy says at once whether a reload has failed, and its servers can be changed without a reload.';
 
 interface SocketInfo {
   readonly path: string;
@@ -43,8 +34,8 @@ interface UpdatePlan {
 }
 
 /**
- * Verifies the reload of HAProxy, whose master process counts its reloads. The path of the master socket is read from
- * the command line. If there is none, `configured` is used, which may also be a `stats socket`.
+ * Reloads HAProxy and verifies that, or changes it without a reload. The path of the master socket is read from the
+ * command line. If there is none, `configured` is used, which may also be a `stats socket`.
  */
 export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
   const { processes, clock } = host;
@@ -83,10 +74,7 @@ export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
     throw failure;
   }
 
-  /**
-   * Waits until the socket responds, and thus until a reload in progress has finished, during which HAProxy would drop
-   * a signal. Resolves with undefined if there is no socket.
-   */
+  /** Waits until the socket responds, which it may not do just after a reload. Resolves with undefined if there is none. */
   function waitForSocket(main: ProcessInfo, signal: AbortSignal): Promise<SocketInfo | undefined> {
     return withDeadline(clock, MASTER_TIMEOUT_MS, signal, async (deadline) => {
       while (!deadline.aborted) {
@@ -104,28 +92,6 @@ export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
   const requireSocket = (main: ProcessInfo, signal: AbortSignal): Promise<SocketInfo> =>
     querySocket(main, signal).catch(explainSocketError);
 
-  const listWorkers = async ({ pid, program }: ProcessInfo): Promise<readonly number[]> =>
-    (await processes.children(pid)).filter((child) => child.program === program).map((child) => child.pid);
-
-  async function pollWorkers(before: ProcessInfo): Promise<ProofPoll> {
-    const old = await listWorkers(before);
-    if (old.length === 0) return () => Promise.resolve({ state: 'rejected', reason: NO_MASTER });
-    let resignalAtMs = clock.monotonicMs() + RESIGNAL_AFTER_MS;
-    return async (main) => {
-      if ((await listWorkers(main)).some((pid) => !old.includes(pid)))
-        return { state: 'active', reason: 'a new worker process' };
-      if (clock.monotonicMs() > resignalAtMs && (await processes.handles(main.pid, 'SIGUSR2'))) {
-        resignalAtMs = Number.POSITIVE_INFINITY;
-        try {
-          processes.signal(main, 'SIGUSR2');
-        } catch {
-          // confetd may only be allowed to run a reload_cmd. The missing worker still shows that the reload has failed.
-        }
-      }
-      return { state: 'pending', reason: 'no new worker process', output: NO_SOCKET };
-    };
-  }
-
   /**
    * Decides how the running process gets to the new files. A reload is needed if this resolves with undefined, as for
    * most changes of a configuration, or if it rejects with a reason that the operator wouldn't expect.
@@ -139,14 +105,19 @@ export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
     // Without a change, the reload was requested explicitly.
     if (changed.length === 0) return undefined;
     const found = await waitForSocket(main, signal);
-    if (found === undefined && !changed.some(hasDataRole) && serverChanges(changed) === undefined)
+    // The lack of a socket is reported only for a change that some version could have taken without a reload.
+    if (
+      found === undefined &&
+      !changed.some(hasDataRole) &&
+      serverChanges(changed, 'roundrobin') === undefined
+    )
       return undefined;
     const info = found ?? (await requireSocket(main, signal));
     const socket = commandSocket(info);
     const dataUpdate = new DataUpdate({ socket, recipient: info.recipient, host, main, signal });
     const data = await dataUpdate.plan(changed);
     if (data.others.length === 0) return { socket, dataUpdate, data, servers: undefined };
-    const servers = serverChanges(data.others);
+    const servers = serverChanges(data.others, defaultBalance(await socket.version(signal)));
     return servers && { socket, dataUpdate, data, servers };
   }
 
@@ -171,21 +142,19 @@ export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
       // Draining servers stay behind in the old worker.
       await draining.pause();
       draining.clear();
-      if (main === undefined) return () => Promise.resolve({ state: 'active', reason: 'it is running' });
-      const before = (await waitForSocket(main, signal))?.list;
-      if (before === undefined) return pollWorkers(main);
-      return async (current, deadline) => {
-        const after = (await querySocket(current, deadline).catch(() => undefined))?.list;
-        if (after === undefined) return { state: 'pending', reason: 'no response from its master process' };
-        if (after.workers.some((pid) => !before.workers.includes(pid)))
-          return { state: 'active', reason: 'a new worker process' };
-        return after.reloads > before.reloads && after.failed > 0
-          ? {
-              state: 'rejected',
-              reason: 'its reload failed, and it continues with the previous configuration',
-            }
-          : { state: 'pending', reason: 'no new worker process' };
-      };
+      if (main === undefined) return pollStart(host);
+      const info = await waitForSocket(main, signal);
+      return info?.list === undefined
+        ? pollWorkers(main, host)
+        : pollMaster(askMaster(info), info.list, host);
+    },
+
+    isReloading: (main) => isReloading(main, host),
+
+    async reload(main, signal) {
+      const info = await waitForSocket(main, signal);
+      if (info?.list === undefined || !answersReload(info.list.version)) return undefined;
+      return reloadBySocket(askMaster(info), main, host, signal).catch(() => undefined);
     },
 
     findConflicts: (files, main) => findSocketConflicts(files, main, host),
@@ -216,6 +185,10 @@ export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
         signal,
       }),
   };
+}
+
+function askMaster({ path, sockets }: SocketInfo): AskMaster {
+  return (command, signal) => sockets.request(path, `${command}\n`, signal);
 }
 
 function commandSocket({ path, list, sockets }: SocketInfo): CommandSocket {

@@ -6,18 +6,13 @@ import type { CommandSocket, RunningServer } from './command-socket.js';
 import { parseServerLine, type ServerLine } from './configuration.js';
 import type { DrainingServers } from './draining-servers.js';
 import { formatEndpoint, type Server } from './server.js';
+import { balancesAddedServersAtRandom, poolsByAddress } from './version.js';
 
 /** What has to be done in a backend. A server that returns while it is still draining counts as modified. */
 interface Plan {
   readonly name: string;
   readonly added: readonly Server[];
   readonly modified: readonly { readonly server: Server; readonly running: RunningServer }[];
-}
-
-interface Version {
-  readonly major: number;
-  readonly minor: number;
-  readonly patch: number;
 }
 
 /** With more draining servers than this, HAProxy is reloaded instead. */
@@ -80,7 +75,11 @@ export class ServerUpdate {
         kept.push(server);
       else throw new Error(`the previous server ${name} still has connections`);
     }
-    if (change.isRandom && added.length > 0 && !balancesAddedServersAtRandom(await this.#version()))
+    if (
+      change.balance === 'random' &&
+      added.length > 0 &&
+      !balancesAddedServersAtRandom(await this.#socket.version(this.#signal))
+    )
       throw new Error(`this version of HAProxy would give added servers of ${backend} too few requests`);
     const modified = [];
     for (const server of kept) {
@@ -99,16 +98,8 @@ export class ServerUpdate {
   }
 
   async #assertCanMove(name: string): Promise<void> {
-    if (!poolsByAddress(await this.#version()))
+    if (!poolsByAddress(await this.#socket.version(this.#signal)))
       throw new Error(`this version of HAProxy would reuse connections to the previous address of ${name}`);
-  }
-
-  /** An unknown version counts as 0.0.0. */
-  async #version(): Promise<Version> {
-    const response = await this.#socket.run(['show version'], this.#signal);
-    const [major = 0, minor = 0, patch = 0] =
-      /^(\d+)\.(\d+)\.(\d+)/.exec(response)?.slice(1).map(Number) ?? [];
-    return { major, minor, patch };
   }
 
   async #add(backend: string, server: Server): Promise<void> {
@@ -219,21 +210,4 @@ function hasState(running: RunningServer, { disabled }: Server): boolean {
 function isOutOfServiceByHand(name: string, running: RunningServer, lines: readonly ServerLine[]): boolean {
   const isOutOfService = running.disabled || running.isDrained || running.weight === 0;
   return isOutOfService && usableServers(lines).some((server) => server.name === name);
-}
-
-/**
- * Whether this version tells a server's connections apart by their address. In the others, a connection that is busy
- * while the address changes returns to the pool, and takes requests to the previous address for as long as they keep
- * coming. Versions that may have got the fix later aren't listed.
- */
-function poolsByAddress({ major, minor, patch }: Version): boolean {
-  return major > 3 || (major === 3 && (minor >= 2 || (minor === 0 && patch >= 11)));
-}
-
-/**
- * Whether `balance random` gives each added server its share of the requests. Before 3.0, added servers displace each
- * other, and some get none (seen in 2.6.12; HAProxy issue 3413).
- */
-function balancesAddedServersAtRandom({ major }: Version): boolean {
-  return major >= 3;
 }

@@ -77,11 +77,14 @@ export const linuxProcesses: Processes = {
   uptimeMs: () => Promise.resolve(sinceBootMs() - (find(1)?.started ?? 0) * TICK_MS),
 
   handles(pid, signal) {
-    const bit = 1n << BigInt(constants.signals[signal] - 1);
-    // A blocked signal stays pending until the process accepts it, so it is safe to send too.
     const status = read(`/proc/${pid}/status`);
-    const masks = [...status.matchAll(/^Sig(?:Cgt|Ign|Blk):\s*(\w+)$/gm)];
-    return Promise.resolve(status === '' || masks.some(([, mask]) => (BigInt(`0x${mask}`) & bit) !== 0n));
+    // A blocked signal stays pending until the process accepts it, so it is safe to send too.
+    return Promise.resolve(status === '' || masksWith(signal, status).length > 0);
+  },
+
+  catches(pid, signal) {
+    const masks = masksWith(signal, read(`/proc/${pid}/status`));
+    return Promise.resolve(masks.includes('Cgt') && !masks.includes('Blk'));
   },
 
   signal({ pid, started }, signal) {
@@ -90,6 +93,14 @@ export const linuxProcesses: Processes = {
     process.kill(pid, signal);
   },
 };
+
+/** Which of the masks of caught, ignored and blocked signals in /proc/PID/status contain a signal. */
+function masksWith(signal: NodeJS.Signals, status: string): readonly string[] {
+  const bit = 1n << BigInt(constants.signals[signal] - 1);
+  return [...status.matchAll(/^Sig(Cgt|Ign|Blk):\s*(\w+)$/gm)]
+    .filter(([, , mask]) => (BigInt(`0x${mask}`) & bit) !== 0n)
+    .map(([, name = '']) => name);
+}
 
 function sinceBootMs(): number {
   return Number.parseFloat(read('/proc/uptime')) * 1000;

@@ -1,4 +1,5 @@
 import type { ProcessInfo } from '../host.js';
+import type { ReloadResult } from '../reload.js';
 import type { FileChange, ServiceChange } from '../types.js';
 
 /**
@@ -16,6 +17,13 @@ export interface ProofStrategy {
     signal: AbortSignal,
     change?: Pick<ServiceChange, 'purpose' | 'isResumed'>,
   ): Promise<ProofPoll>;
+  /** Whether a reload is under way, by anyone. It may have read the previous files, so a change waits for its end. */
+  isReloading?(main: ProcessInfo): Promise<boolean>;
+  /**
+   * Reloads the service in a way that tells the result, in place of the recipe's signal. Resolves with undefined if it
+   * gets no result. The signal is then sent, unless the time is up.
+   */
+  reload?(main: ProcessInfo, signal: AbortSignal): Promise<ReloadResult | undefined>;
   /**
    * Called before the files are swapped. Describes, by destination, conflicts that are specific to this service. Port
    * conflicts are detected for all services, from the patterns in `listen`.

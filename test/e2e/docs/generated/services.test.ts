@@ -99,7 +99,7 @@ function describeProof({ spec: { proof, reload, programs } }: FilledRecipe): str
     case 'log':
       return 'log';
     case 'haproxy':
-      return "the master process's count of reloads";
+      return "a new worker that has loaded the files";
     case 'query':
       return describeQuery(proof.query, programs);
   }

@@ -17,6 +17,7 @@ export interface SimulatedProcess extends ProcessInfo {
   memoryBytes?: number;
   /** When it has installed its signal handlers, in the clock's time. */
   handlesSignalsAtMs?: number;
+  blocksSignalsUntilMs?: number;
   /** Its PIDs from this namespace to its own. */
   readonly pids: readonly number[];
   readonly sockets: Set<number>;
@@ -169,6 +170,8 @@ export class SimulatedHost implements Host {
     uptimeMs: () => Promise.resolve(3_600_000),
     handles: (pid) =>
       Promise.resolve(this.clock.monotonicMs() >= (this.running.get(pid)?.handlesSignalsAtMs ?? 0)),
+    catches: (pid) =>
+      Promise.resolve(this.clock.monotonicMs() >= (this.running.get(pid)?.blocksSignalsUntilMs ?? 0)),
     signal: ({ pid, started }, signal) => {
       const info = this.running.get(pid);
       if (info?.started !== started) throw systemError('ESRCH');

@@ -1,9 +1,13 @@
 import { expect, test } from 'vitest';
 import { serverChanges } from '../../../../../src/render/service/haproxy/changes.js';
+import { defaultBalance, parseVersion } from '../../../../../src/render/service/haproxy/version.js';
 
 /** Returns what changes in the form `+added ~altered -removed`, or undefined if a reload is needed. */
 function changes(before: string, after: string): string | undefined {
-  const found = serverChanges([{ dest: 'f', before: Buffer.from(before), after: Buffer.from(after) }]);
+  const found = serverChanges(
+    [{ dest: 'f', before: Buffer.from(before), after: Buffer.from(after) }],
+    'roundrobin',
+  );
   return found
     ?.flatMap(({ added, modified, removed }) => [
       ...added.map(({ name }) => `+${name}`),
@@ -193,7 +197,7 @@ test('an added server inherits default-server from its defaults section and from
     file(`default-server weight 5\n ${serverA}`, 'default-server inter 1s weight 3'),
   );
   const after = Buffer.concat([before, Buffer.from(' server b 10.0.0.2:80 maxconn 9\n')]);
-  const [change] = serverChanges([{ dest: 'f', before, after }]) ?? [];
+  const [change] = serverChanges([{ dest: 'f', before, after }], 'roundrobin') ?? [];
   expect(change?.added).toMatchObject([{ weight: 5, options: ['inter', '1s', 'maxconn', '9'] }]);
 });
 
@@ -203,8 +207,10 @@ test('a section can name its defaults', () => {
       `defaults slow\n default-server inter 9s\ndefaults fast from slow\n default-server fall 1\ndefaults\n mode tcp\nbackend web from fast\n ${servers}\n`,
     );
   const [change] =
-    serverChanges([{ dest: 'f', before: text(serverA), after: text(`${serverA}\n server b 10.0.0.2:80`) }]) ??
-    [];
+    serverChanges(
+      [{ dest: 'f', before: text(serverA), after: text(`${serverA}\n server b 10.0.0.2:80`) }],
+      'roundrobin',
+    ) ?? [];
   expect(change?.added).toMatchObject([{ options: ['inter', '9s', 'fall', '1'] }]);
 });
 
@@ -234,6 +240,33 @@ test.each([
 
 test('a new file, and one whose previous content is unknown, need a reload', () => {
   const after = Buffer.from(file(serverA));
-  expect(serverChanges([{ dest: 'f', before: undefined, after }])).toBeUndefined();
-  expect(serverChanges([{ dest: 'f', before: after, after: undefined }])).toBeUndefined();
+  expect(serverChanges([{ dest: 'f', before: undefined, after }], 'roundrobin')).toBeUndefined();
+  expect(serverChanges([{ dest: 'f', before: after, after: undefined }], 'roundrobin')).toBeUndefined();
 });
+
+test.each([
+  ['2.6.12-1+deb12u3', '', true],
+  ['3.2.26', '', true],
+  // Its default is `random`, with which the other server wouldn't take over the queue.
+  ['3.4.7', '', false],
+  ['3.4.7', 'balance roundrobin', true],
+  ['3.6.0', 'balance roundrobin', true],
+])(
+  'removing a server with a queue from HAProxy %s with "%s" needs no reload: %s',
+  (version, line, expected) => {
+    const before = Buffer.from(file(`${line}\n ${serverA}\n ${serverB} maxconn 9`));
+    const after = Buffer.from(file(`${line}\n ${serverA}`));
+    const found = serverChanges([{ dest: 'f', before, after }], defaultBalance(parseVersion(version)));
+    expect(found !== undefined).toBe(expected);
+  },
+);
+
+test.each(['3.5.0', '4.0.1', '3.5-dev2', 'Unknown command'])(
+  'a backend without balance takes a reload on the untested version %s',
+  (version) => {
+    const [before, after] = [Buffer.from(file(serverA)), Buffer.from(file(`${serverA} disabled`))];
+    expect(
+      serverChanges([{ dest: 'f', before, after }], defaultBalance(parseVersion(version))),
+    ).toBeUndefined();
+  },
+);

@@ -56,13 +56,16 @@ class Rig {
 
   /** Replaces the file. Resolves with undefined if that needs a reload, and reloads if the update isn't complete. */
   async change(lines: Lines): Promise<LiveUpdateResult | undefined> {
-    const changes = serverChanges([
-      {
-        dest: 'haproxy.cfg',
-        before: configFile(this.#lines, this.#balance),
-        after: configFile(lines, this.#balance),
-      },
-    ]);
+    const changes = serverChanges(
+      [
+        {
+          dest: 'haproxy.cfg',
+          before: configFile(this.#lines, this.#balance),
+          after: configFile(lines, this.#balance),
+        },
+      ],
+      undefined,
+    );
     this.#lines = lines;
     await this.draining.pause();
     const update = changes && (await new ServerUpdate(this.socket, this.draining, signal).run(changes));

@@ -51,6 +51,10 @@ test('a process is found with its name, parent and command line until it has exi
   expect(await host.processes.namespacePids(pid)).toContain(pid);
   expect(await host.processes.handles(pid, 'SIGHUP')).toBe(false);
   expect(await host.processes.handles(process.pid, 'SIGCHLD')).toBe(true);
+  expect(await host.processes.catches(pid, 'SIGHUP')).toBe(false);
+  expect(await host.processes.catches(process.pid, 'SIGTERM')).toBe(true);
+  // Node.js ignores it.
+  expect(await host.processes.catches(process.pid, 'SIGPIPE')).toBe(false);
   // An older process had the same PID.
   const noSuchProcess = expect.objectContaining({ code: 'ESRCH' });
   expect(() => host.processes.signal({ ...found, started: found.started - 1 }, 'SIGKILL')).toThrow(

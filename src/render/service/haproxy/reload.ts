@@ -1,0 +1,135 @@
+// HAProxy reloads in two ways. Up to 3.0, the master process loads the files and then forks the new worker. From 3.2 on,
+// it forks first, and `show proc` lists the worker as current while that may still fail to load them. So a new worker
+// proves nothing by itself.
+import { sleep, withDeadline } from '../../../lib/io/index.js';
+import { secretsOfProcess } from '../check/context.js';
+import { hideSecrets } from '../check/secrets.js';
+import type { Host, ProcessInfo } from '../host.js';
+import type { ProofPoll } from '../proof/strategy.js';
+import type { ReloadResult } from '../reload.js';
+import { type ProcessList, parseProcessList } from './command-socket.js';
+
+/** Sends one command to the master socket, and resolves with the response. */
+export type AskMaster = (command: string, signal: AbortSignal) => Promise<string>;
+
+const RETRY_INTERVAL_MS = 50;
+/** A request for a worker that is still loading, or that exits meanwhile, may never be answered (seen in 3.0 to 3.4). */
+const RESPONSE_TIMEOUT_MS = 2_000;
+/** Shorter, because the old worker often exits at just that moment. */
+const OLD_WORKER_TIMEOUT_MS = 250;
+
+const FAILED = 'its reload failed, and it continues with the previous configuration';
+const NO_WORKER = 'no new worker process';
+const LOADING = { state: 'pending', reason: "it hasn't finished loading" } as const;
+const ACTIVE = { state: 'active', reason: 'a new worker process' } as const;
+const OLD_WORKER_LISTENS = {
+  state: 'pending',
+  reason: 'a new worker process, but the old one still accepts connections',
+  isInconclusive: true,
+} as const;
+
+const NO_MASTER =
+  "it runs without a master process, so it can't reload: start it with haproxy -W -S /run/haproxy-master.sock";
+const NO_SOCKET =
+  'Started with -S /run/haproxy-master.sock, HAProxy says at once whether a reload has failed, and its servers can be changed without a reload.';
+
+/**
+ * Whether the master process is in the middle of a reload. It accepts SIGUSR2 again only when the new worker has
+ * loaded its files or has exited (seen in 2.6 to 3.4). Any user can see that, with or without a master socket.
+ */
+export async function isReloading(main: ProcessInfo, host: Host): Promise<boolean> {
+  return !(await host.processes.catches(main.pid, 'SIGUSR2')) && (await listWorkers(main, host)).length > 0;
+}
+
+/**
+ * Sends `reload`, which answers when loading has ended. Resolves with undefined if the answer isn't a result, as when
+ * the socket's level is too low, or when the next reload has closed the connection.
+ */
+export async function reloadBySocket(
+  ask: AskMaster,
+  main: ProcessInfo,
+  host: Host,
+  signal: AbortSignal,
+): Promise<ReloadResult | undefined> {
+  let response = await ask('reload', signal);
+  while (response.startsWith('Success=0\n--\nAnother reload is still in progress')) {
+    await sleep(host.clock, RETRY_INTERVAL_MS, signal);
+    signal.throwIfAborted();
+    response = await ask('reload', signal);
+  }
+  if (response.startsWith('Success=1\n'))
+    return { ok: true, text: 'reload on its master socket', output: '', notified: true };
+  if (!response.startsWith('Success=0\n')) return undefined;
+  return { ok: false, text: FAILED, output: await alertsIn(response, main, host), notified: true };
+}
+
+/** Verifies a reload through the master socket. `before` is the list of processes from before it. */
+export function pollMaster(ask: AskMaster, before: ProcessList, host: Host): ProofPoll {
+  return async (main, signal) => {
+    const askOrEmpty = (command: string, timeoutMs = RESPONSE_TIMEOUT_MS): Promise<string> =>
+      withDeadline(host.clock, timeoutMs, signal, (deadline) => ask(command, deadline).catch(() => ''));
+    const after = parseProcessList(await askOrEmpty('show proc'));
+    if (after === undefined) return { state: 'pending', reason: 'no response from its master process' };
+    const added = after.workers.find((pid) => !before.workers.includes(pid));
+    if (added === undefined) {
+      if (after.reloads <= before.reloads || after.failed === 0)
+        return { state: 'pending', reason: NO_WORKER };
+      const output = await alertsIn(await askOrEmpty('show startup-logs'), main, host);
+      return { state: 'rejected', reason: FAILED, output };
+    }
+    if (await isReloading(main, host)) return LOADING;
+    if (!(await askOrEmpty(`@!${added} show info`)).includes(`Pid: ${added}\n`)) return LOADING;
+    for (const pid of before.workers) {
+      const info = await askOrEmpty(`@!${pid} show info`, OLD_WORKER_TIMEOUT_MS);
+      if (info.includes('Stopping: 0\n')) return OLD_WORKER_LISTENS;
+    }
+    return ACTIVE;
+  };
+}
+
+/** Verifies a reload without a master socket: a new worker has outlived the loading, and the old ones don't listen. */
+export async function pollWorkers(before: ProcessInfo, host: Host): Promise<ProofPoll> {
+  const old = await listWorkers(before, host);
+  if (old.length === 0) return () => Promise.resolve({ state: 'rejected', reason: NO_MASTER });
+  return async (main) => {
+    const added = (await listWorkers(main, host)).filter((pid) => !old.includes(pid));
+    if (await isReloading(main, host)) return LOADING;
+    // Listed again, because a worker may have failed in the meantime.
+    const workers = await listWorkers(main, host);
+    if (!workers.some((pid) => added.includes(pid)))
+      return { state: 'pending', reason: NO_WORKER, output: NO_SOCKET };
+    const remaining = workers.filter((pid) => old.includes(pid));
+    return (await isAnyListening(remaining, main, host)) ? OLD_WORKER_LISTENS : ACTIVE;
+  };
+}
+
+/** Verifies a start. HAProxy exits if its first worker fails to load the files. */
+export function pollStart(host: Host): ProofPoll {
+  return async (main) =>
+    (await isReloading(main, host)) ? LOADING : { state: 'active', reason: 'it is running' };
+}
+
+async function listWorkers({ pid, program }: ProcessInfo, { processes }: Host): Promise<readonly number[]> {
+  return (await processes.children(pid)).filter((child) => child.program === program).map(({ pid }) => pid);
+}
+
+/**
+ * False without permission to see their sockets: the master has told them to stop by then. Only TCP counts, because an
+ * old worker keeps its UDP sockets for logs and for open QUIC connections.
+ */
+async function isAnyListening(pids: readonly number[], main: ProcessInfo, host: Host): Promise<boolean> {
+  if (pids.length === 0) return false;
+  const listeners = (await host.sockets.listeners(main.pid)).filter(({ protocol }) => protocol === 'tcp');
+  for (const pid of pids) {
+    const own = await host.sockets.openedBy(pid).catch(() => undefined);
+    if (listeners.some(({ inode }) => own?.has(inode))) return true;
+  }
+  return false;
+}
+
+/** The alerts among HAProxy's messages, which may quote the values of its variables. */
+async function alertsIn(messages: string, main: ProcessInfo, { processes }: Host): Promise<string> {
+  const alerts = (messages.match(/^\[ALERT\].*\n/gm) ?? []).join('');
+  const start = await processes.start(main.pid);
+  return start === undefined ? alerts : hideSecrets(alerts, secretsOfProcess(start), start.commandLine);
+}

@@ -1,0 +1,98 @@
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { claimPort, eventually } from '../../support/daemon.js';
+import { Instance, type Setup } from './instance.js';
+import { haproxyPrograms, type Program } from './programs.js';
+import { SLOW_LOADING } from './slow-loading.js';
+
+/** Passes `haproxy -c`. */
+const UNBINDABLE = 'bind "/missing/$SECRET.sock"';
+
+const SETUPS: Readonly<Record<string, Setup>> = {
+  'a master socket': {},
+  'a master socket and a reload_cmd': { hasReloadCmd: true },
+  // Only the timeout of the proof shows that a reload has failed.
+  'no master socket': { hasMasterSocket: false, proofTimeoutMs: 5_000 },
+};
+
+/** Starts an HAProxy that answers with `old`. `files` returns its files for another answer and one more line. */
+async function start(program: Program, setup: Setup) {
+  const port = await claimPort();
+  const files = (answer: string, line = '') => ({
+    'slow.lua': SLOW_LOADING,
+    'haproxy.cfg': `global
+  nbthread 1
+  maxconn 100
+  lua-load slow.lua
+defaults
+  mode http
+  timeout client 30s
+frontend front
+  bind 127.0.0.1:${port}
+  ${line}
+  http-request return content-type text/plain string ${answer}
+`,
+  });
+  const haproxy = await Instance.start(program, files('old'), setup);
+  onTestFinished(() => haproxy.stop());
+  const ask = async (): Promise<string> =>
+    (await fetch(`http://127.0.0.1:${port}/`, { headers: { connection: 'close' } })).text();
+  return { haproxy, files, ask };
+}
+
+/** Starts a reload without confetd, and resolves when HAProxy has read its main file but is still loading. */
+async function beginReload(haproxy: Instance): Promise<void> {
+  rmSync(haproxy.path('loading'));
+  haproxy.process.signal('SIGUSR2');
+  await eventually(() => expect(existsSync(haproxy.path('loading'))).toBe(true));
+}
+
+describe.each(await haproxyPrograms())('HAProxy $version, which loads slowly', (program) => {
+  describe.each(Object.entries(SETUPS))('with %s', (_name, setup) => {
+    test('serves a change as soon as it is active', async () => {
+      const { haproxy, files, ask } = await start(program, setup);
+      for (const answer of ['first', 'second']) {
+        expect(await haproxy.apply(files(answer))).toMatchObject({ status: 'active' });
+        expect(await ask()).toBe(answer);
+      }
+    });
+
+    test('rejects a change that only the reload fails on, and takes the next one', async () => {
+      const { haproxy, files, ask } = await start(program, { ...setup, env: { SECRET: 'swordfish' } });
+      const { status, output } = await haproxy.apply(files('new', UNBINDABLE));
+      expect(status).toBe('rejected');
+      if (setup.hasMasterSocket === false) expect(output).toContain('-S /run/haproxy-master.sock');
+      else if (!program.version.startsWith('2.6.'))
+        expect(output).toMatch(/^\[ALERT\].* cannot bind UNIX socket .*\/missing\/\$\{SECRET\}\.sock/);
+      expect(await ask()).toBe('old');
+      expect(await haproxy.apply(files('old'), 'rollback')).toMatchObject({ status: 'active' });
+      expect(await haproxy.apply(files('next'))).toMatchObject({ status: 'active' });
+      expect(await ask()).toBe('next');
+    });
+
+    test.each([
+      ['succeeds', ''],
+      ['fails', UNBINDABLE],
+    ])('loads a change after another reload that is under way and %s', async (_outcome, line) => {
+      const { haproxy, files, ask } = await start(program, setup);
+      writeFileSync(haproxy.path('haproxy.cfg'), files('other', line)['haproxy.cfg']);
+      await beginReload(haproxy);
+      expect(await haproxy.apply(files('new'))).toMatchObject({ status: 'active' });
+      expect(await ask()).toBe('new');
+    });
+  });
+
+  test('keeps a change of a map that is made while another reload is under way', async () => {
+    const { haproxy, files, ask } = await start(program, {});
+    const withMap = (answer: string) => ({
+      ...files('none', 'http-request return content-type text/plain lf-string %[path,map(a.map)]'),
+      'a.map': `/ ${answer}\n`,
+    });
+    await haproxy.reload(withMap('old'));
+    await beginReload(haproxy);
+    const { status, steps } = await haproxy.apply(withMap('new'));
+    expect([status, steps.map(({ type }) => type)]).toEqual(['active', ['update']]);
+    await eventually(() => expect(haproxy.process.output.match(/Loading success/g)).toHaveLength(3));
+    expect(await ask()).toBe('new');
+  });
+});
