@@ -39,6 +39,7 @@ const INSTALL = {
   debootstrap: 'apt-get install debootstrap',
   'systemd-nspawn': 'apt-get install systemd-container',
   dh: 'apt-get install debhelper',
+  shellcheck: 'apt-get install shellcheck',
 } as const;
 
 export type PeerName = keyof typeof INSTALL;

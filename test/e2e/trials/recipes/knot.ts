@@ -50,9 +50,10 @@ export default (): Trials => ({
     ...zoneTrials(list, (answers) => `${answers} 1 -`),
     { kind: 'role', name: 'a signed zone', change: { signed: zone(10, 2) }, serves: '5 - 2 -' },
     {
-      kind: 'rollback',
+      kind: 'bad',
       name: 'a signed zone with a lower serial',
       change: { signed: zone(5, 3) },
+      says: /must be higher than/,
     },
     {
       kind: 'restart',
