@@ -86,7 +86,6 @@ describe('a one-shot with resources of every kind', () => {
         /outside\.toml:2:7: src = "\.\.\/keys\.yaml" must be a file under/,
       ],
       cycle: [`${directory}/cycle.out`, 'one.hbs', /one\.hbs:\d+:\d+: .*(?:itself|nested partials)/],
-      binary: [`${directory}/binary.out`, 'binary.hbs', /binary\.hbs:\d+:\d+: .*UTF-8/],
       missing: [`${directory}/missing.out`, 'missing.hbs', /Missing template: \S+missing\.hbs/],
     };
     writeFiles(directory, {
@@ -101,6 +100,7 @@ describe('a one-shot with resources of every kind', () => {
         ]),
       ),
       'conf.d/good2.toml': template(['src = "good.hbs"', `dest = "${directory}/good.out"`]),
+      'conf.d/binary.toml': template(['src = "binary.hbs"', `dest = "${directory}/binary.out"`]),
       'conf.d/fine.toml': template(['src = "good.hbs"', `dest = "${directory}/fine.out"`]),
       'conf.d/linked.toml': template(['src = "good.hbs"', `dest = "${directory}/linked.out"`]),
     });
@@ -110,6 +110,7 @@ describe('a one-shot with resources of every kind', () => {
     for (const [name, [, , expected]] of Object.entries(bad)) expect(stderr, name).toMatch(expected);
     for (const name of ['fine', 'linked'])
       expect(readFileSync(join(directory, `${name}.out`), 'utf8')).toBe('1');
+    expect([...readFileSync(join(directory, 'binary.out'))]).toEqual([0x61, 0xff, 0xfe]);
     expect(lstatSync(join(directory, 'linked.out')).isSymbolicLink()).toBe(true);
     expect(existsSync(join(directory, 'good.out'))).toBe(false);
     expect(statSync('/dev/null').isCharacterDevice()).toBe(true);
